@@ -2,15 +2,23 @@ import { type Clock, every, type Logger, type PeerId } from "@mosaik/primitives"
 import { bootstrapLimits } from "./config.ts";
 import type { Catalog } from "./discovery.ts";
 
-/** The storage of a node for the addresses of its peers, with which it finds its network again after a restart. */
+/**
+ * Stores the addresses of a node's peers, so that the node finds its network again after a restart.
+ */
 export interface AddressBook {
-  /** The addresses of each peer, as stored last; none at first, or where they cannot be read. */
+  /**
+   * Returns the addresses that were last saved, as one list per peer. The result is empty if
+   * nothing was saved or the storage cannot be read.
+   */
   load(): Promise<readonly (readonly string[])[]>;
-  /** Replaces them. */
+  /** Replaces the stored addresses. */
   save(peers: readonly (readonly string[])[]): Promise<void>;
 }
 
-/** Stores the addresses of some peers while they change. A node without peers keeps what is stored. */
+/**
+ * Saves the addresses of some peers whenever they change. A node without peers leaves the stored
+ * addresses alone.
+ */
 export class PeerMemory {
   readonly #book: AddressBook;
   readonly #catalog: () => Catalog;

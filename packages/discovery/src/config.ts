@@ -1,30 +1,36 @@
 /** Timings and limits: the `tuning` of `discovery()`, and `tuning.discovery` of `createNode()`. */
 export interface DiscoveryTuning {
   /**
-   * Interval at which a node repeats its entry while it does not change, ms, varied by up to half at
-   * random. With more than 32 peers it is longer in proportion. Too small: idle traffic.
+   * How often a node repeats its unchanged entry, in milliseconds, with up to 50% of jitter. Above
+   * 32 peers, the interval grows in proportion to their number. A shorter interval causes more idle
+   * traffic. Default: 15,000.
    */
   readonly announceIntervalMs?: number;
   /**
-   * Age at which an entry is removed, ms, or four times the interval at which it is repeated if that is
-   * longer. Too small (below three announce intervals): live peers disappear for a while.
+   * How old an entry may get before it is removed, in milliseconds. An entry is always kept for at
+   * least four of the intervals at which it is repeated. Below three announce intervals, live peers
+   * disappear for a while. Default: 300,000.
    */
   readonly purgeMs?: number;
   /**
-   * Time by which the clock of a peer may be ahead of ours, ms. Too small: entries of live peers are
-   * refused.
+   * How far the clock of a peer may be ahead of this node's clock, in milliseconds. If it is too
+   * small, the entries of live peers are refused. Default: 10,000.
    */
   readonly driftMs?: number;
   /**
-   * Largest number of other peers in the catalog. Each needs as much memory as its entry, about 1 KiB.
+   * The maximum number of other peers in the catalog. Each takes about 1 KiB of memory. Default:
+   * 10,000.
    */
   readonly catalogPeersMax?: number;
   /**
-   * Interval at which the catalog is compared with that of a random peer, ms. It repairs what gossip
-   * missed.
+   * How often the catalog is compared with the catalog of a random peer, in milliseconds. This
+   * repairs whatever gossip has missed. Default: 30,000.
    */
   readonly syncIntervalMs?: number;
-  /** Events that wait for a slow reader of `events()`. More are dropped and counted. */
+  /**
+   * How many events may wait for a slow reader of `events()`. Beyond that, the oldest are dropped
+   * and counted. Default: 1,024.
+   */
   readonly eventBacklogMax?: number;
 }
 
@@ -39,9 +45,9 @@ export const discoveryDefaults: Required<DiscoveryTuning> = {
 };
 
 /**
- * Peers up to which a node does what costs something for each of them: it repeats its entry at the announce
- * interval, and checks each suspected peer itself. With more, it does the one less often, and leaves the
- * other to the nodes that are connected to the peer.
+ * The largest network in which a node does work for each of its peers: it repeats its entry at the
+ * announce interval, and checks each suspected peer itself. In a larger network, it announces less
+ * often, and leaves the checks to the nodes that are connected to the suspect.
  */
 export const smallNetworkPeers = 32;
 

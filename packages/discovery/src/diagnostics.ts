@@ -13,11 +13,14 @@ const entry = v.object({
   /** The number of its tickets. */
   tickets: count,
   version: v.object({ epoch: count, sequence: count }),
-  /** The time of the signature by the peer's wall clock, milliseconds. */
+  /** When the peer signed the entry by its own clock, in milliseconds since 1970. */
   signedAt: v.number(),
   /** Milliseconds since its last announcement; 0 for the node itself. */
   ageMs: v.number(),
-  /** Estimated round-trip time from the node to this peer, milliseconds, two digits. Absent for a new node. */
+  /**
+   * The estimated round-trip time to this peer in milliseconds, to two significant digits. It is
+   * absent for a new node.
+   */
   estimatedRttMs: v.optional(v.number()),
 });
 
@@ -25,9 +28,9 @@ const entry = v.object({
 export type CatalogEntry = v.InferOutput<typeof entry>;
 
 /**
- * The signed entry of a peer, so that a reader can verify it without trust in the node that shows it:
- * bytes of a signed message, none where the peer is unknown. Pass it to `Discovery.addEntry`, or compare it
- * with that of another node.
+ * The signed entry of a peer, so that a reader can verify it without trusting the node that shows
+ * it. The bytes are absent if the peer is unknown. Pass them to `Discovery.addEntry`, or compare
+ * them with the answer of another node.
  */
 export const CatalogEntrySection = defineSection("catalog.entry", {
   version: 1,
@@ -40,22 +43,23 @@ export const CatalogEntrySection = defineSection("catalog.entry", {
 });
 
 /**
- * The catalog of a node. Signatures were verified when the entries arrived. Without a query, it has all
- * peers, which do not fit into one answer above about a thousand; with one, a page of them by id, which
- * is shorter than `limit` where entries are large.
+ * The catalog of a node, whose signatures were verified when the entries arrived. Without a query,
+ * the answer lists all peers, which stops fitting at about a thousand peers. With a query, it is a
+ * page of peers in the order of their ids. A page has fewer than `limit` peers if their entries are
+ * large.
  */
 export const CatalogSection = defineSection("catalog", {
   version: 1,
   value: v.object({
     me: entry,
-    /** The other peers, and their number on all pages. */
+    /** The other peers on this page, and the number of peers on all pages. */
     peers: v.record(text, entry),
     size: count,
     /** True for a partial catalog, which lacks the peers that its node does not need. Absent for a full one. */
     partial: v.optional(v.boolean()),
     /** The first id of the next page. */
     next: v.optional(text),
-    /** Its neighbours, with which it gossips; or the source of a partial catalog. */
+    /** The peers that the node gossips with, or the source of its partial catalog. */
     neighbours: v.array(text),
     /** The number of refused entries, by error code. */
     refused: v.record(text, count),
@@ -90,8 +94,9 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
 });
 
 /**
- * Declares that a peer which disappeared is gone for good, so that it is not a problem any more. One
- * node that remembers it is enough. If the peer returns and disappears again, that is news.
+ * Declares that a peer that has disappeared is gone for good, so that it no longer counts as a
+ * problem. It is enough to tell one node that remembers the peer. If the peer returns and
+ * disappears again, it is reported again.
  */
 export const DismissAction = defineAction("catalog.dismiss", {
   version: 1,

@@ -2,28 +2,34 @@ import { detached, type PeerId } from "@mosaik/primitives";
 import type { PeerInfo } from "./discovery.ts";
 
 /**
- * A preference among peers. `nearest`: those with the shortest round-trip time, estimated while there is no
- * connection. `least-busy`: those with the least to do. Or a function that returns a score, of which lower is better;
- * it can read tags, `rttMs` and `estimatedRttMs`.
+ * Says which peers to prefer:
+ *
+ * - `"nearest"`: the peers with the shortest round-trip time, which is estimated if they are not
+ *   connected.
+ * - `"least-busy"`: the peers with the least work.
+ * - A function that returns a score, where lower is better. It can read `tags`, `rttMs` and
+ *   `estimatedRttMs`.
  */
 export type PeerPreference = "nearest" | "least-busy" | ((peer: PeerInfo) => number);
 
-/** Part by which another peer must be better, so that small changes do not move anything. */
+/** The fraction by which another peer must be better, so that small changes cause no switch. */
 const better = 0.2;
-/** Round-trip time by which another peer must be better, milliseconds. */
+/** How much shorter the round-trip time of another peer must be, in milliseconds. */
 const betterMs = 1;
 
 /**
- * The preferred ones of some peers: the best, and all that are hardly worse, so that they share the load. With
- * `least-busy` these are all: the caller knows how busy they are.
+ * Tracks which peers are preferred: the best peer and all that are nearly as good, so that they
+ * share the load. With `least-busy`, all peers are preferred, because only the caller knows how
+ * busy they are.
  *
- * Invariant: a preferred peer stays so until it is worse than the best by twice the margin at which others join.
+ * To avoid flapping, a preferred peer stays preferred until it is worse than the best peer by twice
+ * the margin that let it in.
  */
 export class PreferredPeers {
   readonly #prefer: PeerPreference;
   #peers: ReadonlySet<PeerId> = new Set();
 
-  /** @throws `RangeError` if it is not a preference. */
+  /** @throws `RangeError` if `prefer` is not a {@link PeerPreference}. */
   constructor(prefer: PeerPreference) {
     if (prefer !== "nearest" && prefer !== "least-busy" && typeof prefer !== "function") {
       const expected = `expected "nearest", "least-busy" or a function`;
@@ -37,7 +43,11 @@ export class PreferredPeers {
     return this.#peers.has(peer);
   }
 
-  /** Compares peers anew. Those that were not measured are the worst. @throws what the function throws. */
+  /**
+   * Compares the peers again. Peers that have not been measured rank last.
+   *
+   * @throws Whatever the scoring function throws.
+   */
   review(peers: readonly PeerInfo[]): void {
     const scored = peers.map((info) => {
       return { peer: info.peer, score: this.scoreOf(info) ?? Number.MAX_VALUE };

@@ -3,10 +3,10 @@ import { bytesToHex, hexToBytes } from "@noble/hashes/utils.js";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Length up to which a loop is several times as fast as a call of the encoder. */
+/** Up to this length, a loop is several times faster than calling the encoder. */
 const shortTextMax = 64;
 
-/** UTF-8 bytes of a text. */
+/** Encodes a string as UTF-8. */
 export function encodeUtf8(text: string): Uint8Array {
   if (text.length > shortTextMax) return encoder.encode(text);
   const bytes = new Uint8Array(text.length);
@@ -19,29 +19,29 @@ export function encodeUtf8(text: string): Uint8Array {
 }
 
 /**
- * The text of UTF-8 bytes.
+ * Decodes UTF-8 bytes.
  *
- * @throws `TypeError` where the bytes are not UTF-8.
+ * @throws `TypeError` if the bytes are not valid UTF-8.
  */
 export function decodeUtf8(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** Lower-case hexadecimal digits, two a byte. */
+/** Encodes bytes as lower-case hexadecimal digits, two per byte. */
 export function encodeHex(bytes: Uint8Array): string {
   return bytesToHex(bytes);
 }
 
 /**
- * Bytes of hexadecimal digits.
+ * Decodes hexadecimal digits to bytes.
  *
- * @throws `Error` where the text is not an even number of hexadecimal digits.
+ * @throws `Error` if the text is not an even number of hexadecimal digits.
  */
 export function decodeHex(text: string): Uint8Array {
   return hexToBytes(text);
 }
 
-/** One array of all the parts, in order. */
+/** Concatenates the parts into one array. */
 export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.byteLength;
@@ -54,7 +54,9 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** Compares two arrays byte by byte, a prefix first: -1, 0 or 1. */
+/**
+ * Compares two arrays byte by byte, and returns -1, 0 or 1. A prefix sorts before the longer array.
+ */
 export function compareBytes(left: Uint8Array, right: Uint8Array): -1 | 0 | 1 {
   const shared = Math.min(left.byteLength, right.byteLength);
   for (let index = 0; index < shared; index++) {
@@ -65,7 +67,7 @@ export function compareBytes(left: Uint8Array, right: Uint8Array): -1 | 0 | 1 {
   return left.byteLength < right.byteLength ? -1 : 1;
 }
 
-/** Compares two arrays for equality. Takes the same time whatever their content. */
+/** True if two arrays are equal. The time that it takes does not depend on their content. */
 export function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
   if (left.byteLength !== right.byteLength) return false;
   let difference = 0;

@@ -1,13 +1,14 @@
 /**
- * A stack of cleanup steps: they run once, in reverse order, each awaited before the next. A step
- * that fails does not keep the others from running.
+ * A stack of cleanup steps. They run once, in reverse order, and each is awaited before the next. A
+ * step that fails does not keep the others from running.
  *
  * @example
  * ```ts
  * import { Cleanup } from "@mosaik/primitives";
  *
  * const cleanup = new Cleanup();
- * cleanup.add(() => console.log("first in, last out")); // first in, last out
+ * const timer = setInterval(() => console.log("still running"), 1_000);
+ * cleanup.add(() => clearInterval(timer));
  * await cleanup.close();
  * ```
  */
@@ -16,8 +17,8 @@ export class Cleanup {
   #closing: Promise<void> | undefined;
 
   /**
-   * Adds a step. Once closing has begun, the step runs as soon as those before it are done; its
-   * errors are then thrown by the next `close()`.
+   * Adds a step. If closing has already begun, the step runs as soon as the earlier steps are done,
+   * and the next `close()` throws its error.
    */
   add(step: () => void | Promise<void>): void {
     this.#steps.push(step);
@@ -35,10 +36,10 @@ export class Cleanup {
   }
 
   /**
-   * Runs the steps, last first, each awaited before the next. Idempotent: later calls wait for the
-   * first.
+   * Runs the steps in reverse order. Calling it again waits for the first call.
    *
-   * @throws the error of a step, once all have run; `AggregateError` where several failed.
+   * @throws The error of a failed step, after all steps have run, or an `AggregateError` if several
+   * failed.
    */
   close(): Promise<void> {
     this.#closing ??= this.#run();
@@ -59,8 +60,8 @@ export class Cleanup {
 }
 
 /**
- * Calls a function with the signal's reason when the signal aborts; at once where it has aborted
- * already. Disposing of the result takes the listener away.
+ * Calls a function with the signal's reason when the signal aborts, or immediately if it has
+ * already aborted. Dispose of the result to remove the listener.
  */
 export function onAbort(
   signal: AbortSignal | undefined,
@@ -73,9 +74,8 @@ export function onAbort(
 }
 
 /**
- * The outcome of a promise, or a rejection with the signal's reason where the signal aborts first.
- * The work behind the promise goes on, unless `cancel` stops it.
- *
+ * Waits for a promise, but rejects with the signal's reason if the signal aborts first. The work
+ * behind the promise continues unless `cancel` stops it.
  * @example
  * ```ts
  * import { abortable } from "@mosaik/primitives";

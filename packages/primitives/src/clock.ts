@@ -1,22 +1,22 @@
 /** A scheduled call. */
 export interface Timer {
-  /** Cancels the call. Does nothing where it has run or was cancelled. */
+  /** Cancels the call. It does nothing if the call has already run or was cancelled. */
   cancel(): void;
 }
 
 /** A clock. The real one is in `@mosaik/primitives/system`; `@mosaik/testing` has a virtual one. */
 export interface Clock {
-  /** Wall-clock time in milliseconds since 1970. May jump either way. */
+  /** The wall-clock time in milliseconds since 1970. It may jump forwards or backwards. */
   now(): number;
-  /** Milliseconds since some fixed moment. Never goes back. */
+  /** The milliseconds since some fixed moment. This value never decreases. */
   monotonic(): number;
   /** Runs a function once, `ms` milliseconds from now. A pending timer does not keep a process alive. */
   after(ms: number, run: () => void): Timer;
-  /** Runs a function once when the present turn of the event loop, its promises included, is over. */
+  /** Runs a function once, after the current turn of the event loop and its promise callbacks. */
   soon(run: () => void): void;
 }
 
-/** Runs something every `ms` milliseconds, until the function that is returned is called. */
+/** Runs a function every `ms` milliseconds. Call the returned function to stop. */
 export function every(clock: Clock, ms: number, run: () => void): () => void {
   let timer: Timer;
   const wait = (): void => {
@@ -29,12 +29,15 @@ export function every(clock: Clock, ms: number, run: () => void): () => void {
   return () => timer.cancel();
 }
 
-/** Changes of a wall clock below this size are not steps, ms: time servers let clocks run faster or slower. */
+/**
+ * Smaller changes of the wall clock do not count as steps, because time servers also speed clocks
+ * up and slow them down. In milliseconds.
+ */
 const clockStepMinMs = 1_000;
 
 /**
- * A detector of steps of the wall clock, as by a time server or an operator: compares it with the
- * monotonic one.
+ * Detects when a time server or an operator sets the wall clock, by comparing it with the monotonic
+ * clock.
  */
 export class ClockSteps {
   readonly #clock: Clock;
@@ -45,7 +48,10 @@ export class ClockSteps {
     this.#offsetMs = clock.now() - clock.monotonic();
   }
 
-  /** How far the wall clock was set forward (back where negative) since the last call, ms; 0 if it was not. */
+  /**
+   * How far the wall clock was set forward since the last call, in milliseconds. It is negative if
+   * the clock was set back, and 0 if it was not set.
+   */
   take(): number {
     const offsetMs = this.#clock.now() - this.#clock.monotonic();
     const stepMs = offsetMs - this.#offsetMs;

@@ -1,3 +1,10 @@
+/**
+ * {@link CronTimes} computes when a cron expression is due in a time zone. Cron jobs and the schedules of queues
+ * use it.
+ *
+ * @module
+ */
+
 import { Cron } from "croner";
 
 /**

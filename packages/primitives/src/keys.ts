@@ -10,7 +10,10 @@ import { type Digest, encodeId, type PeerId } from "./ids.ts";
 export interface Identity {
   /** The public key: the id of the node. */
   readonly peer: PeerId;
-  /** The 64-byte Ed25519 signature (RFC 8032) of the bytes. Deterministic and synchronous. */
+  /**
+   * Signs bytes and returns the 64-byte Ed25519 signature (RFC 8032). It is deterministic and
+   * synchronous.
+   */
   sign(bytes: Uint8Array): Uint8Array;
   /** The 32-byte secret key. **Store it where no other user can read it.** */
   exportSecretKey(): Uint8Array;
@@ -20,13 +23,13 @@ export interface Identity {
 export interface StoredIdentity {
   /** The node's 32-byte secret key. */
   readonly secretKey: Uint8Array;
-  /** The revocations that were kept. */
+  /** The revocations that were stored by the previous run. */
   readonly revocations: readonly string[];
-  /** Keeps the revocations of the running node, in place of those before. */
+  /** Stores the revocations of the running node, replacing the previous list. */
   keepRevocations(texts: readonly string[]): Promise<void>;
   /**
-   * Resolves with an error when the storage is removed or replaced while it is open: what is written
-   * from then on is lost when the process ends.
+   * Resolves with an error if the storage is removed or replaced while it is open. Whatever is
+   * written after that is lost when the process ends.
    */
   readonly removed: Promise<MosaikError>;
   /** Releases the storage for other processes. Close the node first. Idempotent. */
@@ -34,28 +37,28 @@ export interface StoredIdentity {
 }
 
 /**
- * Synchronous Ed25519. `@mosaik/primitives/system` has that of the platform: `node:crypto` in Node,
- * `@noble/curves` in browsers. Both create the same signatures.
+ * Synchronous Ed25519 signatures. `@mosaik/primitives/system` implements it with `node:crypto` in
+ * Node.js and with `@noble/curves` in browsers. Both create the same signatures.
  */
 export interface Ed25519 {
   /**
-   * The identity of a 32-byte secret key.
+   * Creates the identity of a 32-byte secret key.
    *
-   * @throws `RangeError` where the key has another length.
+   * @throws `RangeError` if the key has another length.
    */
   identity(secretKey: Uint8Array): Identity;
   /** Verifies the peer's signature of the bytes. Never throws. */
   verify(peer: PeerId, bytes: Uint8Array, signature: Uint8Array): boolean;
 }
 
-/** A 32-byte key for one purpose, from a secret: HKDF-SHA256 (RFC 5869). */
+/** Derives a 32-byte key for one purpose from a secret, with HKDF-SHA256 (RFC 5869). */
 export function deriveKey(secret: Uint8Array, purpose: string): Uint8Array {
   return hkdf(sha256, secret, undefined, encodeUtf8(purpose), 32);
 }
 
 /**
- * The 32-byte HMAC-SHA256 (RFC 2104) of the concatenated parts. **Use parts of fixed length:**
- * otherwise two different lists can have the same code.
+ * Computes the 32-byte HMAC-SHA256 (RFC 2104) of the concatenated parts. **Use parts of a fixed
+ * length**, or two different lists can have the same HMAC.
  */
 export function hmacSha256(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
   const mac = hmac.create(sha256, key);
@@ -64,8 +67,9 @@ export function hmacSha256(key: Uint8Array, ...parts: readonly Uint8Array[]): Ui
 }
 
 /**
- * A 32-byte key from a passphrase, by scrypt (RFC 7914) with N = 2^15, r = 8, p = 1: each guess takes
- * 32 MiB and a good part of a second. Synchronous. The salt need not be secret.
+ * Derives a 32-byte key from a passphrase with scrypt (RFC 7914, N = 2^15, r = 8, p = 1). Each
+ * call, and so each guess, takes 32 MiB and blocks for a good part of a second. The salt need not
+ * be secret.
  */
 export function stretchKey(passphrase: string, salt: string): Uint8Array {
   const cost = { N: 2 ** 15, r: 8, p: 1, dkLen: 32 };
@@ -74,21 +78,24 @@ export function stretchKey(passphrase: string, salt: string): Uint8Array {
 
 /** The facts that a proof of a shared key covers, so that it is valid for one link only. */
 export interface Challenge {
-  /** The ids that both ends have in common: of the network, and of a group if the key is a group's. */
+  /**
+   * The ids that both ends share: the network's id, and the group's id if the key belongs to a
+   * group.
+   */
   readonly scope: readonly Digest[];
   /** The peers at both ends, as the secure channel authenticated them. */
   readonly dialler: PeerId;
   readonly acceptor: PeerId;
-  /** 32 fresh random bytes of each end. */
+  /** 32 fresh random bytes from each end. */
   readonly diallerNonce: Uint8Array;
   readonly acceptorNonce: Uint8Array;
 }
 
 /**
- * The proof that one end of a link knows a shared key. Compare proofs with `equalBytes`.
+ * Computes the proof that one end of a link knows a shared key. Compare proofs with `equalBytes`.
  *
- * @param claim - A number from 0 to 255 for what is proven, such as the end that proves it: a proof of
- * one claim is not valid for another.
+ * @param claim - A number from 0 to 255 that says what is being proven, such as which end is
+ * proving it. A proof of one claim is not valid for another claim.
  */
 export function proveKey(key: Uint8Array, claim: number, challenge: Challenge): Uint8Array {
   return hmacSha256(

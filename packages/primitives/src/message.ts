@@ -5,16 +5,22 @@ import { decodeId, encodeId, type PeerId } from "./ids.ts";
 import type { Ed25519, Identity } from "./keys.ts";
 import { checkDefineArguments, type OptionNames } from "./options.ts";
 
-/** A type of message between peers: canonical CBOR with a schema and a maximum size. */
+/**
+ * A type of message between peers. It is encoded as canonical CBOR, and has a schema and a maximum
+ * size.
+ */
 export interface MessageDefinition<Value> {
-  /** The name for errors, and the domain of signatures. 1 to 255 bytes of UTF-8. */
+  /**
+   * The name of the type, 1 to 255 bytes of UTF-8. It appears in errors, and signatures cover it.
+   */
   readonly name: string;
-  /** The maximum size. Larger messages are neither written nor read. */
+  /** The maximum encoded size, in bytes. Larger messages are neither written nor read. */
   readonly bytesMax: number;
   /**
-   * The canonical bytes of a value. The schema is not checked here, but by the compiler and the reader.
+   * Encodes a value. It does not check the schema: the compiler and the receiver do.
    *
-   * @throws `TOO_LARGE`, or `INVALID_VALUE`.
+   * @throws `TOO_LARGE` if the result exceeds `bytesMax`, or `INVALID_VALUE` if CBOR cannot express
+   * the value.
    */
   encode(value: Value): Uint8Array;
   /** Decodes bytes and checks the schema. Never throws. */
@@ -30,19 +36,18 @@ export interface MessageOptions<Value> {
 const messageOptions: OptionNames<MessageOptions<never>> = { schema: true, bytesMax: true };
 
 /**
- * Declares a type of message. A schema that transforms values must accept its own results. Let it ignore
- * unknown fields: then a later release can add an optional one, and earlier releases still read the message.
+ * Defines a type of message for a protocol. Let the schema ignore unknown fields, so that a later
+ * release can add an optional field and earlier releases can still read the message. A schema that
+ * transforms values must accept its own output.
  *
+ * @throws `RangeError` if the name is empty or longer than 255 bytes.
  * @example
  * ```ts
- * import { defineMessage } from "@mosaik/primitives";
- * import * as v from "valibot";
+ * import { defineMessage } from "mosaik/advanced";
  *
- * const Ping = defineMessage("ping", { bytesMax: 64, schema: v.object({ at: v.number() }) });
+ * const Ping = defineMessage("ping", { bytesMax: 64, schema: z.object({ at: z.number() }) });
  * console.log(Ping.decode(Ping.encode({ at: 1 }))); // { ok: true, value: { at: 1 } }
  * ```
- *
- * @throws `RangeError` where the name is empty or too long.
  */
 export function defineMessage<Value>(
   name: string,
@@ -91,16 +96,20 @@ export interface Signed<Value> {
   readonly value: Value;
   /** The author. */
   readonly signer: PeerId;
-  /** Signer (32 bytes), signature (64 bytes) and the message: pass these on as they are. */
+  /**
+   * The signer (32 bytes), the signature (64 bytes) and the message. Forward these bytes unchanged.
+   */
   readonly bytes: Uint8Array;
 }
 
 const headBytes = 32 + 64;
 
 /**
- * Signs a value. The signature covers the message's name, so it is not valid for another type.
+ * Signs a value. The signature covers the name of the message type, so it is not valid for any
+ * other type.
  *
- * @throws `TOO_LARGE`, or `INVALID_VALUE`.
+ * @throws `TOO_LARGE` if the message exceeds `bytesMax`, or `INVALID_VALUE` if CBOR cannot express
+ * the value.
  */
 export function signMessage<Value>(
   message: MessageDefinition<Value>,

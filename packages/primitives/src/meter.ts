@@ -2,34 +2,40 @@ import { checkDefineArguments, type OptionNames } from "./options.ts";
 
 /** A number that only grows. */
 export interface Counter {
-  /** Adds `by`, 1 unless given. */
+  /** Increases the counter. `by` defaults to 1. */
   add(by?: number): void;
 }
 
 /** A number that goes up and down. */
 export interface Gauge {
-  /** Replaces the number. */
+  /** Sets the current value. */
   set(value: number): void;
 }
 
 /** A distribution of numbers over buckets. */
 export interface Histogram {
-  /** Adds a number. */
+  /** Records one observation. */
   observe(value: number): void;
 }
 
-/** A metric. Each package declares all of its own in one place, with {@link defineMetric}. */
+/**
+ * The definition of a metric. Each package defines all its metrics in one place, with
+ * {@link defineMetric}.
+ */
 export interface Metric {
   readonly kind: "counter" | "gauge" | "histogram";
-  /** Snake case, with the unit, and `_total` behind a counter: `mosaik_stream_items_produced_total`. */
+  /**
+   * The name in snake case, including the unit. A counter's name ends in `_total`, as in
+   * `mosaik_stream_items_produced_total`.
+   */
   readonly name: string;
-  /** A description: one sentence. */
+  /** One sentence that describes the metric. */
   readonly help: string;
-  /** The unit: `items`, `bytes`, `seconds`. */
+  /** The unit, such as `items`, `bytes` or `seconds`. */
   readonly unit: string;
-  /** The name of the label, where the metric has several numbers: `stream`. */
+  /** The name of the label, such as `stream`, if the metric has several series. */
   readonly label?: string;
-  /** Upper ends of the buckets of a histogram. */
+  /** The upper bounds of a histogram's buckets. */
   readonly buckets?: readonly number[];
 }
 
@@ -63,19 +69,21 @@ const metricOptions: OptionNames<Omit<Metric, "name">> = {
 };
 
 /**
- * Declares a metric.
+ * Defines a metric.
  *
- * @throws `RangeError` where its name does not say what it should, or a histogram has no buckets.
+ * @throws `RangeError` if the name does not follow the rules of {@link Metric.name}, or a histogram
+ * has no buckets.
  * @example
  * ```ts
- * import { defineMetric } from "@mosaik/primitives";
+ * import { defineMetric, InMemoryMeter } from "@mosaik/primitives";
  *
  * const hits = defineMetric("cache_hits_total", {
  *   kind: "counter",
  *   help: "Look-ups that the cache answered.",
  *   unit: "lookups",
  * });
- * console.log(hits.name); // cache_hits_total
+ * const meter = new InMemoryMeter(); // a service gets its meter as `context.meter`
+ * meter.counter(hits).add();
  * ```
  */
 export function defineMetric<const M extends Omit<Metric, "name">>(
@@ -106,7 +114,7 @@ export const silentMeter: Meter = {
   histogram: () => ({ observe: () => {} }),
 };
 
-/** A meter that passes everything on to two others. */
+/** Creates a meter that records everything in two other meters. */
 export function teeMeter(left: Meter, right: Meter): Meter {
   return {
     counter(...of) {
@@ -139,24 +147,26 @@ export function teeMeter(left: Meter, right: Meter): Meter {
   };
 }
 
-/** The numbers of a metric, by the value of its label, which is empty where it has none. */
+/**
+ * The current values of a metric, by label value. A metric without a label uses the empty string.
+ */
 export interface MetricSnapshot {
   readonly metric: Metric;
-  /** Of counters and gauges. */
+  /** The values of a counter or a gauge. */
   readonly numbers: ReadonlyMap<string, number>;
-  /** Of histograms. */
+  /** The distributions of a histogram. */
   readonly distributions: ReadonlyMap<string, Distribution>;
 }
 
-/** The distribution of a histogram: count, sum, and for each bucket how many numbers were below its end. */
+/** What a histogram has observed: the count, the sum, and a count for each bucket. */
 export interface Distribution {
   readonly count: number;
   readonly sum: number;
-  /** As long as the buckets of the metric. */
+  /** For each bucket of the metric, how many observations were at most its upper bound. */
   readonly atMost: readonly number[];
 }
 
-/** The number of values of one label; later values are counted under `other`. */
+/** The maximum number of values of one label. Further values are counted under `other`. */
 const labelsMax = 1_024;
 
 /** A meter that keeps its numbers in memory. */

@@ -8,7 +8,7 @@ export class BoundedQueue<Item> {
   #items: (Item | undefined)[] = [];
   #head = 0;
 
-  /** @throws `RangeError` where the limit is not a whole number above 0. */
+  /** @throws `RangeError` if the limit is not a positive integer. */
   constructor(limit: number) {
     checkInteger("the limit of a queue", limit, 1);
     this.#limit = limit;
@@ -19,19 +19,19 @@ export class BoundedQueue<Item> {
     return this.#items.length - this.#head;
   }
 
-  /** True where the queue has reached its limit. */
+  /** True if the queue is full. */
   get full(): boolean {
     return this.length >= this.#limit;
   }
 
-  /** Adds an item at the end. Returns `false` and changes nothing where the queue is full. */
+  /** Adds an item at the end. If the queue is full, it changes nothing and returns `false`. */
   push(item: Item): boolean {
     if (this.full) return false;
     this.#items.push(item);
     return true;
   }
 
-  /** Removes and returns the oldest item; `undefined` where the queue is empty. */
+  /** Removes and returns the oldest item, or `undefined` if the queue is empty. */
   shift(): Item | undefined {
     if (this.length === 0) return undefined;
     const item = this.#items[this.#head];
@@ -63,7 +63,7 @@ export interface EventStreamInit<Event> {
   readonly lagged: (missed: number) => Event;
   /** Called once, when the stream has ended for any reason. */
   readonly onEnd?: (stream: EventStream<Event>) => void;
-  /** Ends it when it aborts. */
+  /** Ends the stream when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -75,10 +75,10 @@ const initNames: OptionNames<EventStreamInit<unknown>> = {
 };
 
 /**
- * A stream of events for one reader. Beyond its limit the oldest events are dropped, and the reader
- * is told how many.
+ * A stream of events for one reader. If more than `backlogMax` events are waiting, the oldest are
+ * dropped, and the reader is told how many it missed.
  *
- * @throws `RangeError` where the limit is not a whole number above 0.
+ * @throws `RangeError` if `backlogMax` is not a positive integer.
  * @example
  * ```ts
  * import { EventStream } from "@mosaik/primitives";

@@ -1,8 +1,11 @@
-/** A source of randomness. The one in `@mosaik/primitives/system` is cryptographic. */
+/**
+ * A source of randomness. `systemRandom` from `@mosaik/primitives/system` is cryptographically
+ * secure.
+ */
 export interface Random {
-  /** A number from 0 up to, not including, 1. */
+  /** Returns a number that is at least 0 and less than 1. */
   next(): number;
-  /** `count` random bytes. */
+  /** Returns `count` random bytes. */
   bytes(count: number): Uint8Array;
 }
 

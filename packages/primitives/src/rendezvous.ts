@@ -1,4 +1,7 @@
-/** Hash of a text: FNV-1a over its UTF-16 units. Not for texts that an attacker chooses. */
+/**
+ * Hashes a string with FNV-1a over its UTF-16 code units. Do not use it for strings that an
+ * attacker chooses.
+ */
 export function hashText(text: string): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) {
@@ -8,9 +11,10 @@ export function hashText(text: string): number {
 }
 
 /**
- * Score of a candidate for a key in rendezvous hashing (Thaler and Ravishankar, 1998). The candidate with
- * the highest score owns the key, so one that joins or leaves moves only its own keys. Both arguments are
- * hashes; the finalizer of MurmurHash3 lets every bit of them change half of the output.
+ * Scores a candidate for a key in rendezvous hashing (Thaler and Ravishankar, 1998). The candidate
+ * with the highest score owns the key, so a candidate that joins or leaves moves only its own keys.
+ * Both arguments are hashes. The finalizer of MurmurHash3 lets each of their bits change half of
+ * the output.
  */
 export function rendezvousScore(key: number, candidate: number): number {
   let hash = key ^ candidate;

@@ -1,9 +1,16 @@
+/**
+ * Checks that the JavaScript runtime is recent enough for mosaik. This entry point imports nothing, so it also loads
+ * on runtimes that cannot load the rest.
+ *
+ * @module
+ */
+
 /** The oldest version of Node that runs mosaik. */
 const oldest = { major: 22, minor: 18 };
 
 /**
- * The fault of a runtime that is too old, in a sentence for its user; `undefined` where mosaik runs.
- * Imports nothing, so that it works where the rest cannot be loaded.
+ * Returns a sentence for the user if the JavaScript runtime is too old for mosaik, and otherwise
+ * `undefined`.
  */
 export function runtimeFault(
   version: string | undefined = globalThis.process?.versions?.node,

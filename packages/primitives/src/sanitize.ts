@@ -1,6 +1,9 @@
 const unprintable = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}\p{Co}\p{Cn}]/gu;
 
-/** Makes text of peers safe to show: one line, without control or bidirectional characters. */
+/**
+ * Makes text from a peer safe to display: the result is one line, without control or bidirectional
+ * characters.
+ */
 export function sanitizeText(text: string): string {
   return text.replaceAll(unprintable, "\u{FFFD}");
 }

@@ -1,20 +1,39 @@
 /** Limits and timings of a node's connections, for `tuning.connections`. Times are in milliseconds. */
 export interface ConnectionTuning {
-  /** Timeout of a dial, without the handshake. Too small: distant peers are never reached. */
+  /**
+   * How long a dial may take, not counting the handshake. If it is too short, distant peers are
+   * never reached. Default: 5,000.
+   */
   readonly dialTimeoutMs?: number;
-  /** Timeout of the handshake. Too large: unknown peers occupy connections for longer. */
+  /**
+   * How long the handshake may take. A longer timeout lets unknown peers occupy connections for
+   * longer. Default: 5,000.
+   */
   readonly handshakeTimeoutMs?: number;
-  /** Interval of pings on a connection, which its ends send in turn. Too small: traffic of idle connections. */
+  /**
+   * The interval between pings on a connection. The two ends take turns. A shorter interval causes
+   * more idle traffic. Default: 1,500.
+   */
   readonly pingIntervalMs?: number;
-  /** Timeout of a silent peer, after which the connection is lost. Too small: a busy peer looks dead. */
+  /**
+   * How long a peer may be silent before its connection counts as lost. If it is too short, a busy
+   * peer looks dead. Default: 5,000.
+   */
   readonly silenceMaxMs?: number;
-  /** Time after which a connection without links is closed by the side that dialled. */
+  /**
+   * How long a connection without links stays open before the side that dialled closes it. Default:
+   * 60,000.
+   */
   readonly idleMs?: number;
-  /** Connections to admitted peers. Another one ends the one that was longest without links, or else is refused. */
+  /**
+   * The maximum number of connections to admitted peers. At the limit, a new connection replaces
+   * the connection that has been idle longest, or is refused if none is idle. Default: 1,024.
+   */
   readonly connectionsMax?: number;
   /**
-   * Inbound connections of unknown peers before their admission. A further one ends the oldest of the host that has
-   * most, and so does a member that finds no place. Too small: nodes that start together must try again.
+   * The maximum number of inbound connections that have not been admitted yet. At the limit, a new
+   * connection, or a known peer that finds no room, displaces the oldest connection of the host
+   * that has the most. If it is too low, nodes that start together have to retry. Default: 128.
    */
   readonly halfOpenMax?: number;
 }
@@ -40,27 +59,36 @@ export const simultaneousDialMs = 150;
 export const waitingChannelsMax = 16;
 
 /**
- * Time without links after which a node with `connectionsMax` connections ends one for a new one, ms. Too short: peers
- * lose the connection that they are about to use; too long: the nodes of a large network that start together wait.
+ * How long a connection must have had no links before a node at `connectionsMax` may replace it, in
+ * milliseconds. If it is too short, peers lose the connection that they are about to use. If it is
+ * too long, the nodes of a large network have to wait when they start together.
  */
 export const spareMs = 1_000;
 
 /**
- * Lateness of a timer that shows that this process is busy, ms. Too small: a silent peer is noticed later; too large:
- * the processes of a busy machine suspect each other.
+ * A timer that fires this many milliseconds late shows that this process is busy. If it is too
+ * small, a silent peer is noticed later. If it is too large, the processes on a busy machine
+ * suspect each other.
  */
 export const busyMs = 100;
 
 /**
- * Time without an answer of a peer of the catalog after which a node reports it, ms. Too short: peers that have just
- * died are reported, though the catalog loses them within seconds.
+ * How long a peer in the catalog may be unreachable before the node reports it, in milliseconds. A
+ * shorter time would report peers that have just died, although the catalog drops them within
+ * seconds.
  */
 export const unreachableReportMs = 8_000;
 
-/** Bytes that wait in a link until the end of a turn, at most: somewhat less than four TLS records. */
+/**
+ * The most bytes that a link holds back until the end of an event loop turn: a little less than
+ * four TLS records.
+ */
 export const coalesceBytesMax = 65_000;
 
-/** Bytes that waiting frames are copied together to, at most. Copies of longer ones are work for the collector. */
+/**
+ * Waiting frames are copied into one buffer up to this size. Larger copies would burden the garbage
+ * collector.
+ */
 export const joinedFramesBytesMax = 8 * 1024;
 
 /** Bytes that may wait in a link. A link that needs more is closed as `overloaded`. */
@@ -94,7 +122,7 @@ export const linkCloseTimeoutMs = 5_000;
 /** The delays between attempts to replace a relayed connection with a direct connection. */
 export const upgradeBackoff = { firstMs: 2_400, longestMs: 300_000, jitter: 1 / 3 } as const;
 
-/** Limits of the question whether others can dial a node. */
+/** Limits of the check whether other nodes can dial this node. */
 export const reachabilityLimits = {
   /** Peers that are asked. One may be in the same local network, which says nothing of others. */
   asksMax: 4,
@@ -116,10 +144,13 @@ export const holePunchingLimits = {
   peersMax: 8,
 } as const;
 
-/** Hexadecimal digits of a secret at least: 128 random bits cannot be guessed. */
+/** The minimum length of a secret, in hexadecimal digits. 128 random bits cannot be guessed. */
 export const secretDigitsMin = 32;
 
-/** Secrets that a node accepts: the next and the present one, and two that are left over. */
+/**
+ * How many secrets a node accepts: the current secret, the next secret, and two that are left over
+ * from earlier rotations.
+ */
 export const secretsMax = 4;
 
 /** Limits of what a node spends on its diagnostics. */
@@ -149,13 +180,15 @@ export const diagnosticsLimits = {
   answersShareMax: 0.02,
   answersBurstMs: 50,
   /**
-   * The cost of an answer beside the measured work, ms: to read the request, to encrypt and to
-   * write. Measured: ten greedy clients took twice what was seen of them, 200 answers a second.
+   * The cost of an answer beyond the measured work, in milliseconds: reading the request,
+   * encrypting and writing. We measured that ten greedy clients, at 200 answers a second, cost
+   * twice their measured work.
    */
   answerOverheadMs: 0.2,
   /**
-   * The work of one answer counts for no more, ms: what looks more expensive is mostly a process
-   * that did not get the CPU, and expensive sections have a limit of their own.
+   * The most that one answer is charged, in milliseconds. An answer that seems more expensive
+   * usually means that the process did not get the CPU, and expensive sections have their own
+   * limit.
    */
   answerCostMaxMs: 5,
   /** A client that asks too much is told so after this long, ms: an answer at once would invite more. */
@@ -168,8 +201,8 @@ export const diagnosticsLimits = {
 export const decidingMsMax = 10_000;
 
 /**
- * Answers of an asynchronous rule about peers that are kept. Too small: in a network of more members, they are asked
- * about anew all the time, and disconnected meanwhile.
+ * How many answers of an asynchronous rule are cached. In a network with more peers than this, the
+ * rule is asked again all the time, and the peers are disconnected while it decides.
  */
 export const decisionsMax = 65_536;
 
@@ -180,8 +213,8 @@ export const refusalEvents = { perSecond: 1, burst: 50 } as const;
 export const ruleReports = { perSecond: 0.1, burst: 10 } as const;
 
 /**
- * Interval at which what peers were allowed is reviewed, ms: time passes without an event, and what has expired must
- * end within a second.
+ * How often the gate reviews what it has allowed, in milliseconds. Expiry causes no event, and
+ * access must end within a second of it.
  */
 export const reviewIntervalMs = 500;
 

@@ -12,8 +12,9 @@
 export const frameHeaderBytes = 4;
 
 /**
- * The kinds of frames. `data`: bytes in the protocol's own format; `message`: CBOR; `close`: a reason;
- * `moved`: the channel on which the sender continues.
+ * The kinds of frames. A `data` frame has bytes in the protocol's own format, a `message` frame has
+ * CBOR, a `close` frame has a reason, and a `moved` frame names the channel on which the sender
+ * continues.
  */
 export const frameKinds = { data: 0, message: 1, close: 2, moved: 3 } as const;
 
@@ -85,8 +86,11 @@ export class FrameReader {
   }
 
   /**
-   * Reads a chunk. Returns `too-long`, from then on, at the first frame that is; the frames before it were delivered.
-   * `copied`: all bytes of the chunk belong to frames that are split between chunks, and the chunk is needed no more.
+   * Reads a chunk, and passes its complete frames to `sink`.
+   *
+   * @returns `too-long` from the first frame that exceeds its limit onwards. The frames before it
+   * were delivered. `copied` if all bytes of the chunk belong to frames that span several chunks,
+   * so the chunk is no longer needed. Otherwise `kept`.
    */
   push(chunk: Uint8Array, sink: FrameSink): "copied" | "kept" | "too-long" {
     let offset = 0;
@@ -137,7 +141,10 @@ export class FrameReader {
     this.#partialBytes = available;
   }
 
-  /** Completes the frame. Returns the number of bytes taken from the chunk, -1 where it is too long. */
+  /**
+   * Continues the incomplete frame. Returns the number of bytes taken from the chunk, or -1 if the
+   * frame is too long.
+   */
   #continue(chunk: Uint8Array, sink: FrameSink): number {
     let taken = 0;
     for (;;) {

@@ -370,8 +370,8 @@ export interface NodeHandle {
    * @throws The storage's error if a storage fails to close.
    * @example
    * ```ts
-   * // `docker stop` kills the process 10 seconds after SIGTERM.
-   * process.once("SIGTERM", () => node.close({ timeoutMs: 8_000 }));
+   * // In a SIGTERM handler. `docker stop` kills the process after 10 seconds.
+   * await node.close({ timeoutMs: 8_000 });
    * ```
    */
   close(options?: CloseOptions): Promise<void>;

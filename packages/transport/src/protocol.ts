@@ -8,19 +8,22 @@ import {
   type PeerId,
 } from "@mosaik/primitives";
 
-/** The reason for which a link ended. */
+/** Why a link ended. */
 export interface CloseReason {
   /** The number that is sent over the wire. */
   readonly code: number;
-  /** The name of the code; `unknown` where the protocol does not have it. */
+  /** The name of the code, or `unknown` if the protocol does not define it. */
   readonly name: string;
-  /** Details, at most 256 bytes. */
+  /** A description of at most 256 bytes. */
   readonly text: string;
-  /** The end that closed the link. `transport`: neither, the connection was lost. */
+  /** Which end closed the link. `transport` means that neither did, and the connection was lost. */
   readonly by: "local" | "remote" | "transport";
 }
 
-/** The reasons that all protocols have. Services define their own from 100 on, and never reuse a number. */
+/**
+ * The close reasons that all protocols share. A protocol numbers its own reasons from 100, and must
+ * never reuse a number.
+ */
 export const commonReasons = {
   done: 0,
   cancelled: 1,
@@ -42,12 +45,12 @@ export const commonReasons = {
 /** The name of a reason that all protocols have. */
 export type CommonReason = keyof typeof commonReasons;
 
-/** The reasons of a protocol beside the common ones: names and numbers. */
+/** The close reasons that a protocol adds to the common reasons: their numbers, by name. */
 export type ReasonTable = Readonly<Record<string, number>>;
 
-/** A typed protocol between two peers. */
+/** A typed protocol between two peers. Create it with {@link defineProtocol}. */
 export interface Protocol<Value, Reasons extends ReasonTable = ReasonTable> {
-  /** The id on the wire of the newest version: `/mosaik/<name>/<version>`. */
+  /** The id of the newest version on the wire: `/mosaik/<name>/<version>`. */
   readonly id: string;
   /** The newest version that this end speaks. */
   readonly version: number;
@@ -55,11 +58,11 @@ export interface Protocol<Value, Reasons extends ReasonTable = ReasonTable> {
   readonly ids: readonly string[];
   /** The type of its messages. */
   readonly message: MessageDefinition<Value>;
-  /** Larger data frames are neither sent nor accepted. */
+  /** The maximum size of a data frame, in bytes. Larger frames are neither sent nor accepted. */
   readonly dataBytesMax: number;
-  /** True where links may run through a relay that limits bytes or time. */
+  /** True if links may run through a relay that limits bytes or time. */
   readonly runOnLimitedConnection: boolean;
-  /** Its own close reasons. */
+  /** The protocol's own close reasons. */
   readonly reasons: Reasons;
 }
 
@@ -72,15 +75,18 @@ export interface ProtocolOptions<Value, Reasons extends ReasonTable> {
   readonly version: number;
   /** The oldest version that is still spoken; `link.version` tells which version a link uses. Default: `version`. */
   readonly oldest?: number;
+  /** The type of the protocol's messages, from `defineMessage()`. */
   readonly message: MessageDefinition<Value>;
-  /** Default: 0, no data frames. */
+  /**
+   * The maximum size of a raw data frame, in bytes. Default: 0, so the protocol has no data frames.
+   */
   readonly dataBytesMax?: number;
   /**
-   * Allows links to run through a relay that limits bytes or time, because they send little.
-   * Default: `false`, links need another connection.
+   * Allows links to run through a relay that limits bytes or time. Set it only for protocols that
+   * send little. Default: `false`.
    */
   readonly runOnLimitedConnection?: boolean;
-  /** Default: none of its own. */
+  /** Additional close reasons, by name, with numbers from 100 to 65535. Default: none. */
   readonly reasons?: Reasons;
 }
 
@@ -94,21 +100,20 @@ const protocolOptions: OptionNames<ProtocolOptions<never, never>> = {
 };
 
 /**
- * Declares a protocol: length-framed messages of one schema, optionally beside frames of raw data.
+ * Defines a protocol for a service of your own. A protocol carries messages of one schema, and
+ * optionally frames of raw data. Serve it with {@link ServiceContext.serve}, and connect to it with
+ * {@link ServiceContext.open}.
  *
- * @throws `RangeError` where the name is not lower-case words, where `oldest` is later than `version`, or
+ * @throws `RangeError` if the name is not lower-case words, `oldest` is greater than `version`, or
  * the number of a reason is not from 100 to 65535.
  * @example
  * ```ts
- * import { defineMessage } from "@mosaik/primitives";
- * import { defineProtocol } from "@mosaik/transport";
- * import * as v from "valibot";
+ * import { defineMessage, defineProtocol } from "mosaik/advanced";
  *
- * const Echo = defineProtocol("example/echo", {
+ * const Echo = defineProtocol("shop/echo", {
  *   version: 1,
- *   message: defineMessage("echo", { bytesMax: 1024, schema: v.string() }),
+ *   message: defineMessage("echo", { bytesMax: 1024, schema: z.string() }),
  * });
- * console.log(Echo.id); // /mosaik/example/echo/1
  * ```
  */
 export function defineProtocol<Value, const Reasons extends ReasonTable = Record<never, number>>(
@@ -148,52 +153,66 @@ export function versionOf(id: string): number {
 }
 
 /**
- * A link: ordered messages and data frames of one protocol, in both directions. Its listener is called
- * synchronously, in order, and never after `closed`.
+ * A two-way channel to a peer that carries the messages and data frames of one protocol, in order.
+ * Its listener is called synchronously, and never after `closed`.
  */
 export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
   /** The authenticated peer at the other end. */
   readonly peer: PeerId;
   /** The version of the protocol: the newest that both ends speak. */
   readonly version: number;
-  /** Smoothed round-trip time of the connection under it, milliseconds. */
+  /** The smoothed round-trip time of the underlying connection, in milliseconds. */
   readonly rttMs: number;
-  /** The end that opened it. */
+  /** `outbound` if this node opened the link, and `inbound` if the peer did. */
   readonly direction: "inbound" | "outbound";
-  /** True while the buffers are full: wait for `drained` before sending large amounts. */
+  /**
+   * True while the send buffers are full. This is the link's backpressure: wait for `drained`
+   * before you send much more.
+   */
   readonly full: boolean;
   /** True once the link has ended. */
   readonly closed: boolean;
   /**
-   * Sends a message. Messages of one turn of the event loop are sent together. Always accepted;
-   * returns `false` where the buffers are full now. Ignored once the link has ended.
+   * Sends a message. Messages from one turn of the event loop are sent together. After the link has
+   * ended, it does nothing.
    *
-   * @throws `TOO_LARGE`.
+   * @returns `false` if the buffers are now full. The message is accepted all the same, but a link
+   * with more than 16 MiB waiting is closed as `overloaded`.
+   * @throws `TOO_LARGE` if the message exceeds the `bytesMax` of its definition.
    */
   send(value: Value): boolean;
   /**
-   * Sends data frames with their headers (see `writeFrameHeader`). Several links may share the bytes,
-   * which must not change afterwards, or not before the call of `sent`: the link has written them and
-   * reads them no more. Not every link calls it. The frame of a message may come before them, which
-   * saves a write. Otherwise like `send`.
+   * Like {@link send}, but sends data frames that already have their headers (see
+   * `writeFrameHeader`). The frame of a message may precede them, which saves a write.
+   *
+   * @param frames - Several links may share these bytes. Do not change them until `sent` has been
+   * called.
+   * @param sent - Called when the link no longer reads the bytes. Not every link calls it.
    */
   sendData(frames: Uint8Array, sent?: () => void): boolean;
-  /** Sets the listener; called once, in the turn in which the link was opened or accepted. */
+  /**
+   * Sets the listener. Call it once, in the same turn of the event loop in which the link was
+   * opened or accepted.
+   */
   listen(listener: LinkListener<Value>): void;
-  /** Sends everything that waits and the reason, then ends the link. Idempotent. */
+  /**
+   * Sends everything that is waiting, followed by the reason, and then ends the link. Calling it
+   * again does nothing.
+   */
   close(reason?: CommonReason | (keyof Reasons & string), text?: string): void;
 }
 
 /** The callbacks of a link. */
 export interface LinkListener<Value> {
-  /** A message arrived. */
+  /** Called for each message that arrives. */
   message(value: Value): void;
   /**
-   * `count` complete data frames arrived, one after the other in `frames`, each with its 4-byte header
-   * (see `frameLength`). Without this callback, data frames are a protocol violation.
+   * Called when `count` complete data frames have arrived. They lie one after another in `frames`,
+   * each with its 4-byte header (see `frameLength`). Without this callback, a data frame is a
+   * protocol violation.
    */
   data?(frames: Uint8Array, count: number): void;
-  /** The buffers have room again, after a send that returned `false`. */
+  /** Called when the buffers have room again after a send returned `false`. */
   drained?(): void;
   /**
    * The connection under the link has timed out, at this end or at the other: the peer is gone, or one of the two
@@ -204,7 +223,7 @@ export interface LinkListener<Value> {
    * Default: the link ends as `lost`.
    */
   retired?(silentMs: number): boolean;
-  /** The link has ended. Called exactly once, also after our own `close`. */
+  /** Called exactly once when the link has ended, even if this node closed it. */
   closed(reason: CloseReason): void;
 }
 

@@ -32,9 +32,11 @@ function hasPattern(secret: string): boolean {
 }
 
 /**
- * The secrets of a network: one, or several in a list or a line each.
+ * Checks the secrets of a network and returns them as a list. They may be given as a list, or as a
+ * string with one secret per line.
  *
- * @throws `RangeError` where one was not generated, or there are too many; the message does not have them.
+ * @throws `RangeError` if a secret does not look generated, or there are more than 4. The message
+ * never contains a secret.
  */
 export function checkSecrets(given: string | readonly string[] | undefined): readonly string[] {
   const texts = given === undefined ? [] : [given].flat();

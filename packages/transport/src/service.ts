@@ -16,17 +16,20 @@ import type { Diagnostics } from "./diagnostics/diagnostics.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
 
-/** A running part of a node: streams, discovery, or one of your own. */
+/** A running part of a node, such as streams, discovery or a service of your own. */
 export interface Service {
   /** True once the service can work with other nodes. `composeNode` with `joinWithinMs` waits for it. */
   readonly ready?: Watch<boolean>;
-  /** Closes the service and everything it started. Idempotent. */
+  /** Closes the service and everything that it started. It must be safe to call twice. */
   close(): Promise<void>;
 }
 
-/** A factory of a service; `Dependencies` are the other services of the node that it is given. */
+/**
+ * Creates a service when a node starts. `Dependencies` are the other services of the node that it
+ * needs.
+ */
 export interface ServiceFactory<Self extends Service, Dependencies extends object = object> {
-  /** The package that it comes from, for diagnostics. */
+  /** The package that provides the service. It is shown in diagnostics. */
   readonly package?: { readonly name: string; readonly version: string };
   /** The names of the services that it depends on. */
   readonly dependencies: readonly (keyof Dependencies & string)[];
@@ -34,18 +37,31 @@ export interface ServiceFactory<Self extends Service, Dependencies extends objec
   create(context: ServiceContext, dependencies: Dependencies): Self | Promise<Self>;
 }
 
-/** The surroundings of a service: ports only, no type of any library. */
+/** What a node gives to each of its services: its identity, clock, logger and connections. */
 export interface ServiceContext {
+  /** The id of the network. */
   readonly network: NetworkId;
   /** The id of this node. */
   readonly peer: PeerId;
+  /** The key pair of this node, for signing. */
   readonly identity: Identity;
+  /** Verifies the signatures of peers. */
   readonly ed25519: Ed25519;
+  /**
+   * The clock and timers. Use them instead of the global functions, so that the service also runs
+   * on virtual time.
+   */
   readonly clock: Clock;
+  /** The source of randomness, which is seeded in simulations. */
   readonly random: Random;
+  /** A logger that is named after the service. */
   readonly log: Logger;
+  /** Records the metrics of the service. */
   readonly meter: Meter;
-  /** It is missing unless the node has `telemetry`, so that tracing costs nothing while it is off. */
+  /**
+   * Records spans. It is `undefined` unless the node has `telemetry`, so that tracing costs nothing
+   * while it is off.
+   */
   readonly tracer?: Tracer | undefined;
   /** The diagnostics of this node, to which the service adds its own. */
   readonly diagnostics: Diagnostics;
@@ -53,17 +69,20 @@ export interface ServiceContext {
   readonly signal: AbortSignal;
   /** Lets the service finish its work when the node closes, within the node's deadline. */
   readonly lifecycle: Lifecycle;
-  /** Seed addresses, invites resolved. */
+  /** The addresses of the seeds. Invites have been replaced by their addresses. */
   readonly seeds: readonly string[];
   /** The tags given to `composeNode`. */
   readonly tags: readonly string[];
   /** The tickets given to `composeNode`. */
   readonly tickets: readonly string[];
-  /** Shows tickets to the connected peers, now and later, in place of those before. */
+  /**
+   * Sets the tickets that this node shows to its current and future peers, replacing the previous
+   * list.
+   */
   showTickets(tickets: readonly string[]): void;
   /** Decides what peers may do. */
   readonly gate: Gate;
-  /** The revocations that this node obeys, as text. */
+  /** The revocations that this node enforces, each as a line of text. */
   readonly revocations: Watch<readonly string[]>;
   /** True for a ticket that an authority of the network has revoked. */
   isRevoked(ticket: string): boolean;
@@ -71,16 +90,18 @@ export interface ServiceContext {
   readonly addresses: Watch<readonly string[]>;
   /** The connected peers. */
   readonly connections: Watch<ReadonlyMap<PeerId, ConnectionInfo>>;
-  /** The network coordinate of this node, from which it knows how far others are. */
+  /**
+   * The network coordinates of this node, from which round-trip times to other nodes are estimated.
+   */
   readonly coordinates: Coordinates;
   /**
-   * Calls `lost` when the last connection to a peer has ended, with the reason: `idle`, `going-away`
-   * and the like were intended; `lost` and `timeout` were not.
+   * Calls `lost` when the last connection to a peer has ended. The reasons `lost` and `timeout`
+   * indicate a failure. Others, such as `idle` and `going-away`, were intended.
    */
   onDisconnect(lost: (peer: PeerId, reason: CloseReason) => void): Disposable;
   /**
-   * Calls `found` with addresses of a possible peer that the transport discovered (mDNS), or, with `isSeed`, of one
-   * that the program has connected to (`node.connect()`).
+   * Calls `found` with the addresses of a possible peer that mDNS has found. `isSeed` is true if
+   * the addresses come from `node.connect()` instead.
    */
   onDiscovered(found: (addresses: readonly string[], isSeed: boolean) => void): Disposable;
   /** True if the transport looks for peers by itself (mDNS), so that a node without seeds may not be alone. */
@@ -88,28 +109,35 @@ export interface ServiceContext {
   /** True for an address with a DNS name that may stand for several nodes: see {@link resolve}. */
   isName(address: string): boolean;
   /**
-   * Resolves an address with a DNS name to those that it stands for now.
+   * Resolves an address with a DNS name to the addresses that it currently stands for.
    *
-   * @throws `UNAVAILABLE`.
+   * @throws `UNAVAILABLE` if the name cannot be resolved.
    */
   resolve(address: string): Promise<readonly string[]>;
-  /** Calls `exiting` when the page of this node is closed: in that turn, the node can still send. */
+  /**
+   * In a browser, calls `exiting` when the page is closed. The node can still send during that
+   * call.
+   */
   onExit(exiting: () => void): Disposable;
-  /** Sets the addresses at which a peer can be reached; replaces the former ones. */
+  /** Sets the addresses at which a peer can be dialled, replacing its previous addresses. */
   setAddresses(peer: PeerId, addresses: readonly string[]): void;
   /**
-   * Serves a protocol. Links come from peers that were admitted to the network only.
+   * Serves a protocol until you dispose of the result. Only peers that were admitted to the network
+   * can open links.
    *
-   * @throws `RangeError` where the protocol is served already.
+   * @throws `RangeError` if the protocol is already being served.
    */
   serve<Value, Reasons extends ReasonTable>(
     protocol: Protocol<Value, Reasons>,
     accept: (link: Link<Value, Reasons>) => void,
   ): Disposable;
   /**
-   * Opens a link to a peer, connecting first where there is no connection; to this node itself, too.
+   * Opens a link to a peer, and connects to the peer first if necessary. The peer may be this node
+   * itself.
    *
-   * @throws MosaikError; the reason of `signal` when it aborts.
+   * @throws `UNAVAILABLE` if the peer cannot be reached, `UNSUPPORTED` if it does not serve the
+   * protocol, or another `MosaikError` if it refuses the connection.
+   * @throws The reason of `signal` if it aborts.
    */
   open<Value, Reasons extends ReasonTable>(
     protocol: Protocol<Value, Reasons>,
@@ -117,41 +145,56 @@ export interface ServiceContext {
     options?: { readonly signal?: AbortSignal },
   ): Promise<Link<Value, Reasons>>;
   /**
-   * Connects to an address and returns the id of the peer there, which is this node's own id if the address leads here.
+   * Connects to an address and returns the id of the peer there. If the address leads to this node,
+   * it returns this node's own id.
    *
-   * @throws MosaikError; the reason of `signal` when it aborts.
+   * @throws `UNAVAILABLE` if nobody answers, or another `MosaikError` if the peer refuses the
+   * connection.
+   * @throws The reason of `signal` if it aborts.
    */
   connect(address: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
 }
 
-/** The network coordinate of a node: `estimateRoundTripMs` of it and another one is the round-trip time. */
+/**
+ * The network coordinates of a node. `estimateRoundTripMs` turns the coordinates of two nodes into
+ * their round-trip time.
+ */
 export interface Coordinates {
-  /** The coordinate now; `undefined` until enough round trips were measured. */
+  /** The current coordinate, or `undefined` until enough round trips have been measured. */
   readonly settled: NetworkCoordinate | undefined;
-  /** True if estimates that others make from an earlier coordinate, or without one, are notably wrong by now. */
+  /**
+   * True if the node has moved so far from an earlier coordinate that estimates based on it are
+   * noticeably wrong. Pass `undefined` if peers have no coordinate of this node yet.
+   */
   isOutdated(earlier: NetworkCoordinate | undefined): boolean;
 }
 
-/** Facts about a connection to a peer. */
+/** A connection to a peer, as listed in `node.connections`. */
 export interface ConnectionInfo {
+  /** The id of the peer. */
   readonly peer: PeerId;
+  /** `outbound` if this node dialled, and `inbound` if the peer did. */
   readonly direction: "inbound" | "outbound";
   /** The address at the other end, as a multiaddr. */
   readonly address: string;
-  /** True where the peer has an IP address of this machine. */
+  /** True if the peer has an IP address of this machine. */
   readonly isFromHere: boolean;
-  /** False while the peer does not answer pings: it is busy, or gone. The connection lasts until that is clear. */
+  /**
+   * False while the peer does not answer pings. It is then busy or gone, and the connection stays
+   * open until it is clear which.
+   */
   readonly isResponsive: boolean;
   /** Milliseconds since the peer last sent or answered a ping. At most about 2,000, unless a machine is busy. */
   readonly silentMs: number;
-  /** Smoothed round-trip time (RFC 6298), milliseconds. */
+  /** The smoothed round-trip time (RFC 6298), in milliseconds. */
   readonly rttMs: number;
   /**
-   * How far the peer's wall clock is ahead of ours (behind where negative), milliseconds; exact to half
-   * a round trip. `undefined` before the first ping was answered.
+   * How far the peer's wall clock is ahead of this node's clock, in milliseconds, accurate to half
+   * a round trip. It is negative if the peer is behind, and `undefined` until the first ping has
+   * been answered.
    */
   readonly clockAheadMs: number | undefined;
-  /** Time of its admission, wall-clock milliseconds. */
+  /** When the peer was admitted, in milliseconds since 1970. */
   readonly since: number;
 }
 

@@ -2,9 +2,9 @@ import type { Meter, Tracer } from "@mosaik/primitives";
 
 /** Where one node sends its spans and metrics. If a method throws or rejects, the node logs that and carries on. */
 export interface Telemetry {
-  /** Default: none, so the node neither records spans nor passes traces on. */
+  /** Records spans. Default: none, so the node neither records spans nor propagates traces. */
   readonly tracer?: Tracer | undefined;
-  /** It gets the same numbers as the node's diagnostics. Default: none. */
+  /** Receives the same metrics as the node's diagnostics. Default: none. */
   readonly meter?: Meter | undefined;
   /** Called once, when the node has closed. */
   close?(): void;

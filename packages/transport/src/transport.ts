@@ -12,9 +12,9 @@ import type { Diagnostics } from "./diagnostics/diagnostics.ts";
 import type { ServiceContext } from "./service.ts";
 
 /**
- * The transport port: authenticated, encrypted connections that carry many channels.
- * Adapters: `@mosaik/transport/libp2p`, `@mosaik/transport/memory`. Each passes
- * `@mosaik/transport/conformance`.
+ * The interface that a transport implements: authenticated, encrypted connections that each carry
+ * many channels. `@mosaik/transport/libp2p` and `@mosaik/transport/memory` implement it. Test your
+ * own implementation with `@mosaik/transport/conformance`.
  */
 export interface Transport {
   /** True if it looks for peers by itself (mDNS), and reports them to {@link TransportListener.discovered}. */
@@ -24,34 +24,40 @@ export interface Transport {
   /** The addresses of this node, as multiaddrs without its id. */
   readonly addresses: Watch<readonly string[]>;
   /**
-   * Starts to listen for connections, and calls `listener` from now on.
+   * Starts listening for connections, and reports them to `listener`.
    *
-   * @throws `LISTEN_FAILED`.
+   * @throws `LISTEN_FAILED` if it cannot listen on an address.
    */
   start(listener: TransportListener): Promise<void>;
   /**
-   * Checks the form of an address to dial, without dialling it.
+   * Checks the syntax of an address without dialling it.
    *
-   * @throws `INVALID_CONFIG`.
+   * @throws `INVALID_CONFIG` if the address is malformed.
    */
   checkAddress(address: string): void;
-  /** The DNS names among addresses, if the transport knows any. */
+  /**
+   * Resolves addresses that contain DNS names. It is absent if the transport has no such addresses.
+   */
   readonly names?: AddressNames | undefined;
   /**
-   * Watches whether others can dial this node, and uses relays if they cannot. Absent where a node is never dialled, so
-   * that pages do not load it.
+   * Watches whether others can dial this node, and uses relays if they cannot. It is absent in
+   * browsers, which are never dialled and so need not load this code.
    */
   watchReachability?(ports: ReachabilityPorts): Promise<ReachabilityWatch> | undefined;
-  /** Serves a protocol: its inbound channels are passed to the listener. Others are refused. */
+  /**
+   * Serves a protocol, so that its inbound channels are passed to the listener. Channels of other
+   * protocols are refused.
+   */
   serve(protocol: string, options?: ProtocolTraits): Disposable;
   /**
-   * Creates a new connection, whether or not there is one. The addresses are tried in turn. The listener
-   * is not called for it.
+   * Creates a new connection, even if there already is a connection to the peer. It tries the
+   * addresses in turn, and does not report the result to the listener.
    *
-   * @throws `UNAVAILABLE` with the detail `unreachable`, also where the peer at the address is not
-   * `target.peer`. Its `data.attempts` has the `address`, the `reason` and the `outcome` (`refused`, `silent` or
-   * `other`) of each address. `INVALID_CONFIG` where no address is of a known form; `CLOSED`; the
-   * reason of `signal` when it aborts.
+   * @throws `UNAVAILABLE` with the detail `unreachable` if nobody answers, or a peer other than
+   * `target.peer` does. `data.attempts` lists the `address`, the `reason` and the `outcome`
+   * (`refused`, `silent` or `other`) of each attempt.
+   * @throws `INVALID_CONFIG` if no address has a known form.
+   * @throws `CLOSED` if the transport is closed, or the reason of `signal` if it aborts.
    */
   dial(target: DialTarget, options: { readonly signal: AbortSignal }): Promise<Connection>;
   /** Ends all connections and stops listening. Idempotent. */
@@ -70,36 +76,52 @@ export interface ReachabilityPorts {
 
 /** A running watch of {@link Transport.watchReachability}. */
 export interface ReachabilityWatch {
-  /** True while a peer was asked to dial this node: such a connection has no other use. */
+  /**
+   * True while the peer has been asked to dial this node as a test. Such a connection is used for
+   * nothing else.
+   */
   isTrial(peer: PeerId): boolean;
   /**
-   * Creates a direct connection to a peer that is connected through a relay, where the NATs of both let them dial each
-   * other at the same time. Resolves with `undefined` if they do not, and at the end that leaves it to the other.
+   * Tries hole punching: replaces a relayed connection with a direct connection by letting both
+   * peers dial at the same time. Resolves with `undefined` if their NATs do not allow it, and also
+   * at the end that is not the initiator.
    */
   punch(peer: PeerId): Promise<Connection | undefined>;
   close(): void;
 }
 
-/** One of two dials at the same time: each is let in by the other node's NAT as the answer to that node's own dial. */
+/**
+ * One of the two simultaneous dials of hole punching. Each NAT lets the other node's dial in,
+ * because it looks like the answer to its own node's dial.
+ */
 export interface SimultaneousDial {
   readonly peer: PeerId;
-  /** The address at which the NAT of the peer lets it appear. */
+  /** The public address that the peer's NAT has given it. */
   readonly address: string;
-  /** The connected peer to which this node appears where the other one dials it: its local port is used again. */
+  /**
+   * The connected peer that observed this node's public address. The dial reuses the local port of
+   * that connection.
+   */
   readonly seenBy: PeerId;
-  /** True at one end, which gets the connection. At the other end, the listener of the transport does. */
+  /**
+   * True at the end whose dial returns the connection. At the other end, the transport's listener
+   * receives it.
+   */
   readonly isInitiator: boolean;
 }
 
-/** Relays: nodes through which others are reached that cannot be dialled. */
+/** Controls relays, which forward traffic to nodes that cannot be dialled. */
 export interface RelayControl {
-  /** True if this node uses relays when it cannot be dialled; otherwise its options say what it does. */
+  /**
+   * True if this node starts using relays by itself when it cannot be dialled. False if its options
+   * decide.
+   */
   readonly isAutomatic: boolean;
-  /** Lets this node relay for peers of the network. Returns `false` where its options forbid it. */
+  /** Lets this node act as a relay for its peers. Returns `false` if its options forbid that. */
   offer(): Promise<boolean>;
   /**
-   * Sets what is called when this node has relayed as many bytes as it may, with the peers whose relayed connections it
-   * closes.
+   * Registers the function to call when this relay has used up its bytes for the hour. It receives
+   * the peers whose relayed connections are being closed.
    */
   onExhausted(exhausted: (ends: readonly PeerId[], resumesInMs: number) => void): void;
   /** Makes this node reachable through a connected peer that relays. */
@@ -111,9 +133,9 @@ export interface AddressNames {
   /** True for an address with a name that may stand for several nodes. */
   isName(address: string): boolean;
   /**
-   * The addresses that it stands for now, at least one.
+   * Returns the addresses that the name currently stands for, at least one.
    *
-   * @throws `UNAVAILABLE` with the detail `unreachable`.
+   * @throws `UNAVAILABLE` with the detail `unreachable` if the name cannot be resolved.
    */
   resolve(address: string): Promise<readonly string[]>;
 }
@@ -122,13 +144,16 @@ export interface AddressNames {
 export interface ProtocolTraits {
   /** Allows channels to run through a relay that limits bytes or time. Default: `false`. */
   readonly runOnLimitedConnection?: boolean;
-  /** Serves peers that are not admitted yet. Default: `false`, they are told that this node does not speak it. */
+  /**
+   * Serves peers that have not been admitted yet. Default: `false`, so they are told that this node
+   * does not speak the protocol.
+   */
   readonly beforeAdmission?: boolean;
 }
 
 /** The target of a dial. */
 export interface DialTarget {
-  /** The peer that must answer. Default: any. */
+  /** The peer that must answer. Default: any peer. */
   readonly peer?: PeerId | undefined;
   /** Multiaddrs, `host:port` or `ws://` URLs. */
   readonly addresses: readonly string[];
@@ -144,7 +169,10 @@ export interface TransportListener {
   opened(connection: Connection, channel: Channel): void;
   /** The transport has discovered addresses of possible peers (mDNS). */
   discovered(addresses: readonly string[]): void;
-  /** The page of this node is closed in this turn. What is sent now may still arrive. */
+  /**
+   * The browser is closing the page in this turn of the event loop. What is sent now may still
+   * arrive.
+   */
   exiting?(): void;
   /**
    * Ensures an admitted connection to a relay, through which another peer is to be dialled. Without this
@@ -162,15 +190,19 @@ export interface Connection {
   readonly direction: "inbound" | "outbound";
   /** The address at the other end, as a multiaddr. */
   readonly address: string;
-  /** True where the other end has an IP address of this machine. */
+  /** True if the other end has an IP address of this machine. */
   readonly isFromHere?: boolean;
-  /** True where it is in use without channels, for a reservation at a relay: it is not idle then. */
+  /**
+   * True if the connection holds a reservation at a relay, so it is not idle even without channels.
+   */
   readonly inUse?: boolean;
-  /** True where it runs through a relay, and another dial may give a direct connection. */
+  /**
+   * True if the connection runs through a relay, and another dial might give a direct connection.
+   */
   readonly upgradable?: boolean;
   /**
-   * Called once, when the peer was admitted to the network. Until then a transport may serve it no more than the
-   * protocols that are for others too.
+   * Called once, when the peer has been admitted to the network. Until then, the transport should
+   * serve it only the protocols that have `beforeAdmission`.
    */
   admitted(): void;
   /** Called if the node counts the connection as lost, but keeps it open until its last channels have ended. */
@@ -185,7 +217,10 @@ export interface Connection {
     protocol: string,
     options: ProtocolTraits & { readonly signal: AbortSignal },
   ): Promise<Channel>;
-  /** Calls `closed` once, when the connection has ended for any reason; at once where it has. */
+  /**
+   * Calls `closed` once when the connection has ended for any reason, or immediately if it has
+   * already ended.
+   */
   onClose(closed: () => void): void;
   /** Sends everything that was written, then ends the connection and its channels. Idempotent. */
   close(): Promise<void>;
@@ -200,12 +235,17 @@ export interface Channel {
   /** True while the buffers are full: wait for `drained` before writing more. */
   readonly full: boolean;
   /**
-   * Writes bytes, which must not change afterwards, or not before the call of `sent`: they are read no
-   * more. A channel that cannot tell never calls it. Returns `false` where the buffers are full now; the
-   * bytes are sent all the same. Ignored once the channel has ended.
+   * Writes bytes. After the channel has ended, it does nothing.
+   *
+   * @param bytes - Do not change them until `sent` has been called.
+   * @param sent - Called when the channel no longer reads the bytes. A channel that cannot tell
+   * never calls it.
+   * @returns `false` if the buffers are now full. The bytes are sent all the same.
    */
   write(bytes: Uint8Array, sent?: () => void): boolean;
-  /** Sets the listener; called once. Bytes that arrived before are delivered to it. */
+  /**
+   * Sets the listener, which also receives the bytes that have already arrived. Call it only once.
+   */
   listen(listener: ChannelListener): void;
   /** Sends everything that was written, then ends the channel at both ends. Idempotent. */
   end(): void;
@@ -216,17 +256,21 @@ export interface Channel {
 /** The callbacks of a channel. None is called after `ended`. */
 export interface ChannelListener {
   /**
-   * Bytes arrived. They do not change afterwards, unless the listener returns `copied`: it has copied what it needs of
-   * them, and their memory may be freed at once. Any other value, or none, means nothing.
+   * Called when bytes arrive. They stay unchanged, unless the listener returns `"copied"` to say
+   * that it has copied what it needs and that their memory may be freed. Any other result is
+   * ignored.
    */
   received(bytes: Uint8Array): unknown;
   /** The buffers have room again, after a `write` that returned `false`. */
   drained(): void;
-  /** The channel has ended: by the other end, by a lost connection, or after our own `end` or `abort`. */
+  /**
+   * Called when the channel has ended, whether the other end closed it, the connection was lost, or
+   * this end called `end` or `abort`.
+   */
   ended(): void;
 }
 
-/** The surroundings of a transport. */
+/** What a node gives to its transport. */
 export interface TransportContext {
   readonly network: NetworkId;
   readonly identity: Identity;
@@ -235,7 +279,10 @@ export interface TransportContext {
   readonly log: Logger;
   /** False if the network has no secret, so that anyone who reaches the node can join. Default: true. */
   readonly isProtected?: boolean;
-  /** False if the node was given no seed: a transport that can look for other nodes does so. Default: true. */
+  /**
+   * False if the node has no seeds. A transport that can search for other nodes should then do so.
+   * Default: true.
+   */
   readonly hasSeeds?: boolean;
   /** The diagnostics of the node, to which the transport adds its own. Default: none. */
   readonly diagnostics?: Diagnostics;
@@ -243,13 +290,15 @@ export interface TransportContext {
   readonly meter?: Meter;
 }
 
-/** A factory of transports, for `composeNode({ transport })`. */
+/**
+ * Creates the transport of a node when the node starts. Pass it as `composeNode({ transport })`.
+ */
 export type TransportFactory = (context: TransportContext) => Transport | Promise<Transport>;
 
 /** The path of a connection: direct, through a relay, or direct by WebRTC (with a relay for signalling). */
 export type ConnectionPath = "direct" | "relay" | "webrtc";
 
-/** The path of a connection, from its address. */
+/** Tells the path of a connection from its address. */
 export function pathOf(address: string): ConnectionPath {
   if (/\/webrtc(\/|$)/.test(address)) return "webrtc";
   return address.includes("/p2p-circuit") ? "relay" : "direct";

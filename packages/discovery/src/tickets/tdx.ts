@@ -1,3 +1,10 @@
+/**
+ * Remote attestation with Intel TDX. Pass {@link tdxVerifier} to `attestedPeers()` to allow only the peers that run
+ * known software in a confidential virtual machine.
+ *
+ * @module
+ */
+
 import {
   checkOptions,
   checkStrings,
@@ -14,17 +21,20 @@ import type { Certificate } from "pkijs";
 import * as v from "valibot";
 import { type EvidenceVerifier, otherPeer } from "./attestation.ts";
 
-/** Measurements of what a virtual machine runs: hashes of 96 hexadecimal digits. Registers that are left out may have any value. */
+/**
+ * The measurements that identify what a virtual machine runs. Each is a hash of 96 hexadecimal
+ * digits. A register that you leave out may have any value.
+ */
 export interface TdxMeasurements {
-  /** Its initial memory: the firmware. */
+  /** The hash of the initial memory, which holds the firmware. */
   readonly mrtd: string;
-  /** Its configuration, such as memory and devices. */
+  /** The hash of the configuration, such as memory and devices. */
   readonly rtmr0?: string;
-  /** Its kernel. */
+  /** The hash of the kernel. */
   readonly rtmr1?: string;
-  /** The arguments of the kernel, and the initial file system. */
+  /** The hash of the kernel's arguments and the initial file system. */
   readonly rtmr2?: string;
-  /** Later events, as programs in it have added them. */
+  /** The hash of later events, which programs in the virtual machine have added. */
   readonly rtmr3?: string;
 }
 
@@ -38,9 +48,9 @@ export type TdxPlatformStatus =
   | "OutOfDateConfigurationNeeded";
 
 /**
- * Collateral: the data that Intel publishes about its machines, signed by Intel, as `getCollateral()` and
- * `getCollateralFromPcs()` of `@phala/dcap-qvl` fetch it. Lists and signatures are bytes or hexadecimal text,
- * certificates are PEM.
+ * The signed data that Intel publishes about its machines. Fetch it with `getCollateral()` or
+ * `getCollateralFromPcs()` from `@phala/dcap-qvl`. Lists and signatures are bytes or hexadecimal
+ * strings, and certificates are in PEM format.
  */
 export interface TdxCollateral {
   readonly pck_crl_issuer_chain: string;
@@ -56,18 +66,25 @@ export interface TdxCollateral {
 
 /** Options of {@link tdxVerifier}. */
 export interface TdxVerifierOptions {
-  /** Measurements of what peers may run: one of these. */
+  /**
+   * The measurements that peers are allowed to have. With a list, a peer must match one of its
+   * entries.
+   */
   readonly measurements: TdxMeasurements | readonly TdxMeasurements[];
   /**
-   * The collateral, or a function that returns it for a quote. It expires after a month at the latest. The function is
-   * called for each check of a peer, so it should keep what it has fetched.
+   * The collateral, or a function that returns the collateral for a quote. Collateral expires after
+   * a month at the latest. The function is called for every check of a peer, so it should cache
+   * what it fetches.
    */
   readonly collateral: TdxCollateral | ((quote: Uint8Array) => Promise<TdxCollateral>);
-  /** The states of machines that are accepted. Default: `UpToDate` only. */
+  /** The platform statuses to accept. Default: only `UpToDate`. */
   readonly statuses?: readonly TdxPlatformStatus[];
-  /** The data of 64 bytes that the quote of a peer must contain. Default: {@link tdxReportData}. */
+  /** Returns the 64 bytes that the quote of a peer must contain. Default: {@link tdxReportData}. */
   readonly reportData?: (peer: PeerId) => Uint8Array;
-  /** The certificate in which trust begins, in DER. Default: that of Intel. Simulators have others. */
+  /**
+   * The root certificate, in DER format. Default: Intel's root certificate. Simulators have their
+   * own.
+   */
   readonly root?: Uint8Array;
 }
 
@@ -87,7 +104,10 @@ const registerNames: OptionNames<TdxMeasurements> = {
   rtmr3: true,
 };
 
-/** The data with which a peer requests its quote, so that no other peer can use it: 64 bytes. */
+/**
+ * Returns the 64 bytes that a peer must pass when it requests its quote. They bind the quote to the
+ * peer, so that no other peer can use it.
+ */
 export function tdxReportData(peer: PeerId): Uint8Array {
   const data = new Uint8Array(64);
   data.set(decodeHex(digest("mosaik/tdx", peer)));
@@ -95,12 +115,13 @@ export function tdxReportData(peer: PeerId): Uint8Array {
 }
 
 /**
- * Verifies quotes of Intel TDX: that a genuine machine of Intel signed them, that none of its certificates is revoked,
- * that it has its updates, and that it runs what is expected for this peer. Node.js only, with the packages
- * `@phala/dcap-qvl`, `pkijs` and `asn1js`, which you install yourself.
+ * Creates a verifier of Intel TDX quotes, to pass to `attestedPeers()`. It checks that a genuine
+ * Intel machine signed the quote for this peer, that none of the machine's certificates is revoked,
+ * that the machine is up to date, and that it has the expected measurements. It works only in
+ * Node.js, and you must install the packages `@phala/dcap-qvl`, `pkijs` and `asn1js`.
  *
- * A quote says what ran when it was made. It does not say that the peer's key is still only there: create the key
- * inside the virtual machine, and never store it elsewhere.
+ * A quote proves what was running when the quote was made. It does not prove that the peer's key
+ * exists nowhere else, so create the key inside the virtual machine and never store it outside.
  *
  * @throws `TypeError` if an option or a register is unknown.
  * @throws `RangeError` if a measurement does not have 96 hexadecimal digits.

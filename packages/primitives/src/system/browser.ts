@@ -1,3 +1,10 @@
+/**
+ * The real clock, randomness and cryptography of a browser. Bundlers pick this version of `@mosaik/primitives/system`
+ * automatically.
+ *
+ * @module
+ */
+
 import { ed25519 as curve } from "@noble/curves/ed25519.js";
 import type { Clock } from "../clock.ts";
 import { encodeId, isId, peerId } from "../ids.ts";
@@ -5,13 +12,17 @@ import type { Ed25519 } from "../keys.ts";
 import type { Random } from "../random.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
-/** The 32-byte SHA-256 of bytes: platforms of browsers have none that answers at once. */
+/**
+ * Computes the 32-byte SHA-256 hash in JavaScript, because browsers have no synchronous
+ * implementation.
+ */
 export { sha256 as systemSha256 } from "../ids.ts";
 
-// By RFC 8032, as OpenSSL does it: no key of small order, no number in two forms.
+// Verifies strictly by RFC 8032, as OpenSSL does: keys of small order and non-canonical numbers are
+// refused.
 const strict = { zip215: false };
 
-/** Ed25519 by `@noble/curves`. */
+/** Ed25519 signatures, implemented with `@noble/curves`. */
 export const ed25519: Ed25519 = {
   identity(secretKey) {
     if (secretKey.byteLength !== 32)
@@ -32,12 +43,15 @@ export const ed25519: Ed25519 = {
   },
 };
 
-/** `getRandomValues` fills no more at once. */
+/** The most bytes that `getRandomValues` fills in one call. */
 const fillBytesMax = 65_536;
 const waiting: (() => void)[] = [];
 let turns: MessagePort | undefined;
 
-/** Creates a port: each message runs the function that waits longest, in a turn of its own. */
+/**
+ * Creates a port on which each message runs the oldest waiting function, in a new turn of the event
+ * loop.
+ */
 function openTurns(): MessagePort {
   const { port1, port2 } = new MessageChannel();
   port1.onmessage = () => waiting.shift()?.();
@@ -56,7 +70,7 @@ export const systemClock: Clock = {
   },
 };
 
-/** Randomness of the browser. */
+/** Cryptographically secure randomness from the browser. */
 export const systemRandom: Random = pooledRandom((bytes) => {
   for (let at = 0; at < bytes.length; at += fillBytesMax) {
     crypto.getRandomValues(bytes.subarray(at, at + fillBytesMax));

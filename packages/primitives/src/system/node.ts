@@ -1,3 +1,10 @@
+/**
+ * The real clock, randomness and cryptography of Node.js. Services receive them through their context instead of
+ * importing them, so that a simulation can replace them.
+ *
+ * @module
+ */
+
 import {
   createPrivateKey,
   createPublicKey,
@@ -25,7 +32,7 @@ const publicEnvelope = decodeHex("302a300506032b6570032100");
 const cachedKeysMax = 4096;
 const cachedKeys = new Map<PeerId, KeyObject>();
 
-/** Ed25519 by `node:crypto`. */
+/** Ed25519 signatures, implemented with `node:crypto`. */
 export const ed25519: Ed25519 = {
   identity(secretKey) {
     if (secretKey.byteLength !== 32)
@@ -52,9 +59,12 @@ export const ed25519: Ed25519 = {
   },
 };
 
-/** The 32-byte SHA-256 of bytes, by `node:crypto`: several times as fast as the one for every platform. */
+/**
+ * Computes the 32-byte SHA-256 hash with `node:crypto`, which is several times faster than the
+ * portable `sha256`.
+ */
 export function systemSha256(bytes: Uint8Array): Uint8Array {
-  // Not as a Buffer, whose allocation takes as long as to hash a few hundred bytes.
+  // Allocating a Buffer for the result would take as long as hashing a few hundred bytes.
   const text = hash("sha256", bytes, "binary");
   const digest = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) digest[at] = text.charCodeAt(at);
@@ -74,7 +84,7 @@ export const systemClock: Clock = {
   soon: (run) => void detached(() => setImmediate(run)),
 };
 
-/** Randomness of the operating system. */
+/** Cryptographically secure randomness from the operating system. */
 export const systemRandom: Random = pooledRandom((bytes) => void randomFillSync(bytes));
 
 function publicKeyOf(peer: PeerId): KeyObject {

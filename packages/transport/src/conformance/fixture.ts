@@ -201,7 +201,7 @@ export class RecordingListener implements ChannelListener {
   }
 }
 
-/** The adapter under test. */
+/** The transport to test with `transportSuite()`. */
 export interface TransportSuite {
   /** The name of the adapter, for the titles of the tests. */
   readonly name: string;
@@ -211,16 +211,16 @@ export interface TransportSuite {
 
 /** The environment of one test. */
 export interface TransportEnvironment {
-  /** Real or virtual. */
+  /** A real or a virtual clock. */
   readonly clock: Clock;
   readonly random: Random;
   /** Creates the transports of the test; each listens on an address of its own. */
   readonly transport: TransportFactory;
-  /** A valid address without a listener. */
+  /** A valid address at which nobody listens. */
   readonly deadAddress: string;
   /** Set this if the transport cannot tell why a dial has failed, as with WebSockets. */
   readonly hidesRefusals?: boolean | undefined;
-  /** Runs the test while time passes: for a virtual clock. Default: calls it. */
+  /** Runs the test while advancing a virtual clock. Default: it just calls the test. */
   run?(test: () => Promise<void>): Promise<void>;
   /** Frees the resources of the environment, after the transports are closed. */
   close?(): Promise<void>;

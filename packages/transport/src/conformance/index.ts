@@ -1,3 +1,10 @@
+/**
+ * The tests that every transport must pass. If you write your own transport, call {@link transportSuite} in a Vitest
+ * file.
+ *
+ * @module
+ */
+
 import { describe, it } from "vitest";
 import { channelTests, flowTests } from "./channels.ts";
 import { dialTests, endTests } from "./connections.ts";

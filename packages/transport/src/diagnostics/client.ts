@@ -19,7 +19,10 @@ import { applyDelta, type Plain } from "./delta.ts";
 import type { Action, DiagnosticEvent, MissedEvents, Section } from "./diagnostics.ts";
 import type { DiagnosticsLink, DiagnosticsMessage, failures } from "./wire.ts";
 
-/** Options of a read: the query of the section, and a signal that ends the wait. */
+/**
+ * Options of {@link DiagnosticsClient.read}: the query for the section, and a signal that cancels
+ * the wait.
+ */
 export interface ReadSectionOptions<Query> {
   readonly query?: Query;
   readonly signal?: AbortSignal;
@@ -78,13 +81,16 @@ export function connectClient(
   });
 }
 
-/** A connection to the diagnostics of a node: reads its sections and events, and runs its actions. */
+/**
+ * A connection to the diagnostics of a node. Use it to read the node's sections and events, and to
+ * run its actions. `node.diagnostics.inspect()` creates it.
+ */
 export class DiagnosticsClient implements AsyncDisposable {
   /** True if this node had the grant `operate:node` when it connected. The other node checks it again for each action. */
   readonly mayAct: boolean;
-  /** Names and versions of the sections that the node has. */
+  /** The versions of the node's sections, by name. */
   readonly sections: ReadonlyMap<string, number>;
-  /** Names and versions of the actions that the node has. */
+  /** The versions of the node's actions, by name. */
   readonly actions: ReadonlyMap<string, number>;
   readonly #link: DiagnosticsLink;
   readonly #pending: PendingRequests;
@@ -114,10 +120,14 @@ export class DiagnosticsClient implements AsyncDisposable {
   }
 
   /**
-   * Reads a section.
+   * Reads the current value of a section.
    *
-   * @throws `NOT_ALLOWED` for content that this node has no grant for; `UNSUPPORTED`, `HANDLER_FAILED`,
-   * `INVALID_VALUE`, `UNREADABLE_VALUE` or `UNAVAILABLE`; the reason of `signal`.
+   * @throws `NOT_ALLOWED` if the section has application data for which this node has no grant.
+   * @throws `UNSUPPORTED` if the node does not have the section, and `HANDLER_FAILED` if it fails
+   * to compute it.
+   * @throws `INVALID_VALUE` if the query does not match its schema, and `UNREADABLE_VALUE` if the
+   * answer does not.
+   * @throws `UNAVAILABLE` if the connection ends, or the reason of `signal` if it aborts.
    */
   async read<Value, Query>(
     { name, version, value }: Section<Value, Query>,
@@ -131,10 +141,12 @@ export class DiagnosticsClient implements AsyncDisposable {
   }
 
   /**
-   * Runs an action of the node.
+   * Runs an action on the node.
    *
-   * @throws as `read`; `NOT_ALLOWED` without the grant `operate:node`; `UNKNOWN_OUTCOME` if the connection
-   * ends after the request was sent.
+   * @throws `NOT_ALLOWED` if this node lacks the grant `operate:node`.
+   * @throws `UNKNOWN_OUTCOME` if the connection ends after the request was sent, so the action may
+   * have run.
+   * @throws The other errors of {@link read}.
    */
   async act<Input, Output>(
     { name, version, output }: Action<Input, Output>,
@@ -153,11 +165,11 @@ export class DiagnosticsClient implements AsyncDisposable {
   }
 
   /**
-   * Follows a section: its value now, then each later one, at most every `everyMs` (default and
-   * minimum: 100), less often where the section is expensive. The latest value wins. Only
-   * differences travel.
+   * Iterates over the current value of a section and its later values. It yields at most one value
+   * every `everyMs` milliseconds (default and minimum: 100), and fewer if the section is expensive.
+   * A slow reader gets the latest value. Only the differences are sent over the network.
    *
-   * @throws as `read`.
+   * @throws The errors of {@link read}.
    */
   async *follow<Value, Query>(
     { name, version, value: schema }: Section<Value, Query>,
@@ -198,8 +210,9 @@ export class DiagnosticsClient implements AsyncDisposable {
   }
 
   /**
-   * Follows the events after the one numbered `after`. Default: 0, all that the node still has.
-   * A `missed` event counts those that were dropped in between. Ends with the connection.
+   * Iterates over the node's events whose `sequence` is greater than `after`, until the connection
+   * ends. By default it starts with the oldest event that the node still has. A `missed` event says
+   * how many events were dropped in between.
    */
   events(
     options: { readonly after?: number; readonly signal?: AbortSignal } = {},
@@ -225,7 +238,7 @@ export class DiagnosticsClient implements AsyncDisposable {
     return stream;
   }
 
-  /** Ends the connection. Idempotent. */
+  /** Ends the connection. Calling it again does nothing. */
   close(): void {
     this.#link.close("done");
   }

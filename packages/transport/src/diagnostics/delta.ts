@@ -12,8 +12,8 @@ export type Plain =
 type PlainRecord = { readonly [name: string]: Plain };
 
 /**
- * The difference of two values: the new value, or for two records the removed names and the differences
- * of the others.
+ * The difference between two values. For two records, it lists the removed names and the
+ * differences of the other fields. For anything else, it is the new value.
  */
 export type Delta =
   | { readonly to: Plain }
@@ -22,7 +22,7 @@ export type Delta =
       readonly parts: { readonly [name: string]: Delta };
     };
 
-/** Computes the difference from `before` to `after`; `undefined` where they are equal. */
+/** Computes the difference from `before` to `after`. Returns `undefined` if they are equal. */
 export function difference(before: Plain, after: Plain): Delta | undefined {
   if (Object.is(before, after)) return undefined;
   if (!isRecord(before) || !isRecord(after)) {
@@ -40,7 +40,9 @@ export function difference(before: Plain, after: Plain): Delta | undefined {
   return gone.length === 0 ? { parts } : { gone, parts };
 }
 
-/** Applies a difference to a value; `undefined` where it does not fit. */
+/**
+ * Applies a difference to a value. Returns `undefined` if the difference does not fit the value.
+ */
 export function applyDelta(before: Plain, delta: Delta): { readonly value: Plain } | undefined {
   if ("to" in delta) return { value: delta.to };
   if (!isRecord(before)) return undefined;

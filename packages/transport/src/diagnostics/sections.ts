@@ -64,7 +64,7 @@ const attempt = v.object({
   /** Wall-clock milliseconds of the node. */
   at: v.number(),
   tookMs: v.number(),
-  /** True where the peer was connected and admitted. */
+  /** True if the peer was connected and admitted. */
   ok: v.boolean(),
   /** The error code. */
   code: v.optional(text),
@@ -92,7 +92,10 @@ export const RefusalsSection = defineSection("refusals", {
   ),
 });
 
-/** The enabled parts of the node's log. Only where the log can be switched. */
+/**
+ * Which components of the node's log are enabled. The section exists only if the logger can be
+ * switched.
+ */
 export const LogsSection = defineSection("logs", {
   version: 1,
   value: v.object({ namespaces: text }),
@@ -105,21 +108,21 @@ export const LogNamespacesAction = defineAction("logs.switch", {
   output: v.object({ namespaces: text }),
 });
 
-/** True reachability of a node, by the word of the peers that it asked to dial it. */
+/** Whether other nodes can dial this node, according to the peers that it has asked to try. */
 export const ReachabilitySection = defineSection("reachability", {
   version: 1,
   value: v.object({
     /** `hidden`: at least one peer cannot dial it, as behind a NAT. `unknown`: no peer of another machine was asked. */
     state: v.picklist(["unknown", "direct", "hidden"]),
-    /** True if it has a place at a relay, through which all can reach it. */
+    /** True if the node has a reservation at a relay, through which all peers can reach it. */
     viaRelays: v.boolean(),
-    /** The number of peers that reached it, and those that could not. */
+    /** How many peers reached the node, and how many could not. */
     reachedBy: count,
     failedBy: v.array(text),
   }),
 });
 
-/** The work of a node as a relay. Only where the node is one. */
+/** What the node does as a relay. The section exists only if the node is a relay. */
 export const RelaySection = defineSection("relay", {
   version: 1,
   value: v.object({
@@ -142,13 +145,19 @@ export const MetricsSection = defineSection("metrics", {
       kind: v.picklist(["counter", "gauge", "histogram"]),
       help: text,
       unit: text,
-      /** The name of the label, if there are several numbers. */
+      /** The name of the label, if the metric has several series. */
       label: v.optional(text),
-      /** Upper ends of the buckets of a histogram. */
+      /** The upper bounds of a histogram's buckets. */
       buckets: v.optional(v.array(v.number())),
-      /** Of counters and gauges, by the label's value; under the empty text where it has no label. */
+      /**
+       * The values of a counter or a gauge, by label value. A metric without a label uses the empty
+       * string.
+       */
       numbers: v.record(text, v.number()),
-      /** Of histograms: how many, their sum, and how many were at most each bucket's end. */
+      /**
+       * For a histogram: the count, the sum, and how many observations were at most each bucket's
+       * upper bound.
+       */
       distributions: v.record(
         text,
         v.object({ count: v.number(), sum: v.number(), atMost: v.array(v.number()) }),

@@ -22,19 +22,21 @@ import { type DiagnosticsLink, DiagnosticsProtocol } from "./wire.ts";
  */
 export interface DiagnosticsOptions {
   /**
-   * The key to read with, generated with `mosaik keygen --network-secret`. It opens no application data that the
-   * client could not get directly. Default: none, so on other machines only operators have access.
+   * The key that clients need to read the diagnostics. Generate it with
+   * `mosaik keygen --network-secret`. It reveals no application data that the client could not read
+   * directly. Default: none, so only operators have access from other machines.
    */
   readonly readKey?: string;
   /**
    * Allows clients on this machine to read everything except application data without a key.
-   * Default: `true`. **Set it to `false`
-   * behind a reverse proxy on this machine: all clients that come through it seem to be local.**
+   * Default: `true`. **Set it to `false` behind a reverse proxy on this machine, because every
+   * client that comes through the proxy looks local.**
    */
   readonly loopback?: boolean;
   /**
-   * Finds a key that the programs of a user share on this machine. With it, they can read each other's
-   * application data, unless the node checks grants. Default: none; `createNode` of `mosaik` has the file `~/.config/mosaik/local-key`.
+   * Returns a key that the programs of one user share on this machine. With that key, they can read
+   * each other's application data, unless the node checks grants. Default: none. `createNode` uses
+   * the file `~/.config/mosaik/local-key`.
    */
   readonly localKey?: () => Promise<string | undefined>;
 }
@@ -48,8 +50,8 @@ const optionNames: OptionNames<DiagnosticsOptions> = {
 /** Options of {@link DiagnosticsService.inspect}. */
 export interface InspectPeerOptions {
   /**
-   * The read key of the peer. Operators need none. Default: that of an invite among the node's seeds, else the
-   * node's own, else the local one.
+   * The read key of the peer. Operators do not need it. Default: the key in an invite among this
+   * node's seeds, then this node's own `readKey`, then the local key.
    */
   readonly key?: string;
   readonly signal?: AbortSignal;
@@ -58,25 +60,20 @@ export interface InspectPeerOptions {
 const inspectNames: OptionNames<InspectPeerOptions> = { key: true, signal: true };
 
 /**
- * The diagnostics service: serves what the parts of this node say of themselves, and connects to the
- * diagnostics of other nodes.
+ * The diagnostics service for `composeNode`. It lets the command line and the inspector read the
+ * state of this node, and lets this node read the state of others. A node from `createNode` already
+ * has it.
  *
- * @throws `RangeError` if a key was not generated.
+ * @throws `RangeError` if `readKey` is not a generated key.
  * @example
  * ```ts
- * import { composeNode, diagnostics } from "@mosaik/transport";
- * import { NodeSection } from "@mosaik/transport/advanced";
- * import { libp2pTransport } from "@mosaik/transport/libp2p";
+ * import { composeNode, diagnostics, libp2pTransport } from "mosaik/advanced";
  *
- * const node = await composeNode({
- *   network: "example",
- *   tags: ["station"],
+ * await using node = await composeNode({
+ *   network: "shop",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
- *   services: { diagnostics: diagnostics() },
+ *   services: { diagnostics: diagnostics({ loopback: false }) },
  * });
- * const client = await node.diagnostics.inspect(node.peer);
- * console.log((await client.read(NodeSection)).tags); // [ 'station' ]
- * await node.close();
  * ```
  */
 export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<DiagnosticsService> {
@@ -123,10 +120,20 @@ export class DiagnosticsService implements Service {
   }
 
   /**
-   * Connects to the diagnostics of a peer, or of this node itself.
+   * Connects to the diagnostics of a peer, or of this node itself. Close the client when you are
+   * done.
    *
-   * @throws `NOT_ALLOWED` if this node has neither the peer's read key nor the grant `operate:node`, and as
-   * `ServiceContext.open` does.
+   * @throws `NOT_ALLOWED` if this node has neither the peer's read key nor the grant
+   * `operate:node`.
+   * @throws `UNAVAILABLE` if the peer cannot be reached, and the other errors of
+   * {@link ServiceContext.open}.
+   * @example
+   * ```ts
+   * import { NodeSection } from "@mosaik/transport/advanced";
+   *
+   * await using client = await node.diagnostics.inspect(node.peer);
+   * const { runtime, startedAt } = await client.read(NodeSection);
+   * ```
    */
   async inspect(peer: PeerId, options: InspectPeerOptions = {}): Promise<DiagnosticsClient> {
     checkOptions("inspect()", options, inspectNames);
@@ -145,7 +152,7 @@ export class DiagnosticsService implements Service {
     return client;
   }
 
-  /** Ends all connections, those of clients and to other nodes. Idempotent. */
+  /** Ends all incoming and outgoing diagnostics connections. Calling it again does nothing. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;

@@ -1,41 +1,54 @@
+/**
+ * {@link browserIdentity} stores the key of a node in the browser, so that a page keeps its peer id after a reload.
+ *
+ * @module
+ */
+
 import { checkOptions, MosaikError, type OptionNames, sleep } from "@mosaik/primitives";
 import { systemClock as clock } from "@mosaik/primitives/system";
 import { type DBSchema, type IDBPDatabase, openDB } from "idb";
 
 /** Options of {@link browserIdentity}. */
 export interface BrowserIdentityOptions {
-  /** The name of the identity, for several applications of one origin. Default: `default`. */
+  /**
+   * The name of the identity. Use different names for different applications on one origin.
+   * Default: `default`.
+   */
   readonly name?: string;
   /**
-   * The behaviour while another page of the origin uses the identity: use a `fresh` one that is not
-   * stored, or `refuse` with `STORAGE_LOCKED`. Default: `fresh`.
+   * What to do if another page of the origin is using the identity. `fresh` returns a temporary
+   * identity that is not stored, and `refuse` throws `STORAGE_LOCKED`. Default: `fresh`.
    */
   readonly whenTaken?: "fresh" | "refuse";
 }
 
 const optionNames: OptionNames<BrowserIdentityOptions> = { name: true, whenTaken: true };
 
-/** The identity of a page, until it is released or the page is closed. */
+/** An identity that this page holds until it releases the identity or is closed. */
 export interface BrowserIdentity extends Disposable {
-  /** For `composeNode({ secretKey })`. */
+  /** The key to pass as the `secretKey` option of the node. */
   readonly secretKey: Uint8Array;
-  /** True for the stored identity of the origin, which is the same after a reload. */
+  /**
+   * True if this is the stored identity, which stays the same after a reload. False if it is
+   * temporary.
+   */
   readonly kept: boolean;
-  /** Releases the identity for other pages. Close the node first. Idempotent. */
+  /** Releases the identity for other pages. Close the node first. Calling it again does nothing. */
   release(): void;
 }
 
 /**
- * The identity of the pages of an origin, stored in IndexedDB. One page at a time uses it, by
- * `navigator.locks`: two nodes must not have the same identity, so a second tab gets a fresh one, or is
- * refused.
+ * Loads or creates an identity in IndexedDB, so that a page keeps its peer id after a reload. Two
+ * nodes must never share an identity, so only one page at a time can hold it. A second tab gets a
+ * temporary identity or an error, depending on `whenTaken`.
  *
- * The stored key is encrypted by one that scripts cannot export. **Every script of the origin can still
- * get the key**, as libp2p signs with its bytes. Browsers may delete the storage of an origin unless it
- * called `navigator.storage.persist()`.
+ * The stored key is encrypted with a key that scripts cannot export. **Every script on the origin
+ * can still obtain the secret key**, because libp2p needs its bytes to sign. Browsers may delete an
+ * origin's storage unless it has called `navigator.storage.persist()`.
  *
- * @throws `STORAGE_LOCKED`, or with `STORAGE_FAILED` where the page has no
- * storage, or is neither of https nor of this machine.
+ * @throws `STORAGE_LOCKED` if another page holds the identity and `whenTaken` is `refuse`.
+ * @throws `STORAGE_FAILED` if the page has no storage, or is served neither over HTTPS nor from
+ * this machine.
  * @example
  * ```ts
  * // not run: needs a browser

@@ -1,3 +1,10 @@
+/**
+ * The browser version of `@mosaik/transport/libp2p`, which bundlers pick automatically. Its {@link libp2pTransport}
+ * dials WebSockets and WebRTC, and cannot listen.
+ *
+ * @module
+ */
+
 import type { TransportFactory } from "../transport.ts";
 import { type Libp2pTransportOptions, readOptions } from "./options.ts";
 
@@ -6,14 +13,16 @@ export { libp2pLog } from "./log.ts";
 export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
 /**
- * The transport for browsers and workers. It dials WebSockets and WebRTC, and cannot listen. Connections
- * are encrypted with noise and multiplexed by yamux.
+ * Creates the transport for browsers and web workers. It dials WebSockets and WebRTC, and cannot
+ * listen. Connections are encrypted with Noise and multiplexed with yamux.
  *
- * A page of https can dial `wss://`, and `ws://` on its own machine. Addresses of local networks are
- * dialled only after a seed was one, so that peers cannot make a page scan the network of its user.
+ * An HTTPS page can dial `wss://` addresses, and `ws://` addresses on its own machine. The node
+ * dials addresses in local networks only if one of its seeds is such an address, so that peers
+ * cannot make a page scan its user's network.
  *
- * @throws `INVALID_CONFIG`; `RangeError` where a limit is not a positive
- * integer, or for options to listen or to use mDNS.
+ * @throws `INVALID_CONFIG` if an address is malformed.
+ * @throws `RangeError` if a limit is not a positive integer, or if the options ask to listen or to
+ * use mDNS.
  * @example
  * ```ts
  * // not run: needs a browser, and a node that listens

@@ -1,3 +1,10 @@
+/**
+ * The transport for real networks, built on libp2p. Pass {@link libp2pTransport} to `composeNode`. It provides TCP,
+ * WebSockets, relays and mDNS. Bundlers for browsers pick a version of this entry point that only dials.
+ *
+ * @module
+ */
+
 import type { Logger } from "@mosaik/primitives";
 import type { TransportFactory } from "../transport.ts";
 import { isLocalAddress } from "./addresses.ts";
@@ -8,24 +15,23 @@ export { libp2pLog } from "./log.ts";
 export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
 
 /**
- * The transport for real networks: libp2p over TCP and WebSockets, encrypted with TLS 1.3 or noise,
- * multiplexed by yamux. It does not contact any public infrastructure.
+ * Creates the transport for real networks: libp2p over TCP and WebSockets, encrypted with TLS 1.3
+ * or Noise, and multiplexed with yamux. It contacts no public infrastructure. libp2p itself is
+ * loaded when the node starts.
  *
- * libp2p itself is loaded when the node starts.
- *
- * @throws `INVALID_CONFIG`; `RangeError` where a limit is not a positive
- * integer.
+ * @throws `INVALID_CONFIG` if an address is malformed.
+ * @throws `RangeError` if a limit is not a positive integer, or an origin is malformed.
  * @example
  * ```ts
  * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
  * await using node = await composeNode({
- *   network: "weather",
- *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
+ *   network: "shop",
+ *   // TCP for other processes, and WebSockets for browsers.
+ *   transport: libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] }),
  *   services: {},
  * });
- * console.log(node.peer);
  * ```
  */
 export function libp2pTransport(options: Libp2pTransportOptions = {}): TransportFactory {
@@ -45,8 +51,7 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
 }
 
 /**
- * Whether a transport with these options looks for other nodes by mDNS. In a browser it never does.
- *
+ * True if a transport with these options looks for other nodes by mDNS. In a browser it never does.
  * @example
  * ```ts
  * import { usesMdns } from "@mosaik/transport/libp2p";
@@ -58,14 +63,16 @@ export function usesMdns(options: Libp2pTransportOptions, hasSeeds: boolean): bo
   return options.mdns ?? (!hasSeeds && isLeftToUs(options));
 }
 
-/** True if nothing says how this node finds others, or how they find it. */
+/** True if the options say neither how this node finds others nor how they find it. */
 function isLeftToUs({ listen, announce, relay }: Libp2pTransportOptions): boolean {
   const isSwitchedOff = process.env["MOSAIK_MDNS"] === "off";
   const isDefault = listen === undefined || listen.length === 0;
   return !isSwitchedOff && isDefault && announce === undefined && relay === undefined;
 }
 
-/** The settings in a network without a secret, which anyone can join who reaches a node. */
+/**
+ * Adjusts the settings for a network without a secret, which anyone who reaches a node can join.
+ */
 function forUnprotected(
   options: Libp2pTransportOptions,
   settings: Libp2pSettings,

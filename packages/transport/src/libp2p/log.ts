@@ -9,33 +9,27 @@ import {
 } from "@mosaik/primitives";
 
 /**
- * The enabled names, one setting for the process, as for all loggers of libp2p. Until names of mosaik
- * were chosen, problems are written anyway.
+ * The enabled names. As in libp2p, this is one setting for the whole process. Until someone chooses
+ * names of mosaik, errors and warnings are written anyway.
  */
 const switched = { namespaces: environmentNamespaces(), isChosen: false };
 switched.isChosen = switched.namespaces.includes("mosaik");
 
 /**
- * The log of libp2p: names under `mosaik:`, enabled by the variable `DEBUG` (in a browser by
- * `localStorage.debug`) or at run time, for the whole process. By default, errors and warnings are. Lines
- * are written to stderr, or to the console. The lines of a part `p` have the names `mosaik:p:error`,
- * `mosaik:p:warn`, `mosaik:p` and, for details, `mosaik:p:trace`.
+ * Returns the default logger of `createNode`, which writes to stderr, or to the console in a
+ * browser. By default it writes only errors and warnings.
+ *
+ * Enable more with the `DEBUG` environment variable (`localStorage.debug` in a browser), or at
+ * runtime through `namespaces`. The setting applies to the whole process. A component `p` logs
+ * under the names `mosaik:p:error`, `mosaik:p:warn`, `mosaik:p` and `mosaik:p:trace`.
  *
  * @example
  * ```ts
- * import { composeNode } from "@mosaik/transport";
- * import { libp2pTransport, libp2pLog } from "@mosaik/transport/libp2p";
+ * import { libp2pLog } from "mosaik/advanced";
  *
- * const log = libp2pLog();
- * const node = await composeNode({
- *   network: "example",
- *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
- *   services: {},
- *   log,
- * });
- * log.namespaces = "mosaik:*,-mosaik:*:trace"; // now it tells what happens, without the detail
- * log.namespaces = "";
- * await node.close();
+ * function setVerbose(isVerbose: boolean) {
+ *   libp2pLog().namespaces = isVerbose ? "mosaik:*,-mosaik:*:trace" : "mosaik:*:error,mosaik:*:warn";
+ * }
  * ```
  */
 export function libp2pLog(): SwitchableLogger {
@@ -54,8 +48,8 @@ export function libp2pLog(): SwitchableLogger {
 }
 
 /**
- * The loggers of libp2p's parts, which are made when they write for the first time: each connection and each channel
- * has several of them, and to make one takes 20 µs.
+ * The loggers of libp2p's components, created on first write. Each connection and each channel has
+ * several loggers, and creating one takes 20 µs.
  */
 export const libp2pLoggers: ComponentLogger = { forComponent: lazyLogger };
 

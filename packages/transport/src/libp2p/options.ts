@@ -1,44 +1,57 @@
 import { checkOptions, checkStrings, checkType, type OptionNames } from "@mosaik/primitives";
 import { parseAddress, parseListenAddress } from "./addresses.ts";
 
-/** Options of `libp2pTransport()`. All have defaults. */
+/** Options of `libp2pTransport()`. */
 export interface Libp2pTransportOptions {
   /**
-   * Addresses to listen on: multiaddrs, `host:port` or `ws://host:port`, with an IP address or
-   * `localhost` and a port, 0 for any free one. `/ip4/…/udp/…/webrtc-direct` needs the option `webrtc`.
-   * An empty list: the node only dials. **Default: any free TCP port, on all interfaces if the network has a
-   * secret, of IPv4 and of IPv6.** Without a secret, anyone who reaches the node can join, so it listens on this machine only.
+   * The addresses to listen on: `host:port`, `ws://host:port` or multiaddrs. The host is an IP
+   * address or `localhost`, and port 0 picks a free port. `/ip4/…/udp/…/webrtc-direct` also needs
+   * the `webrtc` option. With an empty list, the node only dials.
+   *
+   * Default: a free TCP port. **If the network has a `secret` or an `admit` rule, the node listens
+   * on all IPv4 and IPv6 interfaces.** Otherwise it listens on this machine only, because anyone
+   * who reaches it could join.
    */
   readonly listen?: readonly string[];
-  /** Addresses to announce instead of those listened on: behind a NAT or a proxy, in a container. */
+  /**
+   * The addresses that peers should dial, if they differ from the listening addresses, for example
+   * behind a NAT or a proxy, or in a container. Default: the listening addresses.
+   */
   readonly announce?: readonly string[];
   /**
-   * Origins of pages that may connect by WebSocket, such as `https://app.example`; `*` for any. Pages of this machine
-   * (`http://localhost:…`) may always connect to it, and programs, which have no origin. **Default: no others on this
-   * machine**, where any page in a browser can reach the node; any over the network, or if `announce` has a `wss://`
-   * address, as behind a proxy.
+   * The origins of web pages that may connect by WebSocket, such as `https://app.example`, or `*`
+   * for any origin. Pages from `http://localhost:…` may always connect to a node on their own
+   * machine, and programs, which send no origin, are not affected.
+   *
+   * **By default, connections from this machine accept no other origins**, because any page that is
+   * open in a browser could otherwise reach the node. Connections over the network accept any
+   * origin, and so do all connections if `announce` has a `wss://` address, as it does behind a
+   * proxy.
    */
   readonly origins?: readonly string[];
   /**
-   * Runs a relay for nodes that cannot be dialled, such as browsers. It serves admitted peers of the network only.
-   * Default: a relay with at most 64 places and 4 GiB an hour, started when a peer behind a NAT needs it. `false`:
-   * never.
+   * Runs a relay for nodes that cannot be dialled, such as browsers. It serves only peers that were
+   * admitted to the network. `false` turns relaying off. Default: a small relay, for at most 64
+   * nodes and 4 GiB an hour, which starts when a peer behind a NAT needs it.
    */
   readonly relay?: boolean | RelayOptions;
   /**
-   * Makes the node reachable through relays: it reserves a place at the first two that it is connected
-   * to. Default: if a peer has found that it cannot dial this node; in a browser, `true`.
+   * Makes this node reachable through the first two relays that it connects to. Default: `true` in
+   * a browser. Elsewhere, relays are used once a peer has found that it cannot dial this node.
    */
   readonly viaRelays?: boolean;
   /**
-   * Connects directly to nodes that are reached through relays: `webrtc()` of
-   * `@mosaik/transport/webrtc`. Default: none, all traffic goes through the relay.
+   * Upgrades relayed connections to direct WebRTC connections. Pass `webrtc()` from
+   * `@mosaik/transport/webrtc`. Default: none, so all traffic goes through the relay.
    */
   readonly webrtc?: WebRtc;
   /**
-   * Discovers nodes of the same network on the LAN by multicast DNS; on this machine only, where the node listens on
-   * no other address. Default: `true` if the node has neither seeds nor addresses in `listen` or `announce`, and is no
-   * relay. The environment variable `MOSAIK_MDNS=off` makes it `false`, and a number there is the UDP port instead of 5353.
+   * Finds nodes of the same network on the LAN by multicast DNS (mDNS). A node that listens only on
+   * this machine searches only this machine. Default: `true` if the node has no seeds, has no
+   * addresses in `listen` or `announce`, and does not set `relay`.
+   *
+   * The environment variable `MOSAIK_MDNS=off` changes the default to `false`. A number in that
+   * variable replaces the UDP port 5353.
    */
   readonly mdns?: boolean;
   /** Limits for experts. The defaults suit most networks. */
@@ -48,46 +61,57 @@ export interface Libp2pTransportOptions {
 /** The `tuning` of `libp2pTransport()`, and `tuning.transport` of `createNode()`. All are positive integers. */
 export interface Libp2pTuning {
   /**
-   * Connections at once, in and out. More are refused. Default: 1280, somewhat more than a node admits,
-   * so that peers beyond that limit get the reason. Each takes a file descriptor and about 200 KiB.
+   * The maximum number of inbound and outbound connections. Further connections are refused. Each
+   * takes a file descriptor and about 200 KiB. Default: 1,280, which is a little more than a node
+   * admits, so that the peers it turns away are told why.
    */
   readonly connectionsMax?: number;
   /**
-   * Inbound connections from one host in a second. More are refused. Default: 256, so that a cluster of
-   * processes on one machine can start at once. Use a lower limit on the internet.
+   * How many connections one host may open per second. Further connections are refused. Default:
+   * 256, so that many processes on one machine can start at once. Use a lower limit on the
+   * internet.
    */
   readonly connectionsPerSecondMax?: number;
   /**
-   * Inbound connections before the end of the TLS handshake. A further one ends the oldest of the host that has most,
-   * so that a flood does not block others. As many again may wait without having sent anything. Default: 256.
+   * The maximum number of inbound connections that have not finished the TLS handshake. At the
+   * limit, a new connection displaces the oldest connection of the host that has the most, so that
+   * a flood does not block other hosts. The same number again may wait without having sent
+   * anything. Default: 256.
    */
   readonly handshakesMax?: number;
-  /** Channels of one connection at once, in each direction. More are refused. Default: 1024. */
+  /**
+   * The maximum number of channels per connection and direction. Further channels are refused.
+   * Default: 1,024.
+   */
   readonly channelsMax?: number;
 }
 
-/**
- * Limits of a relay. The defaults are for private networks: no limit of bytes and time.
- */
+/** The limits of a relay. The defaults suit private networks, and limit neither bytes nor time. */
 interface RelayOptions {
-  /** Nodes with a reservation, which others can reach. More are refused. Default: 1024. */
+  /**
+   * How many nodes may be reachable through this relay. Further nodes are refused. Default: 1,024.
+   */
   readonly reservationsMax?: number;
   /**
-   * Bytes of one relayed connection, in both directions; then it is closed. Where this or
-   * `durationMaxMs` is given, only protocols that send little (admission, discovery, diagnostics) run
-   * through the relay; others fail with `UNAVAILABLE`. Default: no limit.
+   * How many bytes one relayed connection may carry, counting both directions, before it is closed.
+   * If you set this option or `durationMaxMs`, only admission, discovery and diagnostics use the
+   * relay, and other protocols fail with `UNAVAILABLE`. Default: no limit.
    */
   readonly bytesMax?: number;
-  /** The maximum duration of a relayed connection, milliseconds, below 2^31. Default: no limit. */
+  /**
+   * How long a relayed connection may last, in milliseconds. It must be below 2^31. Default: no
+   * limit.
+   */
   readonly durationMaxMs?: number;
   /**
-   * Bytes that all relayed connections may carry in an hour, in both directions. Then they are closed, both ends are
-   * told why, and new ones are refused until the hour is over. Default: no limit.
+   * How many bytes all relayed connections together may carry per hour, counting both directions.
+   * At the limit, the relay closes them, tells both ends why, and refuses new connections until the
+   * hour is over. Default: no limit.
    */
   readonly bytesPerHourMax?: number;
 }
 
-/** WebRTC, for `libp2pTransport({ webrtc })`. Made by `webrtc()`. */
+/** The value of the `webrtc` option of `libp2pTransport()`. Create it with `webrtc()`. */
 export interface WebRtc {
   /** Loads the implementation. Used by the transport. */
   readonly load: () => Promise<WebRtcTransports>;
@@ -107,7 +131,7 @@ export interface Libp2pSettings
   readonly relay: RelaySettings | undefined;
   /** True if a relay is started when a peer needs it. */
   readonly relaysOnDemand: boolean;
-  /** `undefined`: when the node cannot be dialled. */
+  /** If it is `undefined`, relays are used once the node turns out not to be dialable. */
   readonly viaRelays: boolean | undefined;
   readonly webrtc: WebRtc | undefined;
   /** Looks for other nodes on this machine only. Default: on the LAN. */
@@ -150,10 +174,11 @@ const relayNames: OptionNames<RelayOptions> = {
 const everywhere = ["/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0"];
 
 /**
- * Validates options and adds the defaults. `listenDefault`: the addresses to listen on without others.
+ * Validates the options and fills in the defaults.
  *
- * @throws `INVALID_CONFIG`; `RangeError` where a limit is not a positive
- * integer, or an origin is not one.
+ * @param listenDefault - The addresses to listen on if the options name none.
+ * @throws `INVALID_CONFIG` if an address is malformed. `RangeError` if a limit is not a positive
+ * integer, or an origin is malformed.
  */
 export function readOptions(
   options: Libp2pTransportOptions,
@@ -211,7 +236,10 @@ function readRelay(relay: boolean | RelayOptions): RelaySettings | undefined {
   };
 }
 
-/** The relay of a node that was not told whether to be one: enough for a small network, and no burden. */
+/**
+ * The limits of the relay that starts on demand if the `relay` option is not set. They suffice for
+ * a small network without burdening the node.
+ */
 export const relayOnDemand: RelaySettings = {
   reservationsMax: 64,
   circuitsPerPeerMax: 64,
@@ -275,8 +303,9 @@ export const heldWindowBytesMax: number = 64 * 1024;
 export const heldWindowsMax = 64;
 
 /**
- * Larger buffers are written in parts of this many bytes. Larger parts would keep other channels
- * waiting, and the other end takes a part only when it is whole; smaller ones cost more each.
+ * Larger buffers are written in pieces of this many bytes. Larger pieces would keep other channels
+ * waiting, because the other end takes a piece only when it is complete. Smaller pieces have more
+ * overhead.
  */
 export const pieceBytesMax = 256 * 1024;
 
@@ -316,8 +345,8 @@ export const relayAddressesMax = 3;
 export const unusedConnectionMs = 15_000;
 
 /**
- * Bytes in the browser's buffer at which a WebRTC channel is full, below the 16 MiB at which browsers
- * close it. Too few: the channel is idle whenever the buffer is empty.
+ * A WebRTC channel counts as full when the browser buffers this many bytes, well below the 16 MiB
+ * at which browsers close it. If the limit is too low, the buffer runs empty and the channel idles.
  */
 export const webRtcBufferBytesMax: number = 1024 * 1024;
 

@@ -1,3 +1,10 @@
+/**
+ * Direct connections between browsers, and between other nodes that cannot be dialled. Pass {@link webrtc} as the
+ * `webrtc` option of the transport, and install the package `@libp2p/webrtc`.
+ *
+ * @module
+ */
+
 import { start, stop, type Transport } from "@libp2p/interface";
 import { checkOptions, type OptionNames } from "@mosaik/primitives";
 import {
@@ -12,22 +19,23 @@ export type { WebRtc, WebRtcTransports } from "./options.ts";
 /** Options of {@link webrtc}. */
 export interface WebRtcOptions {
   /**
-   * STUN and TURN servers. Default: none, no server outside of the network is contacted. Without one,
-   * nodes behind different NATs stay on the relay.
+   * The STUN and TURN servers to use. Default: none, so no outside server is contacted, and nodes
+   * behind different NATs keep using the relay.
    */
   readonly iceServers?: readonly IceServer[];
   /**
-   * The certificate of a node that listens on `/webrtc-direct`; its hash is part of the address.
-   * **Default: a new one each time: addresses and invites stop working after a restart.**
+   * The certificate of a node that listens on `/webrtc-direct`. Its hash is part of the node's
+   * address. **Default: a new certificate at every start, so addresses and invites stop working
+   * after a restart.**
    */
   readonly certificate?: WebRtcCertificate;
 }
 
 const optionNames: OptionNames<WebRtcOptions> = { iceServers: true, certificate: true };
 
-/** A STUN or TURN server, in the format of browsers. */
+/** A STUN or TURN server, in the format that browsers use. */
 export interface IceServer {
-  /** Such as `stun:stun.example:3478`. */
+  /** The URLs of the server, such as `stun:stun.example:3478`. */
   readonly urls: string | string[];
   readonly username?: string;
   readonly credential?: string;
@@ -35,21 +43,21 @@ export interface IceServer {
 
 const serverNames: OptionNames<IceServer> = { urls: true, username: true, credential: true };
 
-/** A certificate of the curve P-256 for webrtc-direct. */
+/** A P-256 certificate for `webrtc-direct`. Create it with {@link createWebRtcCertificate}. */
 export interface WebRtcCertificate {
   readonly pem: string;
-  /** As PEM. Secret. */
+  /** The private key, in PEM format. Keep it secret. */
   readonly privateKey: string;
-  /** The hash, as used in addresses. */
+  /** The hash of the certificate, as it appears in addresses. */
   readonly certhash: string;
 }
 
 /**
- * Connects nodes that cannot be dialled, such as browsers, directly to each other by WebRTC. A relay is
- * used for signalling only. A browser also reaches a process that listens on
- * `/ip4/…/udp/…/webrtc-direct`, without a domain and its certificate. Needs the package
- * `@libp2p/webrtc`, which is loaded when it is needed first.
+ * Lets nodes that cannot be dialled, such as browsers, connect directly to each other by WebRTC.
+ * They then use a relay only for signalling. It also lets a browser reach a process that listens on
+ * `/ip4/…/udp/…/webrtc-direct`, which needs no domain name or TLS certificate.
  *
+ * You must install the package `@libp2p/webrtc`. It is loaded on first use.
  * @example
  * ```ts
  * // not run: needs a browser, and a relay
@@ -88,15 +96,15 @@ export function webrtc(options: WebRtcOptions = {}): WebRtc {
 }
 
 /**
- * Creates a certificate for `webrtc({ certificate })`, in Node. Store it as JSON, **in a file that no
- * other user can read**. Needs the package `@libp2p/webrtc`.
+ * Creates a certificate for `webrtc({ certificate })`. Store it as JSON, **in a file that no other
+ * user can read**. It works only in Node.js, and needs the package `@libp2p/webrtc`.
  *
  * @example
  * ```ts
- * import { createWebRtcCertificate } from "@mosaik/transport/webrtc";
+ * import { createWebRtcCertificate, webrtc } from "@mosaik/transport/webrtc";
  *
- * const { certhash } = await createWebRtcCertificate();
- * console.log(certhash.length); // 47
+ * const certificate = await createWebRtcCertificate();
+ * const withStableAddress = webrtc({ certificate });
  * ```
  */
 export async function createWebRtcCertificate(): Promise<WebRtcCertificate> {

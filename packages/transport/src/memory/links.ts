@@ -263,17 +263,17 @@ export type ChannelFrame =
 /** The conditions of a memory network: latency, bandwidth and faults. */
 export interface MemoryConditions {
   /**
-   * The latency, milliseconds: a random value of a range for everything that is sent at one moment, or a
-   * function of both peers. Bytes stay in order.
+   * The latency in milliseconds, as a range to pick from at random or as a function of the two
+   * peers. Bytes stay in order. Default: 0.
    */
   readonly latencyMs: readonly [min: number, max: number] | ((from: PeerId, to: PeerId) => number);
-  /** The bandwidth of a connection in each direction, bytes per second. */
+  /** The bandwidth of a connection in each direction, in bytes per second. Default: no limit. */
   readonly bytesPerSecond: number;
-  /** The probability that a dial fails, 0 to 1. */
+  /** The probability that a dial fails, from 0 to 1. Default: 0. */
   readonly connectFailure: number;
-  /** The probability that a write loses the connection, 0 to 1. */
+  /** The probability that a write breaks the connection, from 0 to 1. Default: 0. */
   readonly connectionLoss: number;
-  /** The probability that bytes arrive in two pieces instead of one, 0 to 1. */
+  /** The probability that bytes arrive in two pieces instead of one, from 0 to 1. Default: 0. */
   readonly split: number;
 }
 
@@ -292,7 +292,10 @@ export interface MemoryTrace {
   record(kind: string, from: string, to: string, bytes: Uint8Array): void;
 }
 
-/** Options of a memory network: a clock, randomness, and conditions (default: ideal ones). */
+/**
+ * Options of `createMemoryNetwork()`: a clock, a source of randomness, and the conditions, which
+ * are ideal by default.
+ */
 export interface MemoryNetworkOptions extends Partial<MemoryConditions> {
   readonly clock: Clock;
   readonly random: Random;

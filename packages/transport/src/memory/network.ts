@@ -3,42 +3,45 @@ import type { TransportFactory } from "../transport.ts";
 import { Links, type MemoryConditions, type MemoryNetworkOptions } from "./links.ts";
 import { AddressTable, isMemoryAddress, MemoryTransport } from "./transport.ts";
 
-/** A network within one process, with simulated faults. */
+/** A simulated network inside one process. Its methods inject faults. */
 export interface MemoryNetwork {
   /**
-   * The transport of a node, for `composeNode`.
+   * Creates the transport for one node. Pass it to `composeNode`.
    *
-   * @param options.address - The address of the node, `/memory/<number>`; a restarted node may use its
-   * former one. Default: a new one.
-   * @throws `RangeError` where the address has another form.
+   * @param options.address - The address of the node, `/memory/<number>`. A restarted node may
+   * reuse its previous address. Default: a new address.
+   * @throws `RangeError` if the address has another form.
    */
   transport(options?: { readonly address?: string }): TransportFactory;
-  /** Changes the conditions from now on. */
+  /** Changes the latency and the other conditions of the network from now on. */
   change(conditions: Partial<MemoryConditions>): void;
   /**
-   * Partitions the network: peers of different groups do not reach each other, and peers in no group
-   * form one of their own. Sent bytes are held, and arrive after the partition; dials time out. Several
-   * partitions add up: a peer reaches only those that are on its side in each of them. Disposing of the
-   * result removes the partition, `heal` removes all.
+   * Partitions the network, so that peers in different groups cannot reach each other. The peers
+   * that you do not list form one more group. Dials across the partition time out. Bytes sent
+   * across it are held back, and arrive when it ends.
+   *
+   * Partitions add up: two peers reach each other only if no partition separates them. Dispose of
+   * the result to end this partition, or call {@link heal} to end all of them.
    */
   partition(...groups: readonly (readonly PeerId[])[]): Disposable;
-  /** Like `partition`, but only in the direction from the first peers to the second. */
+  /** Like {@link partition}, but blocks only the direction from `from` to `to`. */
   partitionOneWay(from: readonly PeerId[], to: readonly PeerId[]): Disposable;
-  /** Separates two peers from each other: their connections stay open, and are silent. */
+  /** Blocks all traffic between two peers. Their connections stay open but silent. */
   stall(a: PeerId, b: PeerId): Disposable;
   /** Removes all partitions and stalls. */
   heal(): void;
   /**
-   * Ends a node like a killed process: its callbacks are not called any more, the other ends notice the
-   * loss of its connections, and its address is free.
+   * Ends a node as if its process had been killed. Its callbacks are no longer called, its peers
+   * notice that their connections are lost, and its address becomes free.
    */
   kill(peer: PeerId): void;
   /**
-   * Stops a node like SIGSTOP: it neither sends nor receives, and its connections stay open. Its timers
-   * still run: stop its clock too (`clock.pause()` in a simulated world).
+   * Stops a node as SIGSTOP would. It neither sends nor receives, and its connections stay open.
+   * Its timers keep running unless you also pause its clock, with `clock.pause()` in a simulated
+   * world.
    */
   freeze(peer: PeerId): void;
-  /** Reconnects a frozen peer. */
+  /** Lets a frozen node send and receive again. */
   thaw(peer: PeerId): void;
 }
 
@@ -57,9 +60,8 @@ const optionNames: OptionNames<MemoryNetworkOptions> = {
 };
 
 /**
- * Creates a network within one process: for programs of several nodes, with a real clock, and for
- * simulations, with a virtual one. The same seed gives the same run.
- *
+ * Creates a network inside one process. Use it with the real clock to run several nodes without
+ * sockets, or with a virtual clock for simulations, in which the same seed gives the same run.
  * @example
  * ```ts
  * import { World } from "@mosaik/testing";
