@@ -13,8 +13,9 @@ import type { ServiceContext } from "@mosaik/transport";
 import { bootstrapLimits } from "./config.ts";
 
 /**
- * Where a contact is from: `seed` was given to the node, `name` is a DNS name among its seeds, which stands for several
- * of them, `remembered` is a peer of an earlier run, `discovered` one that the transport found.
+ * Where a contact comes from. A `seed` was given to the node. A `name` is a DNS name among the
+ * seeds, which may resolve to several seeds. A `remembered` contact is a peer from an earlier run.
+ * A `discovered` contact was found by the transport.
  */
 type Origin = "seed" | "name" | "remembered" | "discovered";
 
@@ -27,13 +28,13 @@ interface Contact {
   readonly name: string | undefined;
   /** True for a seed that was added at run time. */
   readonly isAdded: boolean;
-  /** True for a name that was resolved once. */
+  /** True for a name that has been resolved at least once. */
   isResolved: boolean;
   /** The peer that answered there last. */
   peer: PeerId | undefined;
   /** The failures since a peer last answered. */
   failures: SeedFailures | undefined;
-  /** Dials since that peer was in the catalog. */
+  /** How often the contact has been dialled since its peer was last in the catalog. */
   attempts: number;
   /** Dials that have led to this node itself. */
   selfDials: number;
@@ -43,29 +44,29 @@ interface Contact {
 }
 
 interface SeedFailures {
-  /** The time of the first one, monotonic milliseconds. */
+  /** The time of the first failure, in monotonic milliseconds. */
   readonly sinceMs: number;
-  /** The code that is in the status of the node. */
+  /** The error detail or code that the node's status currently shows. */
   kind: string | undefined;
   problem: Disposable | undefined;
 }
 
-/** Calls of {@link Bootstrap}. */
+/** The callbacks of {@link Bootstrap}. */
 export interface BootstrapListener {
   /** A peer answered at an address. */
   reached(peer: PeerId): void;
-  /** True for a peer in the catalog, once that was compared with another one. */
+  /** True if the peer is in the catalog, and the catalog has been synchronised at least once. */
   isKnown(peer: PeerId): boolean;
-  /** True where these are addresses of the local peer, or of one in the catalog. */
+  /** True if these addresses belong to this node or to a peer in the catalog. */
   areKnown(addresses: readonly string[]): boolean;
-  /** There is no seed to reach: none was given, or this node is the only one. */
+  /** Called if there is no seed to reach, because none was given or this node is the only seed. */
   alone(): void;
 }
 
 /**
- * Bootstrap: dials the seeds and discovered addresses until the peer there is in the catalog, and again
- * when it is no longer. Never gives up on a seed, so that two halves of a partitioned network find each
- * other again.
+ * Dials each seed and each discovered address until its peer is in the catalog, and again whenever
+ * that peer drops out. It never gives up on a seed, so that the two halves of a partitioned network
+ * find each other again.
  */
 export class Bootstrap {
   readonly #context: ServiceContext;
@@ -109,7 +110,10 @@ export class Bootstrap {
     });
   }
 
-  /** Adds peers of an earlier run, each with its addresses: they are dialled while no peer is connected. */
+  /**
+   * Adds the addresses of peers from an earlier run. They are dialled only while no peer is
+   * connected.
+   */
   remember(peers: readonly (readonly string[])[]): void {
     const waitMs = this.#contacts.size === 0 ? 0 : bootstrapLimits.seedsFirstMs;
     const nextAtMs = this.#context.clock.monotonic() + waitMs;
@@ -119,7 +123,7 @@ export class Bootstrap {
     this.#review();
   }
 
-  /** Dials all whose peers are not in the catalog now, without waiting for the next attempt. */
+  /** Dials every contact whose peer is not in the catalog now, skipping the backoff. */
   hurry(): void {
     for (const contact of this.#contacts.values()) {
       contact.attempts = 0;
@@ -128,7 +132,7 @@ export class Bootstrap {
     this.#review();
   }
 
-  /** Ends it. */
+  /** Stops dialling, and withdraws the problems that it has reported. */
   close(): void {
     this.#closed = true;
     this.#searchTimer?.cancel();
@@ -179,7 +183,10 @@ export class Bootstrap {
     this.#add([address], this.#context.isName(address) ? "name" : "seed", { isAdded });
   }
 
-  /** Forgets a seed that was added at run time where there are too many: the oldest that fails, or else the oldest. */
+  /**
+   * If too many seeds were added at run time, forgets the oldest failing seed among them, or else
+   * the oldest.
+   */
   #makeRoomForSeed(): void {
     const added = [...this.#contacts].filter(([, { isAdded }]) => isAdded);
     if (added.length < bootstrapLimits.addedSeedsMax) return;
@@ -204,8 +211,9 @@ export class Bootstrap {
   }
 
   /**
-   * Forgets the oldest discovered contact where there are too many. Returns `false` where all of them are being dialled:
-   * anyone in the LAN can claim to be a node, any number of times.
+   * If there are too many discovered contacts, forgets the oldest. Returns `false` if all of them
+   * are being dialled. The limit is needed because anyone on the LAN can claim to be a node, any
+   * number of times.
    */
   #makeRoomForDiscovered(): boolean {
     const found = [...this.#contacts].filter(([, { origin }]) => origin === "discovered");
@@ -251,12 +259,12 @@ export class Bootstrap {
     }
     if (peer !== undefined) return this.#listener.isKnown(peer);
     if (this.#isOwn(addresses)) return true;
-    // what a seed is the address of is only known for sure when it has answered
+    // We only know for sure which peer is behind a configured seed once it has answered.
     const isGiven = origin === "seed" && name === undefined;
     return !isGiven && this.#listener.areKnown(addresses);
   }
 
-  /** Replaces the seeds that a DNS name stood for by those of now. */
+  /** Resolves a DNS name again, and replaces the seeds that came from it. */
   async #resolve(contact: Contact): Promise<void> {
     const { clock, random } = this.#context;
     const [name = ""] = contact.addresses;
@@ -357,7 +365,10 @@ function isSeed({ origin }: Contact): boolean {
   return origin === "seed" || origin === "name";
 }
 
-/** Up to `count` of some addresses, at random, so that all of a large service are used by some nodes. */
+/**
+ * Picks up to `count` addresses at random, so that nodes spread over all the addresses of a large
+ * service.
+ */
 function sample(addresses: readonly string[], count: number, random: Random): readonly string[] {
   if (addresses.length <= count) return addresses;
   const ranked = addresses.map((address) => ({ address, rank: random.next() }));
@@ -373,12 +384,12 @@ const refusals: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "peer-version": "use releases that work together",
 };
 
-/** The remedies for errors that may pass, by their detail. */
+/** The remedies for temporary errors, by their detail. */
 const hindrances: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "no-capacity": "it has as many connections as it may, still trying: use more seeds",
 };
 
-/** Ends the failures of a contact, and what was reported of them. */
+/** Resets the failures of a contact, and withdraws the problem that was reported for it. */
 function answered(contact: Contact): void {
   contact.failures?.problem?.[Symbol.dispose]();
   contact.failures = undefined;

@@ -31,7 +31,10 @@ export interface FailureDetectorInit {
   readonly random: Random;
   /** The newest known version of a peer, living or departed. */
   readonly versionOf: (peer: PeerId) => EntryVersion | undefined;
-  /** Resolves to `true` where a peer answers. It is told the version as of which it is suspected. */
+  /**
+   * Resolves to `true` if the peer answers. The peer is told which version of its entry is under
+   * suspicion.
+   */
   readonly reach: (peer: PeerId, suspected: EntryVersion | undefined) => Promise<boolean>;
   /** A peer answered. */
   readonly reached: (peer: PeerId) => void;
@@ -40,9 +43,9 @@ export interface FailureDetectorInit {
 }
 
 /**
- * A failure detector after SWIM (Das, Gupta, Motivala, DSN 2002): each node checks a suspected peer
- * itself before it removes it, and passes a suspicion on only where it confirmed it. A peer that is
- * alive refutes the suspicion with a newer entry.
+ * A failure detector based on SWIM (Das, Gupta, Motivala, DSN 2002). Each node checks a suspected
+ * peer itself before it removes it, and passes a suspicion on only if it has confirmed it. A live
+ * peer refutes the suspicion with a newer entry.
  */
 export class FailureDetector {
   readonly #init: FailureDetectorInit;
@@ -101,10 +104,10 @@ export class FailureDetector {
     const version = this.#init.versionOf(peer);
     if (version === undefined) return;
     for (const [attempt, pauseMs] of failureDetectorLimits.pausesMs.entries()) {
-      // The pings of the connection were one attempt.
+      // The unanswered pings on the connection count as one attempt.
       if (attempt > 0 && this.#checks.get(peer) === "unresponsive") break;
       await this.#pause(jitter(this.#init.random, pauseMs, 0.5));
-      // Only what others were told too needs to be refuted.
+      // The peer needs to refute a suspicion only if other nodes have heard of it.
       const isSuspectedByOthers = !isOwnReason(cause);
       if (await this.#answers(peer, isSuspectedByOthers ? version : undefined)) {
         this.#remember(peer);
@@ -119,7 +122,7 @@ export class FailureDetector {
     this.#init.failed(peer, version, cause);
   }
 
-  /** Resolves to `true` where the peer answers in time. */
+  /** Resolves to `true` if the peer answers in time. */
   #answers(peer: PeerId, suspected: EntryVersion | undefined): Promise<boolean> {
     const { attemptTimeoutMs, attemptSteps, busyMs, stepsMax } = failureDetectorLimits;
     const { clock } = this.#init;
@@ -166,7 +169,7 @@ export class FailureDetector {
   }
 }
 
-/** True for a reason that no other node was told. */
+/** True for a reason that only this node knows about. */
 function isOwnReason(cause: CheckReason): boolean {
   return cause === "lost" || cause === "unresponsive" || cause === "silent";
 }

@@ -28,7 +28,7 @@ export class Replication {
   readonly #sync: CatalogSync;
   readonly #failureDetector: FailureDetector;
   readonly #suspicions: Suspicions;
-  /** The time at which a peer was last back that had been unreachable, monotonic ms. */
+  /** When an unreachable peer last came back, in monotonic milliseconds. */
   #backAtMs = Number.NEGATIVE_INFINITY;
   readonly #cleanup = new Cleanup();
 
@@ -80,12 +80,15 @@ export class Replication {
     return this.#gossip.neighbours.all;
   }
 
-  /** Synchronises the catalog with that of a seed soon, unless another peer has told of it by then. */
+  /**
+   * Synchronises the catalog with a seed soon, unless we have learned of that seed from another
+   * peer by then.
+   */
   meet(peer: PeerId): void {
     this.#sync.meet(peer);
   }
 
-  /** Synchronises the catalog with that of a peer soon, and again where that fails. */
+  /** Synchronises the catalog with a peer soon, and retries if that fails. */
   want(peer: PeerId): void {
     this.#sync.want(peer);
   }
@@ -114,14 +117,15 @@ export class Replication {
     else this.ingested(entry, from);
   }
 
-  /** Handles that `by` could not reach some peers, as `from` says. */
+  /** Handles a report, received from `from`, that `by` could not reach some peers. */
   suspected(ids: readonly EntryId[], by: PeerId, from: PeerId): void {
     const { connections, peer: own } = this.#context;
     const news = ids.filter((id) => {
       const { peer, version } = id;
       if (peer === own) this.#store.refute(version);
       if (!this.#store.catalog.peers.has(peer)) return false;
-      // A node with a partial catalog has no neighbours who would confirm it: those of its source do.
+      // A node with a partial catalog has no neighbours to confirm a suspicion, so its source's
+      // neighbours do.
       const isConfirming = by === from && this.#store.isPartial(peer);
       const canCheck = this.#canCheck(peer);
       if (canCheck && (this.#isSmall || isConfirming || connections.value.has(peer))) {
@@ -136,7 +140,10 @@ export class Replication {
     this.#gossip.suspect(news, by, from);
   }
 
-  /** Handles that the source of this partial catalog has removed a peer. A connection to it counts for more. */
+  /**
+   * Handles the removal of a peer by the source of this partial catalog. If we are still connected
+   * to that peer, we check it ourselves instead.
+   */
   removed({ peer, version }: EntryId): void {
     const known = this.#store.versionOf(peer);
     if (known === undefined || compareVersions(known, version) > 0) return;
@@ -144,7 +151,7 @@ export class Replication {
     else this.#store.lose(peer, known);
   }
 
-  /** Checks a peer of which no other has heard. */
+  /** Checks a peer that no other node has heard from. */
   check(peer: PeerId): void {
     this.#failureDetector.check(peer, "silent");
   }
@@ -210,14 +217,15 @@ export class Replication {
     });
     const revive = (): void => {
       const { size } = this.#store.catalog.peers;
-      // All nodes together check as many in a large network as in a small one.
+      // Skip checks at random, so that a large network makes no more checks in total than a small
+      // network.
       if (size > smallNetworkPeers && random.next() * size > smallNetworkPeers) return;
       this.#failureDetector.checkAny(this.#store.unreachable(), "removed");
     };
     this.#cleanup.add(every(clock, failureDetectorLimits.reviveIntervalMs, revive));
   }
 
-  /** A peer is alive that has connected or answers again, even if it was removed. */
+  /** Handles a peer that has connected or answers again. It is alive, even if we had removed it. */
   #answered(peer: PeerId, isNew: boolean): void {
     const version = this.#store.versionOf(peer);
     const wasUnreachable = this.#store.isUnreachable(peer);
@@ -227,11 +235,11 @@ export class Replication {
       this.#isBack();
       this.#gossip.neighbours.reunite(peer);
     }
-    // It shows all others that it is back by a newer entry.
+    // Tell the peer that it was suspected, so that it announces a newer entry to everyone.
     void this.#sync.reach(peer, version);
   }
 
-  /** Notes that a peer is back that was unreachable: the network may have been partitioned. */
+  /** Notes that an unreachable peer is back, which suggests that a partition has healed. */
   #isBack(): void {
     this.#backAtMs = this.#context.clock.monotonic();
   }
@@ -242,13 +250,17 @@ export class Replication {
       const message = "a peer cannot be reached and was removed from the catalog";
       this.#context.log.info(message, { peer, reason: cause });
     }
-    // A neighbour that disputes it joined after the others were told: it would never be.
+    // A neighbour that disputes the removal joined after the others were told, and would otherwise
+    // never learn of it.
     if (isRemoved || cause === "disputed") {
       this.#gossip.suspect([{ peer, version }], this.#context.peer);
     }
   }
 
-  /** Handles that another node has an entry of a peer that this one removed as unreachable. */
+  /**
+   * Handles another node still having the entry of a peer that this node has removed as
+   * unreachable.
+   */
   #disputed(id: EntryId, from: PeerId): void {
     const { clock, peer: own } = this.#context;
     if (this.#isSmall) return this.#failureDetector.check(id.peer, "disputed");

@@ -18,7 +18,10 @@ export const migrationTokenBytes = 16;
 
 type Take = (channel?: Channel, home?: LinkOwner) => void;
 
-/** Migrates a link that this node opened to another connection. Where that fails, the link stays. */
+/**
+ * Moves a link that this node opened to another connection. If that fails, the link stays where it
+ * is.
+ */
 export async function migrateLink(
   link: MigratableLink,
   connection: Connection,
@@ -186,7 +189,10 @@ export interface LinkOwner {
   joined(link: MigratableLink): void;
   /** A link has ended, or migrated to another connection. */
   left(link: MigratableLink): void;
-  /** Calls `take` with the channel to which a link migrates and its connection; with none where it is lost. */
+  /**
+   * Calls `take` with the link's new channel and its connection, or without arguments if that
+   * channel is lost.
+   */
   awaitMigration(token: Uint8Array, take: (channel?: Channel, home?: LinkOwner) => void): void;
 }
 

@@ -65,7 +65,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   readonly #endedChannels = new WeakSet<Channel>();
   #home: LinkOwner;
   readonly #writer: LinkWriter;
-  /** The channel that is read; none while the new one is awaited. */
+  /** The channel that is being read. It is `undefined` while the link waits for its new channel. */
   #reading: Channel | undefined;
   #reader: FrameReader | undefined;
   /** The token of the last migration that this end began. */
@@ -139,9 +139,9 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   }
 
   /**
-   * Migrates to a channel of another connection; for the end that opened the link. The channel begins
-   * with the token, by which the other end finds its link. Where that is not possible, the channel is
-   * aborted.
+   * Moves the link to a channel of another connection. Only the end that opened the link calls
+   * this. The new channel begins with the token, by which the other end finds its link. If the link
+   * cannot move, the channel is aborted.
    */
   migrateTo(channel: Channel, token: Uint8Array, home: LinkOwner): void {
     const still = this.#reason === undefined && this.#reading === this.#writer.channel;
@@ -221,7 +221,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     this.#over(closeReason("lost", {}, "transport"));
   }
 
-  /** The other end has migrated: the new channel is there, or will come. */
+  /** Handles the other end's move. The new channel has either arrived already or will arrive. */
   #moved(token: Uint8Array): void {
     const old = this.#reading;
     if (this.direction === "inbound" && old !== undefined) {
@@ -285,7 +285,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     this.#guard(() => this.#listener?.closed(reason));
   }
 
-  /** Ends a channel, and aborts it where that takes too long. */
+  /** Ends a channel, and aborts it if that takes too long. */
   #end(channel: Channel): void {
     channel.end();
     const timer = this.#init.clock.after(linkCloseTimeoutMs, () => channel.abort());
@@ -309,7 +309,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   }
 }
 
-/** Called when bytes were written and are read no more. */
+/** Called when the bytes have been written and are no longer read. */
 type Sent = () => void;
 
 /** The callbacks of a {@link LinkWriter}. */
@@ -328,7 +328,7 @@ export class LinkWriter {
   readonly #owner: LinkWriterOwner;
   #channel: Channel;
   #waiting: Uint8Array[] = [];
-  /** The callbacks of what waits, in the same order. */
+  /** The `sent` callbacks of the waiting frames, in the same order. */
   #sent: (Sent | undefined)[] = [];
   #waitingBytes = 0;
   #bytesSent = 0;
@@ -364,7 +364,7 @@ export class LinkWriter {
     return this.#waitingBytes;
   }
 
-  /** Sends frames. Returns `false` where there is no room for more. */
+  /** Sends frames. Returns `false` if there is no room for more. */
   push(frames: Uint8Array, sent?: Sent): boolean {
     if (this.#isClosed) return true;
     this.#waiting.push(frames);

@@ -35,7 +35,10 @@ export type MergeOutcome =
       readonly reason: EntryRefusal;
       /** True for the entry that the catalog has already. */
       readonly duplicate: boolean;
-      /** True where another node still has an entry that we removed as unreachable: check the peer again. */
+      /**
+       * True if another node still has an entry that we removed as unreachable, so we should check
+       * the peer again.
+       */
       readonly disputed: boolean;
     };
 
@@ -129,7 +132,7 @@ export class CatalogState {
     return this.#living.get(peer)?.heardAtMs;
   }
 
-  /** The network coordinate of a living peer, if it has told one. */
+  /** The network coordinate of a living peer, if it has announced one. */
   coordinateOf(peer: PeerId): NetworkCoordinate | undefined {
     return this.#living.get(peer)?.coordinate;
   }
@@ -164,7 +167,7 @@ export class CatalogState {
     this.#snapshot = this.#snapshot.withMe(me);
   }
 
-  /** Handles which of some offers a peer has, where not all stand in its entry. */
+  /** Records a peer's answer about the offers that do not fit into its entry. */
   setAnswer(peer: PeerId, { kind, asked, offered }: OfferAnswer): void {
     this.#snapshot = this.#snapshot.answered(peer, kind, asked, offered);
   }
@@ -191,7 +194,10 @@ export class CatalogState {
     return { kind: "departed", entry: living.entry, reason };
   }
 
-  /** Removes a living peer without remembering that: its entry is welcome again. */
+  /**
+   * Removes a living peer without recording a departure, so that the same entry would be accepted
+   * again.
+   */
   drop(peer: PeerId): readonly DiscoveryEvent[] {
     const living = this.#living.get(peer);
     this.#remove(peer);
@@ -200,7 +206,7 @@ export class CatalogState {
       : [{ kind: "departed", entry: living.entry, reason: "evicted" }];
   }
 
-  /** Handles that a peer was reached: restores one that was removed as unreachable. */
+  /** Notes that a peer was reached, and restores it if it had been removed as unreachable. */
   revive(peer: PeerId, now: Moment): readonly DiscoveryEvent[] {
     const living = this.#living.get(peer);
     if (living !== undefined) this.#store({ ...living, heardAtMs: now.monotonicMs });
@@ -417,8 +423,8 @@ export class EntrySources {
   }
 
   /**
-   * The peer to evict for one from `source`: the oldest for which `isEvictable` is true, of the source that
-   * brought the most. `undefined` where that is `source` itself.
+   * Picks the peer to evict for a new entry from `source`: the oldest evictable peer of whichever
+   * source has brought the most entries. Returns `undefined` if that is `source` itself.
    */
   toEvict(source: PeerId, isEvictable: (peer: PeerId) => boolean): PeerId | undefined {
     let largest: Set<PeerId> | undefined;

@@ -37,7 +37,10 @@ export interface EntryId {
   readonly version: EntryVersion;
 }
 
-/** Negative where `left` is older, positive where it is newer, 0 where they are the same. */
+/**
+ * Compares two versions. The result is negative if `left` is older, positive if it is newer, and 0
+ * if they are equal.
+ */
 export function compareVersions(left: EntryVersion, right: EntryVersion): number {
   return left.epoch - right.epoch || left.sequence - right.sequence;
 }
@@ -146,7 +149,7 @@ export function claimedSigner(bytes: Uint8Array): PeerId | undefined {
   return bytes.byteLength < 32 ? undefined : decodeId<PeerId>(bytes.subarray(0, 32));
 }
 
-/** The size of an entry without its signature, in bytes. Throws where it is too large. */
+/** The size of an entry without its signature, in bytes. It throws if the entry is too large. */
 export function entrySize(
   entry: PeerEntry,
   more: Pick<WireEntry, "coordinate" | "repeatMs">,
@@ -179,7 +182,10 @@ function sameMore(left: PeerEntry["more"], right: PeerEntry["more"]): boolean {
 
 type Offers = PeerEntry["offers"];
 
-/** The offers that stand in an entry: the first of each kind, as others know these already. */
+/**
+ * The offers that fit into an entry. It takes the earliest offers of each kind, because other nodes
+ * already know those.
+ */
 function fittingOffers(offers: Offers): [kind: string, ids: Digest[]][] {
   let left: number = entryLimits.offersMax;
   const kinds: [string, Digest[]][] = [];
@@ -273,8 +279,8 @@ export class OwnEntry {
   /** The number of changes of each kind of offer. */
   readonly #revisions = new Map<string, number>();
   /**
-   * The offers of the entry while it is not signed: further ones are added to the same sets, as copies for
-   * each of thousands would take seconds.
+   * The offers of the entry while it is unsigned. New offers are added to these sets in place,
+   * because copying them for each of thousands of offers would take seconds.
    */
   #openOffers: Map<string, Set<Digest>> | undefined;
   #clockBehindMs = 0;
@@ -317,8 +323,9 @@ export class OwnEntry {
   }
 
   /**
-   * True once signed versions of this run were replaced by the next epoch, which only a running node with
-   * the same key does: those of an earlier run do not depend on this one.
+   * True once a version that this run has signed was superseded by the next epoch. Only a running
+   * node with the same key does that, because the versions of an earlier run cannot depend on this
+   * run.
    */
   get hasDuplicate(): boolean {
     return this.#answers >= duplicateAnswersMin;
@@ -340,8 +347,9 @@ export class OwnEntry {
   }
 
   /**
-   * Takes an entry of the local peer that another node has. Returns `true` where it is newer, from an
-   * earlier run or from a second node with the same key, so that a new announcement must supersede it.
+   * Handles an entry of this node that was received from another node. Returns `true` if it is
+   * newer than ours, so that a new announcement must supersede it. It then comes from an earlier
+   * run, or from a second node with the same key.
    */
   meet(seen: { readonly version: EntryVersion; readonly at: number }, nowMs: number): boolean {
     if (compareVersions(seen.version, this.#entry.version) <= 0) return false;
@@ -352,7 +360,10 @@ export class OwnEntry {
     return true;
   }
 
-  /** Limits the correction of the clock. Returns `true` where it was larger, so that `at` was wrong. */
+  /**
+   * Limits the clock correction. Returns `true` if the correction was larger, which means that `at`
+   * was wrong.
+   */
   limitCorrection(maxMs: number): boolean {
     if (this.#clockBehindMs < maxMs + correctionSlackMs) return false;
     this.#clockBehindMs = maxMs;
@@ -367,8 +378,8 @@ export class OwnEntry {
   }
 
   /**
-   * Refutes that the local peer is gone as of a version. Returns `true` where that is the current
-   * version, which a newer one then replaces.
+   * Refutes a suspicion about a version of this entry. Returns `true` if that is the current
+   * version, which a newer version then replaces.
    */
   refute(version: EntryVersion): boolean {
     if (this.#fresh || compareVersions(version, this.#entry.version) !== 0) return false;
@@ -460,7 +471,9 @@ export class OwnEntry {
     return fit.join(" ") !== this.#entry.addresses.join(" ") && this.#change({ addresses: fit });
   }
 
-  /** Changes the offers of a kind; `undo` takes the change back where the entry would be too large. */
+  /**
+   * Changes the offers of a kind. `undo` reverts the change if the entry would become too large.
+   */
   #changeOffers(
     kind: string,
     change: (ids: Set<Digest>) => void,
@@ -516,7 +529,7 @@ export class OwnEntry {
   }
 }
 
-/** The kinds of offers that do not all stand in the entry. */
+/** The kinds of offers that do not all fit into the entry. */
 function moreOffers(
   offers: Offers,
   revisions: ReadonlyMap<string, number>,

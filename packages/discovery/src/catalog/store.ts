@@ -51,7 +51,7 @@ export interface Ingested {
 /** An {@link Ingested} entry, as far as the protocols need to know. */
 export type ReceivedEntry = Pick<Ingested, "id" | "outcome" | "isBack" | "isRepeated">;
 
-/** The catalog as the protocols use it that keep it the same on all nodes. */
+/** The view of the catalog that the replication protocols use. */
 export interface ReplicatedCatalog extends SyncSource {
   readonly catalog: {
     /** The living peers. */
@@ -59,7 +59,7 @@ export interface ReplicatedCatalog extends SyncSource {
   };
   /** The living peers that have the full catalog. */
   fullPeers(): Iterable<PeerId>;
-  /** True for a peer with a partial catalog, be it the local one. */
+  /** True if a peer has a partial catalog. The peer may be this node. */
   isPartial(peer: PeerId): boolean;
   /** True for a living peer whose entry has no address, such as a browser without a relay. */
   lacksAddress(peer: PeerId): boolean;
@@ -69,7 +69,7 @@ export interface ReplicatedCatalog extends SyncSource {
   sign(options: { readonly anew?: boolean }): unknown;
   /** Signs the leave message of the local peer. */
   signLeave(): { readonly bytes: Uint8Array };
-  /** The newest version that is known of a peer, be it departed. */
+  /** The newest known version of a peer, even if the peer has departed. */
   versionOf(peer: PeerId): EntryId["version"] | undefined;
   /** The peers that were removed as unreachable. */
   unreachable(): PeerId[];
@@ -80,15 +80,18 @@ export interface ReplicatedCatalog extends SyncSource {
   silent(): PeerId[];
   /** Merges signed entries that came from `source`. */
   ingest(all: readonly Uint8Array[], source: PeerId): readonly ReceivedEntry[];
-  /** Refutes that the local peer is gone as of a version, with a newer one. */
+  /** Refutes a suspicion about a version of this node's entry by announcing a newer version. */
   refute(version: EntryId["version"]): void;
-  /** Removes a peer that cannot be reached. Returns `false` where it has a newer version meanwhile. */
+  /**
+   * Removes a peer that cannot be reached. Returns `false` if it has announced a newer version in
+   * the meantime.
+   */
   lose(peer: PeerId, version: EntryId["version"]): boolean;
-  /** Handles that a peer was reached: restores one that was removed as unreachable. */
+  /** Notes that a peer was reached, and restores it if it had been removed as unreachable. */
   revive(peer: PeerId): void;
 }
 
-/** Calls of a {@link CatalogStore}. */
+/** The callbacks of a {@link CatalogStore}. */
 export interface CatalogListener {
   /** The entry of the local peer changed, and must be announced. */
   changed(): void;
@@ -96,7 +99,7 @@ export interface CatalogListener {
   superseded(): void;
   /** A peer was discovered, changed or departed. */
   event(event: DiscoveryEvent): void;
-  /** A peer, be it the local one, has a newer signed entry, whether or not that changed anything. */
+  /** A peer or this node has a newer signed entry, whether or not its content has changed. */
   renewed(peer: PeerId): void;
   /** True if the clock of this node differs too much from those of most peers. */
   isClockWrong(): boolean;
@@ -119,18 +122,26 @@ export class CatalogStore implements ReplicatedCatalog {
   readonly refused = new Map<EntryRefusal, number>();
   /** Another running node with the key of this one, and the time of its last entry, monotonic ms. */
   readonly duplicate = new WatchSource<DuplicateNode | undefined>(undefined);
-  /** For a partial catalog, which does not show the size of the network: the `repeatMs` of its source. */
+  /**
+   * The `repeatMs` of the source. A partial catalog adopts it, because it cannot see the size of
+   * the network.
+   */
   sourceRepeatMs = 0;
   #duplicateProblem: Disposable | undefined;
   #duplicateAtMs = 0;
   readonly #duplicateOffers = new DuplicateOffers();
   #clockSetAtMs = Number.NEGATIVE_INFINITY;
   #signed: SignedEntry | undefined;
-  /** Time from which on a new coordinate is worth an announcement, monotonic ms. */
+  /**
+   * The earliest time at which a new coordinate justifies an announcement, in monotonic
+   * milliseconds.
+   */
   #coordinateDueMs: number;
   #coordinateAnnouncements = 0;
 
-  /** @throws MosaikError where the tags of the node are invalid or too many. */
+  /**
+   * @throws `RangeError` if a tag of the node is not valid. `TOO_LARGE` if there are too many tags.
+   */
   constructor(
     context: ServiceContext,
     options: Required<DiscoveryTuning> & { readonly isPartial: boolean },
@@ -192,7 +203,7 @@ export class CatalogStore implements ReplicatedCatalog {
     return peer === this.#context.peer ? this.own : this.#state.bytesOf(peer);
   }
 
-  /** The newest version that is known of a peer, be it departed. */
+  /** The newest known version of a peer, even if the peer has departed. */
   versionOf(peer: PeerId): EntryId["version"] | undefined {
     return this.#state.versionOf(peer);
   }
@@ -201,7 +212,10 @@ export class CatalogStore implements ReplicatedCatalog {
     for (const { peer, partial } of this.catalog.peers.values()) if (!partial) yield peer;
   }
 
-  /** The peers that can be the source of a partial catalog: not those that cannot be dialled, if there are others. */
+  /**
+   * The peers that can be the source of a partial catalog. Peers that cannot be dialled are used
+   * only if there are no others.
+   */
   sources(): PeerId[] {
     const full = [...this.catalog.peers.values()].filter(({ partial }) => !partial);
     const dialable = full.filter(({ addresses }) => addresses.length > 0);
@@ -228,8 +242,8 @@ export class CatalogStore implements ReplicatedCatalog {
   }
 
   /**
-   * True where every address is one of the local peer or of a peer in the catalog. One match is not
-   * enough: many peers have the same loopback address.
+   * True if every address belongs to this node or to a peer in the catalog. One match is not
+   * enough, because many peers have the same loopback address.
    */
   areKnown(addresses: readonly string[]): boolean {
     const { me, peers } = this.catalog;
@@ -259,8 +273,8 @@ export class CatalogStore implements ReplicatedCatalog {
   }
 
   /**
-   * Announces the network coordinate of this node if it has moved notably since the last entry: each that is signed
-   * for another reason has it anyway.
+   * Announces the network coordinate of this node if it has moved noticeably since the last entry.
+   * Entries that are signed for other reasons carry the current coordinate anyway.
    */
   reviewCoordinate(): void {
     const now = this.#context.clock.monotonic();
@@ -276,7 +290,7 @@ export class CatalogStore implements ReplicatedCatalog {
 
   get repeatMs(): number {
     const { announceIntervalMs } = this.#options;
-    // An entry that is rarely repeated lives long: one with a wrong time must not.
+    // An entry that is rarely repeated lives long, and an entry with a wrong time must not.
     const isClockNew = this.#context.clock.monotonic() < this.#clockSetAtMs + announceIntervalMs;
     if (isClockNew || this.#listener.isClockWrong()) return announceIntervalMs;
     const { size } = this.catalog.peers;
@@ -314,14 +328,14 @@ export class CatalogStore implements ReplicatedCatalog {
     return this.#signed;
   }
 
-  /** Changes the local entry. It stays as it is where `change` throws. */
+  /** Changes the local entry. If `change` throws, the entry stays as it is. */
   change(change: (own: OwnEntry) => boolean): void {
     if (!change(this.#own)) return;
     this.#setOwnEntry();
     this.#listener.changed();
   }
 
-  /** Refutes that the local peer is gone as of a version, with a newer one. */
+  /** Refutes a suspicion about a version of this node's entry by announcing a newer version. */
   refute(version: EntryId["version"]): void {
     if (!this.#own.refute(version)) return;
     this.#context.log.info("another node took this one for dead: announcing a newer entry", {
@@ -331,7 +345,10 @@ export class CatalogStore implements ReplicatedCatalog {
     this.#listener.changed();
   }
 
-  /** Replaces the local entry by one of a new epoch: its time was that of a wrong clock. */
+  /**
+   * Replaces the local entry with an entry of a new epoch, because its time came from a wrong
+   * clock.
+   */
   restart(): void {
     this.#clockSetAtMs = this.#context.clock.monotonic();
     this.#own.restart(this.#context.clock.now());
@@ -340,8 +357,8 @@ export class CatalogStore implements ReplicatedCatalog {
   }
 
   /**
-   * Limits the correction by an earlier run of this node to what peers confirm: how far the clock of any
-   * is ahead. The earlier run may have had a wrong clock.
+   * Limits the clock correction that was taken from an earlier run of this node to the most that
+   * any peer's clock is ahead. The earlier run may itself have had a wrong clock.
    */
   limitCorrection(maxMs: number): void {
     if (this.#own.limitCorrection(maxMs)) this.restart();
@@ -355,7 +372,10 @@ export class CatalogStore implements ReplicatedCatalog {
     return ingested;
   }
 
-  /** Removes a peer that cannot be reached. Returns `false` where it has a newer version meanwhile. */
+  /**
+   * Removes a peer that cannot be reached. Returns `false` if it has announced a newer version in
+   * the meantime.
+   */
   lose(peer: PeerId, version: EntryId["version"]): boolean {
     const known = this.#state.versionOf(peer);
     if (known?.epoch !== version.epoch || known.sequence !== version.sequence) return false;
@@ -365,7 +385,7 @@ export class CatalogStore implements ReplicatedCatalog {
     return true;
   }
 
-  /** Handles that a peer was reached: restores one that was removed as unreachable. */
+  /** Notes that a peer was reached, and restores it if it had been removed as unreachable. */
   revive(peer: PeerId): void {
     this.#report(this.#state.revive(peer, this.#moment()));
   }
@@ -391,7 +411,7 @@ export class CatalogStore implements ReplicatedCatalog {
     this.#report(events);
   }
 
-  /** Handles which of some offers a peer has, where not all stand in its entry. */
+  /** Records a peer's answer about the offers that do not fit into its entry. */
   setAnswer(peer: PeerId, answer: OfferAnswer): void {
     this.#state.setAnswer(peer, answer);
     this.#watch.set(this.#state.snapshot);
@@ -488,7 +508,10 @@ export class CatalogStore implements ReplicatedCatalog {
     this.#watch.set(this.#state.snapshot);
   }
 
-  /** First the addresses, then the catalog, then what happened: each can rely on those before. */
+  /**
+   * Updates the addresses, then the catalog, and then emits the events, so that each step can rely
+   * on the earlier steps.
+   */
   #report(events: readonly DiscoveryEvent[]): void {
     for (const event of events) {
       if (event.kind === "lagged") continue;

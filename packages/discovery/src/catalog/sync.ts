@@ -18,7 +18,7 @@ import { hello, referral, SyncSession } from "./sync-session.ts";
 
 type SyncLink = Link<SyncMessage, typeof SyncProtocol.reasons>;
 
-/** Calls of a {@link CatalogSync}. */
+/** The callbacks of a {@link CatalogSync}. */
 export interface CatalogSyncListener {
   /** An entry came from a peer. */
   ingested(ingested: ReceivedEntry, from: PeerId): void;
@@ -28,7 +28,10 @@ export interface CatalogSyncListener {
   synced(): void;
   /** A peer did not answer. */
   failed(peer: PeerId): void;
-  /** An exchange ended early, as one end is busy or has a partial catalog; it may have told of other peers. */
+  /**
+   * An exchange ended early, because one end is busy or has a partial catalog. It may have referred
+   * us to other peers.
+   */
   referred(): void;
   hasNeighbours(): boolean;
   isBanned(peer: PeerId): boolean;
@@ -46,7 +49,7 @@ interface Exchange {
 interface Turn {
   /** How often it failed. */
   readonly failures: number;
-  /** True where the other end is asked only if no other peer has told of it by then. */
+  /** True if the exchange is skipped when we have learned of the peer from another node by then. */
   readonly isMeeting: boolean;
 }
 
@@ -68,7 +71,7 @@ export class CatalogSync {
   readonly #idsMax: number;
   readonly #exchanges = new Map<PeerId, Exchange>();
   readonly #inbound = new Set<SyncLink>();
-  /** Those in which whole catalogs are compared. */
+  /** The number of sessions that are comparing whole catalogs. */
   #comparing = 0;
   /** Peers to synchronise with next. */
   readonly #wanted = new Map<PeerId, Turn>();
@@ -93,14 +96,15 @@ export class CatalogSync {
   }
 
   /**
-   * Synchronises with a peer that answered at the address of a seed, unless it is in the catalog of another one by then:
-   * when a large network starts, the seeds have more to do than anyone.
+   * Synchronises with a peer that answered at a seed's address, unless we have learned of it from
+   * another node by then. This spares the seeds, which are the busiest nodes when a large network
+   * starts.
    */
   meet(peer: PeerId): void {
     this.#want(peer, true);
   }
 
-  /** Synchronises with a peer soon, and again where that fails. */
+  /** Synchronises with a peer soon, and retries if that fails. */
   want(peer: PeerId): void {
     this.#want(peer, false);
   }
@@ -114,7 +118,10 @@ export class CatalogSync {
     return this.#exchange(peer).complete;
   }
 
-  /** Resolves to `true` where a peer answers. It is told the version as of which it is suspected. */
+  /**
+   * Resolves to `true` if the peer answers. The peer is told which version of its entry is under
+   * suspicion.
+   */
   async reach(peer: PeerId, suspected: EntryVersion | undefined): Promise<boolean> {
     try {
       await this.#exchange(peer, suspected).answered;
@@ -189,8 +196,8 @@ export class CatalogSync {
   }
 
   /**
-   * The side of a node with a partial catalog that opens a session: it takes the entry of the other end, and those that
-   * it is referred to.
+   * Opens a session on behalf of a node with a partial catalog. It takes only the entry of the
+   * other end and the entries of the peers that it is referred to.
    */
   #greet(link: SyncLink, { suspected, onAnswered, onEnd }: Omit<Conversation, "role">): void {
     link.listen({
@@ -246,8 +253,9 @@ export class CatalogSync {
   }
 
   /**
-   * Tells a newcomer of some peers, which have more time for it, and refuses all else: when a large network starts, all
-   * its nodes ask the same few seeds. It is also the answer where either end has a partial catalog.
+   * Refers a newcomer to some less busy peers, and refuses everything else. When a large network
+   * starts, all its nodes ask the same few seeds. This is also the answer if either end has a
+   * partial catalog.
    */
   #refer(link: SyncLink, ended: () => void): void {
     link.listen({
@@ -259,7 +267,7 @@ export class CatalogSync {
         const isPartial = this.#isPartial || this.#store.isPartial(link.peer);
         const { referredMax } = syncLimits;
         if (isPartial || message.summary.byteLength < referredMax * summaryRowBytes) {
-          // A source itself tells its watchers of others.
+          // A source tells its watchers about other peers itself.
           const peers = isPartial && !this.#isPartial ? [] : [...this.#store.fullPeers()];
           const some = sample(this.#context.random, peers, referredMax);
           for (const answer of referral(this.#store, some)) link.send(answer);
@@ -295,7 +303,7 @@ export class CatalogSync {
     sendOn();
   }
 
-  /** Merges entries; `false` where one was forged. */
+  /** Merges entries. Returns `false` if one of them was forged. */
   #ingest(entries: readonly Uint8Array[], link: SyncLink): boolean {
     let isHonest = true;
     for (const ingested of this.#store.ingest(entries, link.peer)) {
@@ -379,7 +387,10 @@ export class CatalogSync {
   }
 }
 
-/** True for the error of a session that the other end refused, such as one with too many: it is alive. */
+/**
+ * True if the other end refused the session, for example because it has too many. That shows that
+ * it is alive.
+ */
 function isRefusal(error: unknown): boolean {
   if (!isMosaikError(error)) return false;
   const { reason } = error.data as { readonly reason?: CloseReason }; // see `failed`

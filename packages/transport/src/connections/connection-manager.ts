@@ -64,7 +64,10 @@ export class ConnectionManager {
   readonly #loopbacks: Loopbacks;
   readonly #lost = new Set<(peer: PeerId, reason: CloseReason) => void>();
   readonly #discovered = new Set<(addresses: readonly string[], isSeed: boolean) => void>();
-  /** What the transport discovered before a service listened: the answers to its first query can be that fast. */
+  /**
+   * Addresses that the transport discovered before any service was listening. The answers to its
+   * first query can arrive that early.
+   */
   readonly #discoveredEarly: (readonly string[])[] = [];
   readonly #exiting = new Set<() => void>();
   readonly #open = new WatchSource<ReadonlyMap<PeerId, ConnectionInfo>>(new Map());
@@ -95,9 +98,15 @@ export class ConnectionManager {
   readonly #revocationTexts = new WatchSource<readonly string[]>([]);
   #tickets: readonly string[];
   #closing = false;
-  /** True for peers whose connections are dropped, as they only show that this node can be dialled. */
+  /**
+   * True for peers that only connect to prove that this node can be dialled. Their connections are
+   * dropped.
+   */
   isTrial: (peer: PeerId) => boolean = () => false;
-  /** Connects directly to a peer that is connected through a relay, if the NATs of both let it. */
+  /**
+   * Connects directly to a peer that is connected through a relay, if the NATs of both nodes allow
+   * it.
+   */
   punch: ReachabilityWatch["punch"] = () => Promise.resolve(undefined);
 
   constructor(
@@ -120,7 +129,7 @@ export class ConnectionManager {
     > &
       Pick<GateInit, "admit" | "grants"> &
       ConstructorParameters<typeof Revocations>[0] & {
-        /** The tickets of this node at first. */
+        /** The initial tickets of this node. */
         readonly ownTickets: readonly string[];
       },
   ) {
@@ -221,7 +230,8 @@ export class ConnectionManager {
   }
 
   /**
-   * Obeys a revocation, and passes it on. Resolves with the connected peers, and whether they obey it too.
+   * Enforces a revocation and passes it on. Resolves with the connected peers, and whether each
+   * enforces it too.
    *
    * @throws `VERIFICATION_FAILED` or `QUOTA_EXCEEDED`.
    */
@@ -240,7 +250,7 @@ export class ConnectionManager {
     return new Map(await Promise.all(answers));
   }
 
-  /** Obeys the revocations of an earlier run. */
+  /** Enforces the revocations of an earlier run. */
   restoreRevocations(texts: readonly string[]): void {
     const outcomes = this.#obey(texts.map((text) => decodeRevocation(text) ?? new Uint8Array()));
     const count = outcomes.filter((outcome) => outcome === "refused").length;
@@ -423,8 +433,9 @@ export class ConnectionManager {
   }
 
   /**
-   * Avoids two connections between peers that dial each other at the same time: the one with the greater
-   * id waits for a while. Returns the connection where the other peer has dialled.
+   * Avoids duplicate connections between peers that dial each other at the same time: the peer with
+   * the greater id waits briefly. Returns the connection if the other peer has dialled in that
+   * time.
    */
   async #awaitSimultaneousDial(peer: PeerId | undefined): Promise<ManagedConnection | undefined> {
     if (peer === undefined) return undefined;
@@ -439,7 +450,7 @@ export class ConnectionManager {
     return this.#admitted.get(peer)?.[0];
   }
 
-  /** Dials a target, or joins a running dial to the same one. */
+  /** Dials a target, or joins a running dial to the same target. */
   #dial(target: string, to: DialTarget): Promise<ManagedConnection> {
     const underWay = this.#dialling.get(target);
     if (underWay !== undefined) return underWay;
@@ -477,8 +488,8 @@ export class ConnectionManager {
   }
 
   /**
-   * Dials a peer again that is reached through a relay, at its addresses and by hole punching. Returns `true` where
-   * there is a direct connection.
+   * Tries to replace a relayed connection, by dialling the peer's addresses and by hole punching.
+   * Returns `true` if there is a direct connection afterwards.
    */
   async #upgradeConnection(peer: PeerId): Promise<boolean> {
     const addresses = this.#addresses.get(peer);
@@ -523,8 +534,9 @@ export class ConnectionManager {
   }
 
   /**
-   * True where another peer can be admitted. A full node ends the connection that has been without links for longest:
-   * all nodes of a large network that starts dial the same few seeds, and need them for a moment only.
+   * True if another peer can be admitted. A full node closes the connection that has been without
+   * links for longest. When a large network starts, all its nodes dial the same few seeds, but need
+   * them only for a moment.
    */
   #makeRoom(): boolean {
     const admitted = [...this.#admitted.values()].flat();
@@ -535,7 +547,10 @@ export class ConnectionManager {
     return longest !== undefined;
   }
 
-  /** The peer that dialled ends the connection: it would count as failed if this end did. */
+  /**
+   * Leaves it to the peer to close a trial connection. If we closed it, the peer would count its
+   * dial as failed.
+   */
   #leaveTrial(connection: Connection): void {
     const { clock } = this.#environment;
     const timer = clock.after(reachabilityLimits.answerMs, () => connection.abort());
@@ -640,8 +655,9 @@ async function dialWithTimeout(
 }
 
 /**
- * Schedules upgrades of a relayed connection to a direct one, at growing intervals, as long as the
- * relayed one lasts: the direct one may be lost first. `upgrade` returns whether there is one.
+ * Schedules attempts to replace a relayed connection with a direct connection, at growing
+ * intervals. They continue for as long as the relayed connection lasts, because the direct
+ * connection may be lost again. `upgrade` returns whether a direct connection exists.
  */
 function scheduleUpgrades(
   managed: ManagedConnection,

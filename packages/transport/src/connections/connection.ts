@@ -141,7 +141,10 @@ export class ManagedConnection implements LinkOwner {
     return this.#roundTrip.ms;
   }
 
-  /** The time since it was last used, by a link or as a way to others; 0 while it is. */
+  /**
+   * How long no link or relayed connection has used this connection, in milliseconds. It is 0 while
+   * in use.
+   */
   get unusedMs(): number {
     const isUsed = this.#links.size + this.#opening.size > 0 || this.connection.inUse === true;
     if (isUsed) return 0;
@@ -231,8 +234,8 @@ export class ManagedConnection implements LinkOwner {
   }
 
   /**
-   * Migrates the links that this node opened through a relay to a direct connection to the same peer, if there is one.
-   * Those that could not are tried again with the next ping.
+   * Moves the links that this node opened through a relay to a direct connection to the same peer,
+   * if there is one. Links that cannot be moved are tried again at the next ping.
    */
   migrateLinks(): void {
     const direct = this.isRelayed ? this.#environment.direct(this.connection.peer) : undefined;
@@ -254,7 +257,10 @@ export class ManagedConnection implements LinkOwner {
     await this.connection.close();
   }
 
-  /** Closes the connection, as the other node has closed another one because it stops. */
+  /**
+   * Closes this connection because the peer is shutting down and has closed another of its
+   * connections.
+   */
   follow(reason: CloseReason): void {
     this.#over(reason, () => this.#linger());
   }
@@ -372,7 +378,9 @@ export class ManagedConnection implements LinkOwner {
     else this.#end("protocol-violation");
   }
 
-  /** The coordinate of this node for a pong, if it has moved since the peer was told. */
+  /**
+   * The coordinate of this node to include in a pong, if it has moved since the peer was last told.
+   */
   #tellCoordinate(): { readonly coordinate?: Uint8Array } {
     const { current } = this.#environment.coordinates;
     const told = this.#toldCoordinate;
@@ -381,7 +389,10 @@ export class ManagedConnection implements LinkOwner {
     return { coordinate: encodeCoordinate(current) };
   }
 
-  /** Moves the coordinate of this node by a measured round trip. The way through a relay is not that to the peer. */
+  /**
+   * Updates the coordinate of this node from a measured round trip. A relayed round trip does not
+   * show the distance to the peer.
+   */
   #locate(roundTripMs: number, told: Uint8Array | undefined): void {
     if (told !== undefined) this.#peerCoordinate = decodeCoordinate(told);
     if (this.#peerCoordinate === undefined || this.isRelayed) return;
@@ -450,7 +461,10 @@ export class ManagedConnection implements LinkOwner {
     this.#awaitTick();
   }
 
-  /** Ends all links but those that want to wait, and the connection after the last. `silentMs`: 0 if the peer answers. */
+  /**
+   * Ends all links except those that want to wait, and ends the connection after the last link.
+   * `silentMs` is 0 if the peer answers.
+   */
   #timedOut(by: "local" | "remote", silentMs: number): void {
     const text = "the peer did not answer pings";
     if (this.#state === "admitted") {
@@ -485,7 +499,10 @@ export class ManagedConnection implements LinkOwner {
     });
   }
 
-  /** True if links have received something since the last call: an answer to a ping may wait behind it. */
+  /**
+   * True if links have received data since the last call. The answer to a ping may be queued behind
+   * that data.
+   */
   #hasReceived(): boolean {
     const before = this.#bytesReceived;
     this.#bytesReceived = 0;
@@ -505,7 +522,7 @@ export class ManagedConnection implements LinkOwner {
     const closed = closeReason(reason, {}, reason === "lost" ? "transport" : "local", text);
     this.#control?.close(reason, text);
     const abort = (): void => this.connection.abort();
-    // A refusal should reach the other end; a dead peer's connection has nothing more to give.
+    // A refusal should still reach the other end, but there is no point in flushing to a dead peer.
     const flush = (): void => void this.connection.close().finally(abort);
     this.#over(closed, reason === "timeout" || reason === "lost" ? abort : flush);
   }
@@ -547,7 +564,7 @@ type EndReason =
   | "timeout"
   | "lost";
 
-/** The surroundings of a {@link ManagedConnection}. */
+/** What a {@link ManagedConnection} needs from its node. */
 export interface ConnectionEnvironment {
   readonly network: NetworkId;
   readonly local: PeerId;

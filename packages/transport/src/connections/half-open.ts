@@ -1,6 +1,7 @@
 /**
- * Inbound connections of strangers that did not complete a handshake yet, by host. Where there are too many, the oldest
- * of the host with the most ends: a flood from a few hosts displaces itself, not a peer that connects from another one.
+ * The inbound connections that have not completed a handshake yet, by host. If there are too many,
+ * the oldest connection of the host with the most is closed. So a flood from a few hosts displaces
+ * its own connections, and not a peer on another host.
  */
 export class HalfOpen<Item> {
   /** The connections of each host, oldest first. */

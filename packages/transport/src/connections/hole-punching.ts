@@ -44,16 +44,17 @@ export interface HolePunchingInit {
   readonly connections: ReachabilityPorts["connections"];
   readonly clock: Clock;
   readonly log: Logger;
-  /** The addresses at which this node appears, by the connected peer that said so. */
+  /** The public addresses of this node, by the connected peer that has observed each of them. */
   readonly seenAt: ReadonlyMap<PeerId, string>;
-  /** Dials once. @throws any error where that fails. */
+  /** Dials once, and throws if that fails. */
   readonly dial: (target: SimultaneousDial, signal: AbortSignal) => Promise<Connection | undefined>;
 }
 
 /**
- * Hole punching: connects two nodes behind NATs directly, as DCUtR of libp2p does. They agree through a relay to dial
- * each other at the same moment, each from the port that its NAT has shown to a public node. Each NAT takes the dial of
- * the other node for the answer to the own one. NATs that give each connection another port ("symmetric") prevent it.
+ * Connects two nodes behind NATs directly, like DCUtR in libp2p. They agree through a relay to dial
+ * each other at the same moment, each from the port that its NAT has shown to a public node. Each
+ * NAT then takes the incoming dial for the answer to the outgoing dial. This fails with symmetric
+ * NATs, which give each connection a different port.
  */
 export class HolePunching implements Disposable {
   readonly #init: HolePunchingInit;
@@ -117,7 +118,7 @@ export class HolePunching implements Disposable {
     return undefined;
   }
 
-  /** Dials once. Returns `undefined` where that fails. */
+  /** Dials once. Returns `undefined` if that fails. */
   async #dial(target: SimultaneousDial, signal: AbortSignal): Promise<Connection | undefined> {
     const { clock, log, dial } = this.#init;
     using deadline = new Deadline(clock, limits.dialMs, { signal });
@@ -160,7 +161,10 @@ export class HolePunching implements Disposable {
 
 type Pair = Pick<SimultaneousDial, "address" | "seenBy">;
 
-/** The first address of the other node that has the family of an own one, with the peer that sees the own one. */
+/**
+ * Finds the first address of the other node that has the same IP family as one of ours, and the
+ * peer that has observed our address.
+ */
 function pairOf(
   own: readonly (readonly [PeerId, string])[],
   theirs: readonly string[],

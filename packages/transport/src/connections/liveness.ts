@@ -31,7 +31,8 @@ export class Liveness {
     this.#heardAt = init.now;
     this.#dueAt = init.now + init.pingIntervalMs;
     this.#pingIntervalMs = init.pingIntervalMs;
-    // Were it the same at both ends, two that have pinged at the same moment would do so again and again.
+    // The delay differs between the ends. Otherwise two ends that have pinged at the same moment
+    // would keep doing so.
     this.#turnMs = init.pingIntervalMs * (init.isDialler ? 0.1 : 0.05);
     this.#silenceMaxMs = init.silenceMaxMs;
   }
@@ -53,7 +54,7 @@ export class Liveness {
     return { ping: this.#outstanding.id };
   }
 
-  /** Handles a pong. Returns the round trip in milliseconds where it answers our ping. */
+  /** Handles a pong. Returns the round-trip time in milliseconds if it answers our ping. */
   pong(id: number, now: number): number | undefined {
     this.#heardAt = now;
     if (this.#outstanding?.id !== id) return undefined;
@@ -63,20 +64,22 @@ export class Liveness {
     return roundTripMs;
   }
 
-  /** Handles a ping of the peer: the next one is ours. */
+  /** Handles a ping from the peer. It is then our turn to send the next ping. */
   pinged(now: number): void {
     this.#heardAt = now;
     this.#dueAt = now + this.#pingIntervalMs;
   }
 
   /**
-   * True if the peer owes an answer for a whole ping interval, and for longer than answers take (`answerMs`). False
-   * while this process is late itself: then all of the machine may be busy, and the peer with it.
+   * True if the peer's answer is overdue by a whole ping interval, and by more than answers usually
+   * take (`answerMs`). It is false while this process is running late itself, because the whole
+   * machine may be busy, including the peer.
    */
   isSilent(now: number, answerMs: number): boolean {
     if (this.#outstanding === undefined || this.#isBusy) return false;
     const sinceMs = Math.max(this.#heardAt, this.#outstanding.at);
-    // A sum, rounded as `dueAt` is: the difference of the times can be less than the interval that has passed.
+    // Compare with a sum, which rounds as `dueAt` does. The floating-point difference of two times
+    // can be less than the interval that has passed.
     return now >= sinceMs + Math.max(this.#pingIntervalMs, answerMs);
   }
 

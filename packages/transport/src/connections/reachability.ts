@@ -20,12 +20,15 @@ const address = v.pipe(v.string(), v.maxLength(512));
 type ReachMessage =
   /** A node asks a peer to dial it. */
   | { readonly kind: "dial"; readonly addresses: readonly string[] }
-  /** `relays`: true if the peer offers a place at its relay, as it could not reach the node. */
+  /** `relays` is true if the peer could not reach the node, and so offers to relay for it. */
   | {
       readonly kind: "dialled";
       readonly reached: boolean;
       readonly relays: boolean;
-      /** The address at which the node appears to the peer: behind a NAT, that of the NAT. */
+      /**
+       * The address from which the peer sees the node connect. Behind a NAT, this is the NAT's
+       * address.
+       */
       readonly seenAt?: string | undefined;
     }
   /** The sender has relayed as many bytes as it may, and closes the connections that ran through it. */
@@ -70,7 +73,7 @@ export class Reachability implements ReachabilityWatch {
   readonly #init: ReachabilityInit;
   readonly #answers = new Map<PeerId, "asked" | "reached" | "relays" | "failed">();
   readonly #seenAt = new Map<PeerId, string>();
-  /** The begin of the connection on which a peer was asked. */
+  /** When the connection on which each peer was asked began. */
   readonly #askedOn = new Map<PeerId, number>();
   readonly #dialling = new Set<PeerId>();
   readonly #holePunching: HolePunching;
@@ -95,7 +98,10 @@ export class Reachability implements ReachabilityWatch {
     ];
   }
 
-  /** True while a peer was asked to dial this node: such a connection has no other use. */
+  /**
+   * True while the peer has been asked to dial this node as a test. Such a connection is used for
+   * nothing else.
+   */
   isTrial(peer: PeerId): boolean {
     return this.#answers.get(peer) === "asked";
   }
@@ -200,7 +206,10 @@ export class Reachability implements ReachabilityWatch {
     });
   }
 
-  /** Reports that this node relays no more for a while, also to the peers that it has disconnected from each other. */
+  /**
+   * Reports that this relay has used up its bytes for now, and tells the peers whose connections it
+   * has closed.
+   */
   #tellExhausted(ends: readonly PeerId[], resumesInMs: number): void {
     const { connections, clock, log } = this.#init;
     const text = `this node has relayed as many bytes as it may in an hour: ${relayRemedy}`;
