@@ -164,8 +164,9 @@ export const gossipLimits = {
   /** Time for which ids are collected before they are sent to neighbours outside the tree. */
   lazyDelayMs: 50,
   /**
-   * The same for entries that say nothing new, most of those in an idle network. Too long: where the tree is broken, a
-   * peer that shows by its entry that it is alive is removed: see `suspicionLimits`.
+   * The same delay for entries that say nothing new, which are most entries in an idle network. If
+   * it is too long and the tree is broken, a peer is removed although its entry shows that it is
+   * alive. See `suspicionLimits`.
    */
   repeatedDelayMs: 500,
   /** The same for entries from a sync. It is shorter because they are not sent along the tree. */
@@ -207,12 +208,15 @@ export const syncLimits = {
   /** Concurrent sessions that other nodes opened. More are refused. */
   inboundMax: 256,
   /**
-   * Those of them in which whole catalogs are compared, and the entries in these catalogs. In the others, newcomers are
-   * only told of some peers. Too many: when a large network starts, its seeds send each node everything.
+   * How many of those sessions may compare whole catalogs, and how many entries they may cover. In
+   * the other sessions, newcomers are only referred to some peers. If the limits are too high, the
+   * seeds of a large network send everything to every node when it starts.
    */
   comparedMax: 64,
   comparedEntriesMax: 16_384,
-  /** Peers that a newcomer is told of then. Too few: it finds no neighbours among them that have room. */
+  /**
+   * How many peers a newcomer is referred to. With too few, it finds no neighbours that have room.
+   */
   referredMax: 64,
   /** Concurrent sessions that this node opened. More wait: several would fetch the same entries. */
   outboundMax: 1,
@@ -242,9 +246,10 @@ export const watchLimits = {
   /** Wait before a peer that failed as a source is asked again, ms, doubled each time up to the maximum. */
   backoff: { firstMs: 250, longestMs: 5_000 },
   /**
-   * Time after the start of a source in which a watcher that had one before takes no answer for complete, ms: a seed
-   * that has restarted knows only the watchers that are back. Too short (below twice `backoff.longestMs`): **a group whose
-   * members are not back yet may be bootstrapped again.**
+   * For this many milliseconds after a source has started, a watcher that had a source before does
+   * not treat its answers as complete. A restarted seed knows only the watchers that have returned.
+   * If the time is below twice `backoff.longestMs`, **a group whose members have not returned yet
+   * may be bootstrapped again.**
    */
   returnMs: 12_000,
   /** Time without a source after which a node reports it, ms. Too short: it reports the restart of its only one. */
@@ -300,8 +305,9 @@ export const failureDetectorLimits = {
    */
   pausesMs: [150, 400],
   /**
-   * Timeout of an attempt, and the steps in which it passes. One that ends later than `busyMs` does not count, as
-   * the peer may be on the same busy machine; there are `stepsMax` at most.
+   * The timeout of an attempt, which is counted in steps. A step that ends more than `busyMs` late
+   * does not count, because the peer may be on the same busy machine. There are at most `stepsMax`
+   * steps.
    */
   attemptTimeoutMs: 1_000,
   attemptSteps: 4,
@@ -321,11 +327,12 @@ export const failureDetectorLimits = {
 /** Suspicions of other nodes: see `suspicions.ts`. */
 export const suspicionLimits = {
   /**
-   * Time in which a suspected peer can refute it, ms, multiplied by the logarithm of the number of peers,
-   * as both the suspicion and the answer have to travel. Too small: slow peers are removed for a moment.
+   * How long a suspected peer has to refute the suspicion, in milliseconds. It is multiplied by the
+   * logarithm of the number of peers, because both the suspicion and the answer have to spread. If
+   * it is too short, slow peers are briefly removed.
    */
   timeoutMs: 800,
-  /** The time is so much longer while only one node suspects the peer. */
+  /** The timeout is multiplied by this factor while only one node suspects the peer. */
   aloneFactor: 3,
   /** Nodes whose suspicions are counted and passed on. */
   nodesMax: 3,
@@ -334,8 +341,8 @@ export const suspicionLimits = {
 } as const;
 
 /**
- * Time after the return of a peer that was unreachable in which this node believes that others are back too,
- * ms: the network was partitioned, and they need not be checked one by one.
+ * For this many milliseconds after an unreachable peer has returned, this node assumes that a
+ * partition has healed, and accepts other returning peers without checking each of them.
  */
 export const reunionMs = 30_000;
 

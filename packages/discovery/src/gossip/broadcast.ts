@@ -12,7 +12,9 @@ export type BroadcastEffect =
   | { readonly kind: "prune"; readonly to: PeerId };
 
 interface Neighbour {
-  /** True where entries are sent to it at once, `false` where only their ids are. */
+  /**
+   * True if entries are sent to this neighbour immediately, and false if it only gets their ids.
+   */
   isEager: boolean;
   /** Ids to send to it, by peer: only the newest of each. */
   readonly pendingIds: Map<PeerId, EntryVersion>;
@@ -20,7 +22,7 @@ interface Neighbour {
 
 interface Missing {
   readonly version: EntryVersion;
-  /** The neighbours that have it, first one first. */
+  /** The neighbours that have the entry, in the order in which they said so. */
   readonly holders: PeerId[];
   dueAtMs: number;
 }
@@ -43,7 +45,7 @@ export class Broadcast {
   #sendIdsAtMs = Number.POSITIVE_INFINITY;
   #graftAtMs = Number.POSITIVE_INFINITY;
 
-  /** The time of the next `tick`, monotonic milliseconds; `undefined` where none is needed. */
+  /** When the next `tick` is due, in monotonic milliseconds, or `undefined` if none is needed. */
   get dueAtMs(): number | undefined {
     const dueAtMs = Math.min(this.#sendIdsAtMs, this.#graftAtMs);
     return Number.isFinite(dueAtMs) ? dueAtMs : undefined;
@@ -64,12 +66,15 @@ export class Broadcast {
     }
   }
 
-  /** Sends a new entry of the local peer; `repeated`: one that says nothing new. */
+  /** Sends a new entry of this node. It is `repeated` if its content has not changed. */
   published(id: EntryId, outcome: "new" | "repeated", nowMs: number): BroadcastEffect[] {
     return this.#spread(id, undefined, outcome, nowMs);
   }
 
-  /** Handles an entry from a neighbour: `new`, `repeated` with nothing new in it, or the one that we have already. */
+  /**
+   * Handles an entry from a neighbour. The entry is `new`, is `repeated` with the same content, or
+   * is a duplicate of the entry that we have.
+   */
   received(
     id: EntryId,
     from: PeerId,
@@ -87,7 +92,7 @@ export class Broadcast {
     return this.#spread(id, from, outcome, nowMs);
   }
 
-  /** Handles an entry that came in another way than gossip: neighbours get its id. */
+  /** Handles an entry that did not arrive by gossip. The neighbours get only its id. */
   synced(id: EntryId, from: PeerId, nowMs: number): void {
     this.#removeMissing(id);
     for (const [peer, { pendingIds }] of this.#neighbours) {
@@ -97,7 +102,10 @@ export class Broadcast {
     }
   }
 
-  /** Handles ids of entries that a neighbour has and we lack; `areUnknown`: of peers that are new to us. */
+  /**
+   * Handles the ids of entries that a neighbour has and we lack. `areUnknown` is true if their
+   * peers are new to us.
+   */
   advertised(ids: readonly EntryId[], from: PeerId, areUnknown: boolean, nowMs: number): void {
     if (!this.#neighbours.has(from)) return;
     for (const { peer, version } of ids) {

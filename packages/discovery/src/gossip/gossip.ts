@@ -17,11 +17,11 @@ import type { GossipMessage } from "../wire.ts";
 import { Broadcast, type BroadcastEffect } from "./broadcast.ts";
 import { Neighbours } from "./neighbours.ts";
 
-/** Calls of {@link Gossip}. */
+/** The callbacks of {@link Gossip}. */
 export interface GossipListener {
-  /** A peer became a neighbour that we had asked. */
+  /** A peer has accepted our request to become a neighbour. */
   joined(peer: PeerId): void;
-  /** `by` could not reach peers that were at these versions, as the neighbour `from` says. */
+  /** The neighbour `from` reports that `by` could not reach these peers at these versions. */
   suspected(ids: readonly EntryId[], by: PeerId, from: PeerId): void;
   /** A neighbour has an entry of a peer that we removed as unreachable. */
   disputed(id: EntryId, from: PeerId): void;
@@ -29,7 +29,10 @@ export interface GossipListener {
   isBack(): void;
 }
 
-/** The way on which entries reach a node, and its own reaches others: gossip, or the source of a partial catalog. */
+/**
+ * How a node receives the entries of others and spreads its own entry: by gossip, or through the
+ * source of its partial catalog.
+ */
 export interface Dissemination {
   readonly announcer: Announcer;
   readonly neighbours: Pick<
@@ -38,7 +41,7 @@ export interface Dissemination {
   >;
   /** Sends the leave message. No announcement follows it. */
   depart(): void;
-  /** Passes on the id of an entry that came in another way. */
+  /** Passes on the id of an entry that did not arrive by gossip. */
   synced(id: EntryId, from: PeerId): void;
   /** Tells others, but not `from`, that `by` cannot reach some peers. */
   suspect(suspected: readonly EntryId[], by: PeerId, from?: PeerId): void;
@@ -89,7 +92,7 @@ export class Gossip implements Dissemination {
     this.#perform(this.#broadcast.published(id, isRepeated ? "repeated" : "new", this.#now()));
   }
 
-  /** Passes on the id of an entry that came in another way than gossip. */
+  /** Passes on the id of an entry that did not arrive by gossip. */
   synced(id: EntryId, from: PeerId): void {
     this.#broadcast.synced(id, from, this.#now());
     this.#arm();
@@ -243,7 +246,7 @@ export class Announcer {
     readonly random: Random;
     /** The interval from now on, which may change. */
     readonly intervalMs: () => number;
-    /** Announces the entry; `anew`: with a new version although it did not change. */
+    /** Announces the entry. With `anew`, it gets a new version even if it has not changed. */
     readonly announce: (options: { readonly anew: boolean }) => void;
   }) {
     this.#clock = init.clock;
@@ -264,7 +267,10 @@ export class Announcer {
     });
   }
 
-  /** Supersedes a newer entry of this node: at once, but not again and again. */
+  /**
+   * Supersedes a newer entry of this node. The first announcement is immediate, and further
+   * announcements are rate-limited.
+   */
   superseded(): void {
     if (this.#isDue) return;
     const nowMs = this.#clock.monotonic();
@@ -278,14 +284,14 @@ export class Announcer {
     this.#after(gapMs, false);
   }
 
-  /** Repeats the entry earlier where the interval has become much shorter. */
+  /** Repeats the entry earlier if the interval has become much shorter. */
   adjust(): void {
     const latestMs =
       this.#clock.monotonic() + (1 + announceTimings.jitterFraction) * this.#intervalMs();
     if (!this.#isDue && this.#repeatAtMs > latestMs) this.#wait();
   }
 
-  /** Ends it. */
+  /** Stops announcing. */
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();

@@ -14,9 +14,9 @@ import { type GossipMessage, GossipProtocol } from "../wire.ts";
 
 type GossipLink = Link<GossipMessage, typeof GossipProtocol.reasons>;
 
-/** Calls of {@link Neighbours}. */
+/** The callbacks of {@link Neighbours}. */
 export interface NeighboursListener {
-  /** A peer became a neighbour; `ours` where we asked for it. */
+  /** A peer has become a neighbour. `ours` is true if we asked for that. */
   up(peer: PeerId, ours: boolean): void;
   /** A peer is no longer a neighbour. */
   down(peer: PeerId): void;
@@ -27,7 +27,7 @@ export interface NeighboursListener {
 /** The number of inbound links without a request yet. More are refused. */
 const pendingMax = 64;
 
-/** The links to the neighbours: asks other peers where there are too few. */
+/** Keeps the links to the neighbours, and asks other peers if there are too few. */
 export class Neighbours {
   readonly #context: ServiceContext;
   readonly #listener: NeighboursListener;
@@ -66,17 +66,17 @@ export class Neighbours {
     return this.#view.isBanned(peer, this.#now());
   }
 
-  /** Sends a message to a neighbour; ignored where it is no longer one. */
+  /** Sends a message to a neighbour. It does nothing if the peer is no longer a neighbour. */
   send(to: PeerId, message: GossipMessage): void {
     if (this.#view.isNeighbour(to)) this.#links.get(to)?.send(message);
   }
 
-  /** True where the link to a neighbour has room for another message. */
+  /** True if the link to a neighbour has room for another message. */
   hasRoom(to: PeerId): boolean {
     return this.#links.get(to)?.full === false;
   }
 
-  /** Asks for more neighbours where there are too few, at the end of this turn. */
+  /** Asks for more neighbours at the end of this turn, if there are too few. */
   fill(): void {
     if (!this.#closed) this.#nextFill.schedule();
   }
@@ -87,7 +87,10 @@ export class Neighbours {
     for (const peer of peers) void this.#ask(peer, priority);
   }
 
-  /** Asks a peer that was unreachable, so that what was apart is connected again. */
+  /**
+   * Asks a peer that was unreachable to become a neighbour, so that the sides of a healed partition
+   * are linked again.
+   */
   reunite(peer: PeerId): void {
     if (this.#view.request(peer, this.#now())) void this.#ask(peer, "high");
   }
@@ -123,7 +126,8 @@ export class Neighbours {
   async #ask(peer: PeerId, priority: Priority): Promise<void> {
     const { clock, log } = this.#context;
     try {
-      // Without a timeout: to dial others instead would slow down a busy machine even more.
+      // There is no timeout, because dialling other peers instead would slow down a busy machine
+      // even more.
       const link = await this.#context.open(GossipProtocol, peer);
       // Meanwhile the slot may have gone to a link that the other end opened.
       if (this.#closed || this.#view.isNeighbour(peer) || this.#links.has(peer)) {
@@ -235,14 +239,14 @@ export class Neighbours {
   }
 }
 
-/** The priority of a request to become neighbours: `high` where the node has none. */
+/** The priority of a request to become neighbours. It is `high` if the node has no neighbours. */
 export type Priority = "high" | "low";
 
 /** The answer to a request to become neighbours. */
 export type NeighbourResponse =
   | {
       readonly accept: true;
-      /** True where the new link replaces one with the same peer. */
+      /** True if the new link replaces another link to the same peer. */
       readonly replaces: boolean;
       /** The neighbour that is dropped for it, if any. */
       readonly evicted: PeerId | undefined;
@@ -327,7 +331,7 @@ export class ActiveView {
     return { peers, priority };
   }
 
-  /** Adds a request to a certain peer. Returns `false` where there is none to make. */
+  /** Adds a request to a specific peer. Returns `false` if no request should be made. */
   request(peer: PeerId, nowMs: number): boolean {
     const isPossible =
       this.#slots.size < viewLimits.neighboursMax &&
@@ -356,12 +360,14 @@ export class ActiveView {
     return { accept: true, replaces: false, evicted };
   }
 
-  /** Handles that a peer accepted our request. */
+  /** Records that a peer has accepted our request. */
   accepted(peer: PeerId, nowMs: number): void {
     this.#addNeighbour(peer, true, nowMs);
   }
 
-  /** Handles that our request was refused or failed: the peer is not asked again for a while. */
+  /**
+   * Records that our request was refused or has failed. The peer is not asked again for a while.
+   */
   refused(peer: PeerId, nowMs: number): void {
     this.#slots.delete(peer);
     const failures = (this.#backoffs.get(peer)?.failures ?? 0) + 1;

@@ -13,7 +13,7 @@ import { SourceLink } from "./source-link.ts";
 export const fullSeedsRemedy =
   'start its seeds, and one node in a hundred, without `catalog: "partial"`';
 
-/** Calls of a {@link CatalogWatcher}. */
+/** The callbacks of a {@link CatalogWatcher}. */
 export interface WatcherListener {
   /** The source has answered all that it was asked. */
   answered(): void;
@@ -91,7 +91,10 @@ export class CatalogWatcher implements Dissemination {
     return this.#hasSource;
   }
 
-  /** Selects entries from now on. Returns `true` where the source has sent them. */
+  /**
+   * Follows the entries that match a selector from now on. Returns `true` if the source has already
+   * sent them.
+   */
   want(selector: string): boolean {
     const isAnswered = this.#wanted.get(selector);
     if (isAnswered !== undefined) return isAnswered && this.#doubtsUntilMs === undefined;
@@ -104,13 +107,16 @@ export class CatalogWatcher implements Dissemination {
     return false;
   }
 
-  /** Selects the peers that may offer an id. Returns `true` where the source has sent them. */
+  /** Follows the peers that may offer an id. Returns `true` if the source has already sent them. */
   wantOffer(kind: string, id: Digest): boolean {
     const answers = [this.want(selectors.offer(kind, id)), this.want(selectors.more(kind))];
     return answers.every(Boolean);
   }
 
-  /** Selects a peer for a while, and as long as it is connected. Returns `true` where the source has answered. */
+  /**
+   * Follows a peer for a while, and for as long as it is connected. Returns `true` if the source
+   * has already answered.
+   */
   wantPeer(peer: PeerId): boolean {
     this.#peers.set(peer, this.#context.clock.monotonic() + watchLimits.peerMs);
     return this.want(selectors.peer(peer));

@@ -7,9 +7,9 @@ import type { PeerEntry } from "../discovery.ts";
 import { type WatchLink, type WatchMessage, WatchProtocol } from "../wire.ts";
 import { isSelected, selectedPeer } from "./selectors.ts";
 
-/** Calls of a {@link WatchServer}. */
+/** The callbacks of a {@link WatchServer}. */
 export interface WatchServerListener {
-  /** True once this node has joined its network: before, its catalog lacks peers. */
+  /** True once this node has joined its network. Until then, its catalog is incomplete. */
   hasJoined(): boolean;
   /** A watcher has announced its entry. */
   announced(entry: ReceivedEntry, from: PeerId): void;
@@ -17,13 +17,16 @@ export interface WatchServerListener {
   suspected(ids: readonly EntryId[], by: PeerId): void;
 }
 
-/** A node with a partial catalog, at its source. */
+/** What a source knows about one node with a partial catalog. */
 interface Watcher {
   readonly link: WatchLink;
   readonly selectors: Set<string>;
-  /** The peers whose entries it was sent: it also gets the entry that is no longer selected. */
+  /**
+   * The peers whose entries the watcher was sent. If such a peer no longer matches, the watcher
+   * still gets the entry that shows this.
+   */
   readonly told: Set<PeerId>;
-  /** Other sources that it was told of, for when this one is lost. */
+  /** The other sources that the watcher was told about, in case it loses this source. */
   readonly spares: Set<PeerId>;
   /** The peers whose state is sent next. */
   readonly due: Set<PeerId>;
@@ -60,7 +63,10 @@ export class WatchServer {
     this.#served = context.serve(WatchProtocol, (link) => this.#accept(link));
   }
 
-  /** Handles that a peer has a new entry, be it the same content, or was removed or restored. */
+  /**
+   * Handles a peer that has a new entry, even with the same content, or that was removed or
+   * restored.
+   */
   changed(peer: PeerId): void {
     if (this.#watchers.size === 0) return;
     this.#changed.add(peer);
@@ -92,7 +98,10 @@ export class WatchServer {
     });
   }
 
-  /** Tells a watcher of random sources, in place of those that are gone, until it knows enough. */
+  /**
+   * Tells a watcher about random other sources until it knows enough, replacing those that are
+   * gone.
+   */
   #addSpares({ spares, due }: Watcher, sources: readonly PeerId[]): void {
     for (const peer of spares) if (!sources.includes(peer)) spares.delete(peer);
     const missing = watchLimits.sparesMax - spares.size;

@@ -27,24 +27,30 @@ const RevocationMessage = defineMessage("mosaik/revocation/1", {
     kind: v.picklist(["peer", "ticket"]),
     /** The peer id, or the id of the ticket. */
     id: bytes32,
-    /** The time of the signature, ms since 1970: of two about the same, the later one counts. */
+    /**
+     * When it was signed, in milliseconds since 1970. Of two revocations with the same subject, the
+     * later counts.
+     */
     at: time,
-    /** The time from which on it is forgotten, ms since 1970. */
+    /** When it ends, in milliseconds since 1970. */
     until: time,
     /** True if the peer or ticket is valid again. */
     isLifted: v.boolean(),
   }),
 });
 
-/** A peer that is shut out of a network, or a ticket that is no longer valid there. */
+/** The ban of a peer, or the revocation of a ticket, in one network. */
 export interface Revocation {
   readonly network: NetworkId;
   readonly kind: "peer" | "ticket";
   /** The peer id, or the id of the ticket. */
   readonly id: PeerId | Digest;
-  /** The time of the signature, milliseconds since 1970: of two about the same, the later one counts. */
+  /**
+   * When it was signed, in milliseconds since 1970. Of two revocations with the same subject, the
+   * later counts.
+   */
   readonly at: number;
-  /** The time from which on it is forgotten, milliseconds since 1970. */
+  /** When it ends, in milliseconds since 1970. */
   readonly until: number;
   /** True if the peer or ticket is valid again. */
   readonly isLifted: boolean;
@@ -87,14 +93,14 @@ export class Revocations {
   readonly #authorities: ReadonlySet<string>;
   readonly #ed25519: Ed25519;
   readonly #held = new Map<string, Held>();
-  /** The signatures of those that are held: most arrive many times. */
+  /** The signatures of the revocations that are held. Most revocations arrive many times. */
   readonly #signatures = new Set<string>();
   /** The results of `withoutRevoked()`, each with the time at which a revocation in it ends. */
   #filtered = new WeakMap<readonly string[], { valid: readonly string[]; until: number }>();
 
   constructor(init: {
     readonly network: NetworkId;
-    /** The peer ids of the keys that may sign them. */
+    /** The peer ids of the keys that may sign revocations. */
     readonly authorities: readonly string[];
     readonly ed25519: Ed25519;
   }) {
@@ -103,12 +109,12 @@ export class Revocations {
     this.#ed25519 = init.ed25519;
   }
 
-  /** All of them, signed. */
+  /** All revocations, as signed bytes. */
   get all(): readonly Uint8Array[] {
     return [...this.#held.values()].map(({ signed }) => signed);
   }
 
-  /** All of them, each as one line of text. */
+  /** All revocations, each as one line of text. */
   get texts(): readonly string[] {
     return [...this.#held.values()].map(({ text }) => text);
   }
@@ -144,7 +150,10 @@ export class Revocations {
     return this.#held.size > 0 && this.#endOf(`peer ${peer}`, nowMs) !== undefined;
   }
 
-  /** The tickets that are not revoked: the same list if none is. Remembered by list, as every request asks for it. */
+  /**
+   * Filters out revoked tickets, and returns the same list if there are none. The result is cached
+   * per list, because every request needs it.
+   */
   withoutRevoked(tickets: readonly string[], nowMs: number): readonly string[] {
     if (this.#held.size === 0) return tickets;
     const known = this.#filtered.get(tickets);

@@ -2,11 +2,11 @@ import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { type Multiaddr, multiaddr } from "@multiformats/multiaddr";
 
 /**
- * Normalises an address at which a node can be reached to the text of a multiaddr: TCP, WebSockets
- * or webrtc-direct, with or without the peer's id at its end. Takes multiaddrs, `host:port`,
- * `[v6]:port` and `ws://` or `wss://` URLs without a path; and multiaddrs of peers behind a relay.
+ * Converts the address of a node to a multiaddr. It accepts `host:port`, `[v6]:port`, `ws://` and
+ * `wss://` URLs without a path, and multiaddrs for TCP, WebSockets, `webrtc-direct` or a peer
+ * behind a relay. A multiaddr may end with the peer's id.
  *
- * @throws `INVALID_CONFIG`.
+ * @throws `INVALID_CONFIG` if the address has none of these forms.
  * @example
  * ```ts
  * import { parseAddress } from "@mosaik/transport/libp2p";
@@ -28,10 +28,11 @@ export function parseAddress(text: string): string {
 }
 
 /**
- * Normalises an address to listen on: an IP address or `localhost`, and a port, 0 for any; without
- * TLS and without a peer's id. Forms as of {@link parseAddress}.
+ * Converts an address to listen on to a multiaddr. It accepts the forms of {@link parseAddress},
+ * but the host must be an IP address or `localhost`, and TLS and peer ids are not allowed. Port 0
+ * means any free port.
  *
- * @throws `INVALID_CONFIG`.
+ * @throws `INVALID_CONFIG` if the address has another form.
  */
 export function parseListenAddress(text: string): string {
   const { address, shape } = parse(text);
@@ -67,15 +68,16 @@ export function loopbackLast(addresses: readonly string[]): readonly string[] {
 }
 
 /**
- * The addresses that a node announces of those it listens on: loopback last, and that of IPv6 only without one of
- * IPv4, as every machine with IPv6 has both.
+ * Chooses which listening addresses to announce. Loopback addresses come last. The IPv6 loopback
+ * address is left out if there is an IPv4 loopback address, because every machine with IPv6 has
+ * both.
  */
 export function withoutDoubles(listening: readonly string[]): readonly string[] {
   const hasLoopback = listening.some((address) => address.startsWith("/ip4/127."));
   return loopbackLast(listening.filter((one) => !(hasLoopback && one.startsWith("/ip6/::1/"))));
 }
 
-/** True where a peer at this address has one of the IP addresses of this machine. */
+/** True if the address has one of the IP addresses of this machine. */
 export function isSameHost(address: string, hosts: readonly string[]): boolean {
   if (address.includes("/p2p-circuit")) return false; // the address is that of the relay
   const host = /^\/ip[46]\/([^/]+)\//.exec(address)?.[1];
@@ -93,8 +95,9 @@ export function isServiceName(address: string): boolean {
 }
 
 /**
- * The name and port of an address that may lead to several nodes; `undefined` for others: with an IP address, with the id
- * of one peer, and WebSockets, which a proxy may find by their name.
+ * The DNS name and port of an address that may lead to several nodes. Returns `undefined` for an IP
+ * address, for an address with a peer id, and for WebSockets, which a proxy may route by their
+ * name.
  */
 export function hostNameOf(
   text: string,

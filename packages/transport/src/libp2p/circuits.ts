@@ -55,7 +55,7 @@ export class Circuits {
     this.#init = init;
     this.#transport = circuitRelayTransport()(components);
     components.transportManager.add(this.#transport);
-    // both sides of the conversion are libp2p's: its types do not show in ours
+    // Both sides of this cast belong to libp2p, whose types we keep out of ours.
     this.#webrtc = init.makeWebRtc?.(components as never) as Transport | undefined;
     if (this.#webrtc) components.transportManager.add(this.#webrtc);
   }
@@ -78,7 +78,7 @@ export class Circuits {
     await stop(this.#webrtc, this.#transport);
   }
 
-  /** True where this node has a reservation at the relay at the other end of a connection. */
+  /** True if this node has a reservation at the relay at the other end of a connection. */
   hasPlace(connection: LibConnection): boolean {
     const listener = this.#places.get(connection.remotePeer.toString());
     return listener !== undefined && listener.getAddrs().length > 0;
@@ -128,8 +128,8 @@ export class Circuits {
   }
 
   /**
-   * Connects by WebRTC, with the relayed connection for signalling. Where that fails, the relayed
-   * connection is used.
+   * Connects by WebRTC, using the relayed connection for signalling. If that fails, it falls back
+   * to the relayed connection.
    */
   async #upgrade(
     relayed: LibConnection,
@@ -154,7 +154,10 @@ export class Circuits {
     }
   }
 
-  /** Avoids two WebRTC connections of peers that dial each other: one waits, by id or for a running dial. */
+  /**
+   * Avoids duplicate WebRTC connections between peers that dial each other. One peer waits, chosen
+   * by its id or because the other is already dialling.
+   */
   #givesWay(connections: readonly LibConnection[]): boolean {
     if (isSignalling(connections)) return true;
     const other = connections.find(({ direction }) => direction === "inbound");
@@ -233,7 +236,9 @@ export async function dialWebRtc(arrangement: WebRtcDial): Promise<LibConnection
 
 const hangs = new Error("the attempt hangs: the other end has finished");
 
-/** Dials once, with a signal of its own: one that aborts later would close the connection. */
+/**
+ * Dials once with its own signal, because a signal that aborts later would close the connection.
+ */
 async function attempt(arrangement: WebRtcDial, endsAt: number): Promise<LibConnection> {
   const { signal, clock, dial } = arrangement;
   const given = new AbortController();
@@ -258,7 +263,7 @@ async function attempt(arrangement: WebRtcDial, endsAt: number): Promise<LibConn
   }
 }
 
-/** True where the other end has finished signalling. */
+/** True if the other end has finished signalling. */
 function isOtherDone(connections: readonly LibConnection[]): boolean {
   const said = signals(connections, "outbound");
   return said.length > 0 && said.every(({ remoteWriteStatus }) => remoteWriteStatus === "closed");

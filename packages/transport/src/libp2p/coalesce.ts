@@ -23,8 +23,8 @@ export function coalesced<Components>(
 }
 
 /**
- * An encrypter that is loaded with the first connection that needs it: with its cryptography in JavaScript it
- * would take much of the time in which a node starts.
+ * Loads an encrypter when the first connection needs it. Its cryptography is JavaScript, and
+ * loading it would take up much of a node's start time.
  */
 export function loadedOnUse<Components>(
   protocol: string,
@@ -102,7 +102,7 @@ export class WindowUpdates {
   /** Bytes by stream. */
   #held = new Map<number, number>();
 
-  /** Holds a frame back. Returns `false` where it is not a window update, or cannot wait. */
+  /** Holds a frame back. Returns `false` if it is not a window update, or cannot wait. */
   hold(frame: Uint8Array): boolean {
     if (frame.byteLength !== headerBytes) return false;
     const view = new DataView(frame.buffer, frame.byteOffset, headerBytes);

@@ -22,7 +22,7 @@ export interface Libp2pConnectionInit {
   readonly log: Logger;
   readonly channelsMax: number;
   readonly isFromHere: boolean;
-  /** True where this node has a reservation at the relay at the other end. */
+  /** True if this node has a reservation at the relay at the other end. */
   readonly hasPlace: () => boolean;
   /** True for a relayed connection that WebRTC may replace later. */
   readonly isUpgradable: () => boolean;
@@ -176,13 +176,13 @@ export class Libp2pConnection implements Connection {
 /** A stream without events and lists of buffers for each part that arrives or is sent. */
 export interface DirectStream {
   /**
-   * Sends bytes if that is possible at once; otherwise returns `false`. `sent` is called when they were
-   * written and are read no more.
+   * Sends bytes if that is possible immediately, and otherwise returns `false`. `sent` is called
+   * when the bytes have been written and are no longer read.
    */
   sendDirectly(bytes: Uint8Array, sent?: () => void): boolean;
   /**
-   * Sets the function, which returns true if the bytes are needed no more. It is not called while the stream is paused;
-   * what arrived before is an event.
+   * Sets a reader, which returns true if it no longer needs the bytes. It is not called while the
+   * stream is paused. Bytes that arrived earlier are delivered as an event.
    */
   readDirectly(reader: (bytes: Uint8Array) => boolean): void;
 }
@@ -295,7 +295,7 @@ export class Libp2pChannel implements Channel {
     for (const bytes of data instanceof Uint8Array ? [data] : data) this.#deliver(bytes);
   }
 
-  /** Returns true if the bytes are needed no more. */
+  /** Returns true if the bytes are no longer needed. */
   #deliver(bytes: Uint8Array): boolean {
     if (this.#state !== "open") return true;
     return this.#tell((listener) => listener.received(bytes)) === "copied";

@@ -17,10 +17,10 @@ export interface DialFirstOptions<Won> {
 }
 
 /**
- * Dials addresses in their order: the next one whenever one has failed or `dialStaggerMs` have passed
- * (RFC 8305). The first connection wins; the other dials are aborted.
+ * Dials addresses in order, starting the next dial when a dial has failed or `dialStaggerMs` has
+ * passed (RFC 8305). The first connection wins, and the other dials are aborted.
  *
- * @throws `UNAVAILABLE`; the reason of the signal when it aborts.
+ * @throws `UNAVAILABLE` if all dials fail, or the reason of the signal if it aborts.
  */
 export function dialFirst<Won>(plan: DialFirstOptions<Won>): Promise<Won> {
   return new Promise((resolve, reject) => new Dialling(plan, resolve, reject).start());

@@ -69,7 +69,7 @@ export async function createLibp2pNode(init: LibNodeInit): Promise<LibNode> {
     streamMuxers: [platform.muxer(muxerLimits(settings))],
     connectionGater: admission(settings, () => libp2p.getConnections().length, isAdmitted),
     connectionManager: {
-      // our own gater counts: libp2p would close connections that are in use
+      // Our own gater limits connections, because libp2p would close connections that are in use.
       maxConnections: Number.MAX_SAFE_INTEGER,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
       inboundConnectionThreshold: settings.connectionsPerSecondMax,
@@ -85,14 +85,15 @@ export async function createLibp2pNode(init: LibNodeInit): Promise<LibNode> {
         const { transportManager, addressManager, peerStore } = components;
         privateFields("transport manager", transportManager, { add: "function" });
         forgetProtocols(peerStore);
-        // it writes our addresses into the peer store a second after each change, the last time
-        // after the node has stopped, which keeps the process alive; they are not used
+        // libp2p writes our addresses to the peer store one second after each change. The last
+        // write comes after the node has stopped, and keeps the process alive. Nothing uses these
+        // addresses.
         privateFields("address manager", addressManager, { _updatePeerStoreAddresses: "function" });
         Object.assign(addressManager, { _updatePeerStoreAddresses: () => {} });
         parts = {
           dial: (address, signal, from) =>
             transportManager.dial(multiaddr(address), { signal, ...from }),
-          // libp2p hands all there is to every service
+          // libp2p passes all of its components to every service.
           components: components as unknown as LibComponents,
           listening: () => transportManager.getAddrs().map((address) => address.toString()),
         };
@@ -164,7 +165,7 @@ function admission(
       return false;
     },
     denyInboundEncryptedConnection: (peer) => peer.type !== "Ed25519",
-    // only admitted peers may use this node as a relay
+    // Only admitted peers may use this node as a relay.
     denyInboundRelayReservation: (peer) => !isAdmitted(peer),
     denyOutboundRelayedConnection: (source) => !isAdmitted(source),
     denyOutboundEncryptedConnection: (peer) => peer.type !== "Ed25519",
@@ -200,5 +201,5 @@ export interface Platform {
   onExit(exiting: () => void): Disposable;
 }
 
-/** Returns the reason for which an address is not dialled; `undefined` where it is. */
+/** Returns the reason why an address must not be dialled, or `undefined` if it may be dialled. */
 export type AddressFilter = (address: string, isSeed: boolean) => string | undefined;

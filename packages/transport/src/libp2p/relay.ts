@@ -53,7 +53,8 @@ export class Relay {
       },
     });
     this.#server = make(this.#counting(components)) as CircuitRelayService & Startable;
-    // a place is of use as long as there is a connection; libp2p would keep it for two hours
+    // A reservation is useful only while its peer is connected, but libp2p would keep it for two
+    // hours.
     components.events.addEventListener("peer:disconnect", ({ detail: peer }) => {
       this.#server.reservations.delete(peer);
     });

@@ -93,9 +93,9 @@ async function makeContext({ privateKey }: TLSComponents): Promise<SecureContext
 const createKeyPair = promisify(generateKeyPair);
 
 /**
- * Creates a certificate of libp2p's TLS for a peer, with its key, both as PEM. It is signed by its own key, which
- * the peer has signed in an extension, and valid at any time: from 1970 on and without an end (RFC 5280,
- * section 4.1.2.5).
+ * Creates a libp2p TLS certificate for a peer and its private key, both in PEM format. The
+ * certificate is self-signed, and an extension holds the peer's signature of the certificate's key.
+ * It is valid from 1970 and never expires (RFC 5280, section 4.1.2.5).
  */
 export async function createCertificate(
   peer: PrivateKey,
@@ -251,14 +251,16 @@ async function arrived(connection: MessageStream): Promise<Uint8Array[]> {
 }
 
 /**
- * The peer of a certificate of libp2p's TLS: it is signed by the key in it, and has an extension in which
- * the peer's own key has signed that key. Node's X.509 verifies the signatures: `@libp2p/tls` does so in
- * JavaScript, which takes several times as long, for each connection, in one turn.
+ * Verifies a libp2p TLS certificate and returns its peer. The certificate must be self-signed, and
+ * must have an extension in which the peer has signed the certificate's key. We verify the
+ * signatures with Node's X.509, because `@libp2p/tls` does it in JavaScript, which blocks the event
+ * loop several times as long for each connection.
  *
- * The key that the peer signed is read by the same parser that checked the handshake, so that both see
- * the same certificate.
+ * The signed key is read by the same parser that checked the handshake, so that both see the same
+ * certificate.
  *
- * @throws `InvalidCryptoExchangeError` where it is not valid, `UnexpectedPeerError` for another peer.
+ * @throws `InvalidCryptoExchangeError` if the certificate is not valid, or `UnexpectedPeerError` if
+ * it belongs to another peer.
  */
 export async function peerOfCertificate(raw: Uint8Array, expected?: PeerId): Promise<PeerId> {
   const peer = await proven(raw).catch((error: unknown) => {

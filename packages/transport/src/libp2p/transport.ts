@@ -59,7 +59,10 @@ class Libp2pTransport implements Transport {
   readonly #addressFilter: AddressFilter;
   readonly #addresses = new WatchSource<readonly string[]>([]);
   readonly #connections = new Map<LibConnection, Libp2pConnection>();
-  /** Outbound connections that the dialler does not have yet, with the channels opened on them. */
+  /**
+   * Outbound connections that have not been handed to the dialler yet, with the channels opened on
+   * them.
+   */
   readonly #underway = new Map<LibConnection, Stream[]>();
   readonly #served = new Set<string>();
   /** The protocols that are for peers before their admission. */
@@ -123,7 +126,10 @@ class Libp2pTransport implements Transport {
     if (this.#settings.mdns) await this.#discover();
   }
 
-  /** Begins to look for nodes on the LAN, which may connect to this one at once: it listens already. */
+  /**
+   * Begins to look for nodes on the LAN. They may connect to this node immediately, so it must
+   * already be listening.
+   */
   async #discover(): Promise<void> {
     const { network, clock, random, log } = this.#context;
     const { isThisMachineOnly = false } = this.#settings;
@@ -276,8 +282,8 @@ class Libp2pTransport implements Transport {
   }
 
   /**
-   * Waits for the first channel of a connection that came through a relay or by WebRTC: it may be used
-   * for signalling only, or the other end may have dropped it already.
+   * Waits for the first channel of a connection that came through a relay or by WebRTC. The
+   * connection may be meant only for signalling, or the other end may already have dropped it.
    */
   #awaitUse(connection: LibConnection): void {
     const timer = this.#context.clock.after(unusedConnectionMs, () => {
