@@ -17,7 +17,8 @@ import {
   sleep,
 } from "@mosaik/primitives";
 import { workerBackoff } from "./config.ts";
-import { checkStepName } from "./define-signal.ts";
+import { checkStepName, StepValues } from "./define-signal.ts";
+import { describeFailure } from "./failure.ts";
 import { decodeJobId, type JobFormat, jobOptions, queueFormats } from "./job-format.ts";
 import type { Journal } from "./journal.ts";
 import { jobIdAttribute, tracedJob } from "./spans.ts";
@@ -44,6 +45,9 @@ interface Started {
   result?: Promise<unknown>;
 }
 
+/** What the record of a refused child keeps of the error, as its output. */
+type Refusal = Pick<MosaikError, "code" | "detail" | "message" | "data">;
+
 const { replace: _, ...childOptions } = jobOptions;
 
 const failureCodes: Record<ChildFailure, ErrorCode> = {
@@ -58,9 +62,11 @@ const failureCodes: Record<ChildFailure, ErrorCode> = {
 export class Children {
   readonly #init: ChildrenInit;
   readonly #started = new Map<string, Started>();
+  readonly #refusals: StepValues<Refusal>;
 
   constructor(init: ChildrenInit) {
     this.#init = init;
+    this.#refusals = new StepValues(init.queue.name, "refusal of a child");
   }
 
   /** `run.startChild()`. */
@@ -75,8 +81,8 @@ export class Children {
     checkOptions("startChild()", options, childOptions);
     const { client, id, token, journal, steps, span: runSpan } = this.#init;
     return steps.begin(name, "child", async (key) => {
-      // A record without an attempt belongs to a child that failed or was cancelled before this job
-      // was retried.
+      // A record without an attempt belongs to a child that was refused, failed or was cancelled
+      // before this job was retried.
       if (journal.get(key)?.attempts) return this.recorded(name, key, queue);
       const job = format.newJob(value, options, client.context);
       const span = runSpan?.run(() => client.context.tracer?.start(format.spans.add));
@@ -92,9 +98,24 @@ export class Children {
     });
   }
 
-  /** A child that an earlier run has started. */
+  /** Throws what {@link start} throws for bad arguments, and starts nothing. */
+  check(name: string, queue: CollectionRef, value: unknown, options: ChildOptions | undefined): void {
+    checkStepName("a child", name);
+    const format = formatOf(queue);
+    checkOptions("startChild()", options, childOptions);
+    format.newJob(value, options, this.#init.client.context);
+  }
+
+  /** A child that an earlier run has started. @throws the recorded error if it was refused. */
   recorded<Result>(name: string, key: Key, queue: CollectionRef): ChildJob<Result> {
-    const target = this.#init.journal.get(key)?.target;
+    const { journal, steps } = this.#init;
+    const { state, output, target } = journal.get(key) ?? {};
+    if (state === "failed" && output != null) {
+      const { code, message, ...facts } = this.#refusals.decode(output, name);
+      const error = new MosaikError(code, message, facts);
+      steps.noteFailure(error, key);
+      throw error;
+    }
     invariant(target != null, "the record of a child names the child");
     const child = childJob(target);
     this.#started.set(nameOf(child), { name, key, format: formatOf(queue) });
@@ -151,10 +172,27 @@ export class Children {
         // without the child.
         if (error.code === "LEASE_LOST") return journal.untilEnded();
         if (error.code === "TOO_LARGE" && error.data?.["field"] === "steps") journal.failAsFull();
-        if (!error.retryable && error.code !== "UNKNOWN_OUTCOME") throw error;
+        if (!error.retryable && error.code !== "UNKNOWN_OUTCOME") return this.#refuse(start.name, error);
         await sleep(clock, backoffMs(workerBackoff, failures, random));
       }
     }
+  }
+
+  async #refuse(key: Key, error: MosaikError): Promise<never> {
+    const { client, steps } = this.#init;
+    // In a turn of its own, the refusal ends a handler that does not catch it before a parallel
+    // branch can begin a step, which would make the refusal final.
+    await sleep(client.context.clock, 0);
+    const { code, detail, message, data } = error;
+    steps.noteRefusal(error, {
+      name: key,
+      kind: "child",
+      state: "failed",
+      attempts: 1,
+      error: describeFailure(error),
+      output: this.#refusals.encode({ code, detail, message, data }, decodeJobId(key)),
+    });
+    throw error;
   }
 }
 

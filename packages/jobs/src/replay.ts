@@ -86,10 +86,18 @@ export class Replay {
         this.#replay(options?.name ?? signal.name, "signal", () =>
           run.waitForSignal(signal, options),
         ),
-      startChild: (name, queue) => {
+      startChild: (name, queue, value, options) => {
+        if (this.#isOver) return this.#refuse();
         const key = encodeKey(name);
-        if (this.#isOver || journal.get(key)?.kind !== "child") return this.#refuse();
-        return Promise.resolve(children.recorded(name, key, queue));
+        const outcome = (async () => {
+          if (journal.get(key)?.kind === "child") return children.recorded<never>(name, key, queue);
+          // An invalid child leaves no record, and the handler may have caught that error.
+          children.check(name, queue, value, options);
+          return this.#refuse();
+        })();
+        // It may be rejected before the handler gets to it, which must not crash the process.
+        outcome.catch(() => {});
+        return outcome;
       },
       waitForChild: (child) => {
         const record = journal.get(encodeKey(children.nameOf(child)));

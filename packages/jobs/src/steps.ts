@@ -82,6 +82,10 @@ export class Steps {
    * step since.
    */
   #unhandled: Key[] = [];
+  /** The refused children that the handler has been told of since it last began a step or a wait. */
+  readonly #refusals = new Map<Error, StepChange>();
+  /** Defined while refusals are being stored. */
+  #storingRefusals: Promise<unknown> | undefined;
   #hasHandlerEnded = false;
 
   constructor(init: StepsInit) {
@@ -165,7 +169,9 @@ export class Steps {
     if (this.#journal.isSuspended || this.#hasHandlerEnded) return new Promise(() => {});
     this.#unhandled = [];
     const key = this.#journal.claim(name, kind);
-    const outcome = work(key).catch((error) => {
+    if (this.#refusals.size > 0) this.#storeRefusals();
+    const working = this.#storingRefusals?.then(() => work(key)) ?? work(key);
+    const outcome = working.catch((error) => {
       // A promise that the handler has left behind must not become an unhandled rejection, which
       // would crash the process.
       if (this.#hasHandlerEnded) return new Promise<never>(() => {});
@@ -203,6 +209,15 @@ export class Steps {
     this.#unhandled.push(key);
   }
 
+  /**
+   * Notes that the handler is about to be told of a refused child. If the handler goes on to another
+   * step or wait, the refusal is stored first, because every later run must then go the same way.
+   * Otherwise nothing depends on it, and the next run may ask for the child again.
+   */
+  noteRefusal(error: Error, change: StepChange): void {
+    this.#refusals.set(error, change);
+  }
+
   /** Whether an error is the failure of a step of this run. Another attempt of the job would only get it again. */
   isStepFailure(thrown: unknown): boolean {
     return this.#failures.has(thrown);
@@ -213,6 +228,18 @@ export class Steps {
     const cause = this.#failures.get(thrown) ?? this.#failures.get(causeOf(thrown));
     const names = cause === undefined ? this.#unhandled : [cause, ...this.#unhandled];
     return [...new Set(names)].slice(0, queueLimits.blamedSteps);
+  }
+
+  #storeRefusals(): void {
+    const stores = [...this.#refusals].map(([error, change]) => {
+      this.#failures.set(error, change.name);
+      return this.#journal.store(change);
+    });
+    this.#refusals.clear();
+    const storing = Promise.all([this.#storingRefusals, ...stores]).then(() => {
+      if (this.#storingRefusals === storing) this.#storingRefusals = undefined;
+    });
+    this.#storingRefusals = storing;
   }
 
   async #wait(change: StepChange): Promise<SeenRecord> {

@@ -45,6 +45,7 @@ export async function readTimeline(
     .sort(([, a], [, b]) => a.number - b.number)
     .map(([name, record]) => {
       const step = describeStep(String(decodeKey(name)), record, last?.hasEnded === true);
+      if (record.state === "failed") return step;
       if (record.kind === "child" && record.target !== null) {
         if (decodeChild(record.target).queue.codec !== results.codecId) return step;
       }

@@ -214,6 +214,30 @@ it("a parent starts its child in a later attempt if the child's queue refuses it
     expect(await parents.waitFor(job)).toBe(7);
   }));
 
+it("a refusal that the handler has acted on stands, until a retry of the job that it has ended", () =>
+  withFamily({}, async ({ parents, children, Children, until }) => {
+    children.work((n) => n);
+    await children.drain();
+    const seen: unknown[] = [];
+    parents.work(async (n, run) => {
+      try {
+        return await run.waitForChild(await run.startChild("only", Children, n));
+      } catch (error) {
+        seen.push(isMosaikError(error) && [error.code, error.data["reason"], error.message]);
+        await run.sleep("fallback", 5_000);
+        throw error;
+      }
+    });
+    const job = await parents.add(7);
+    await until(job.id, "sleeping");
+    await children.resume();
+    await expect(parents.waitFor(job)).rejects.toThrow(/draining/);
+    expect(seen).toEqual([["REJECTED", "draining", expect.any(String)], seen[0]]);
+    expect(await children.counts()).toMatchObject({ completed: 0 });
+    await parents.retry(job.id);
+    expect(await parents.waitFor(job.id)).toBe(7);
+  }));
+
 it.each<[string, (family: Family) => Promise<unknown>]>([
   ["is cancelled", ({ parents }) => parents.cancel("root")],
   ["is removed", ({ parents }) => parents.remove("root")],

@@ -252,6 +252,24 @@ it("nothing is undone for a job that catches its failure, or is removed", () =>
     expect(log).toEqual(["flight", "flight"]);
   }));
 
+it.each([
+  ["the data nodes have refused", 1],
+  ["has an invalid value", Number.NaN],
+])("steps are undone behind a child that %s", (_, value) =>
+  withQueue({}, async (queue) => {
+    const log: string[] = [];
+    queue.work(async (_, run) => {
+      await run
+        .startChild("twin", numbers(), value, { id: run.id })
+        .catch(() => book(run, log, "flight"));
+      await book(run, log, "hotel");
+      refuse();
+    });
+    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/no cars left/);
+    expect(log).toEqual(undone);
+  }),
+);
+
 it("a parent hears of its cancelled child only after the child's compensations", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];

@@ -49,7 +49,9 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
     const { id, name, job } = start;
     const held = heldJob(table, start, context.peer);
     const record = readStepRecord(table, held, name);
-    if (record !== undefined && (record.kind !== "child" || record.target === null)) {
+    // A record without a target is a refusal, which stands until a retry of the job forgets it.
+    const isRefused = record?.target === null && record.attempts > 0;
+    if (record !== undefined && (record.kind !== "child" || isRefused)) {
       throw new MosaikError(
         "ALREADY_EXISTS",
         "the job has a step or a wait with the name of the child",

@@ -116,7 +116,7 @@ export class Journals {
     const before = this.read(this.#job(id), name);
     const begun = { kind: "child", state: "waiting", attempts: 1, target } as const;
     if (before !== undefined) {
-      this.#replace(id, name, before, { ...before, ...begun, sequence: 0, endedAt: 0, error: "" });
+      this.#replace(id, name, before, { ...before, ...begun, sequence: 0, endedAt: 0, output: null, error: "" });
     } else if (this.#apply(id, { name, ...begun }) === "full") return false;
     this.#changeFlow(id, { hasChildren: true });
     return true;
@@ -272,9 +272,12 @@ export class Journals {
     const flow = this.#flow(id);
     const before = this.read(job, name);
     if (before?.kind === "signal") return this.#judgeSignal(id, before, change);
+    // A child that was to be started again has been refused. Its record still names the earlier child, if any.
+    const isRefusal = kind === "child" && before?.kind === "child" && before.attempts === 0;
     // A transaction may commit just after its attempt was reported as failed, because its outcome was unknown.
     const isNews =
       before === undefined ||
+      isRefusal ||
       (before.state === "waiting" &&
         hasAttempts(before.kind) &&
         (state === "completed" || attempts > before.attempts));
@@ -292,7 +295,7 @@ export class Journals {
       hasCompensation: change.hasCompensation === true,
       output,
       error,
-      target: change.target ?? null,
+      target: isRefusal ? before.target : (change.target ?? null),
     };
     const records = flow.records + Number(before === undefined);
     const bytes = flow.bytes + sizeOf(name, step) - sizeOf(name, before);

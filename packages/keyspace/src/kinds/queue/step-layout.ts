@@ -51,7 +51,7 @@ export interface StepRecord {
    */
   readonly attempts: number;
   readonly hasCompensation: boolean;
-  /** The result of a step, or the value of a signal. */
+  /** The result of a step, the value of a signal, or the error with which a child was refused. */
   readonly output: Uint8Array | null;
   /** The last error. */
   readonly error: string;
