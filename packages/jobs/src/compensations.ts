@@ -1,4 +1,4 @@
-import { decodeKey, encodeKey } from "@mosaik/keyspace";
+import { decodeKey, encodeKey, type Key } from "@mosaik/keyspace";
 import type { Ending } from "@mosaik/keyspace/queue";
 import { type Clock, waitAtMost } from "@mosaik/primitives";
 import type { Children } from "./children.ts";
@@ -8,7 +8,7 @@ import { PermanentError } from "./failure.ts";
 import type { Journal, SeenRecord } from "./journal.ts";
 import { type FoundStep, Replay } from "./replay.ts";
 import type { Step } from "./step-api.ts";
-import { hasOnlyBegun, type Steps } from "./steps.ts";
+import { isInDoubt, type Steps } from "./steps.ts";
 import type { JobRun } from "./worker-api.ts";
 
 /** What {@link Compensations} need to know of their run. */
@@ -29,7 +29,7 @@ export interface CompensationsInit {
  */
 export class Compensations {
   readonly #init: CompensationsInit;
-  /** The interrupted steps that have not ended, although their functions may have had an effect. */
+  /** The steps that have no result, although their functions may have had an effect. */
   readonly #unfinished = new Set<string>();
 
   constructor(init: CompensationsInit) {
@@ -43,7 +43,7 @@ export class Compensations {
     for (const [key, record] of journal.records()) {
       const name = String(decodeKey(key));
       if (!record.hasCompensation || this.#hasCompensationEnded(name)) continue;
-      if (this.#wasInterrupted(record)) this.#unfinished.add(name);
+      if (isInDoubt(record)) this.#unfinished.add(name);
       if (record.state === "completed" || this.#unfinished.has(name)) wanted.add(name);
     }
     // The replay gets only half of the timeout, so that there is time left to undo the steps that
@@ -55,7 +55,8 @@ export class Compensations {
     // the compensations.
     if (ending.failures === 0 && ending.losses < interruptedStepLosses) {
       const finishing = [...this.#unfinished].map((name) => this.#finish(name, found.get(name)));
-      await waitAtMost(clock, interruptedStepMs, Promise.all(finishing));
+      // The run stays awake between their attempts, so that the time limit covers all of them.
+      await journal.busy(waitAtMost(clock, interruptedStepMs, Promise.all(finishing)));
     }
     const placeOf = (name: string): number =>
       this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);
@@ -73,18 +74,11 @@ export class Compensations {
     return (this.#record(undoPrefix + name)?.state ?? "waiting") !== "waiting";
   }
 
-  /** Whether an attempt of a step may have been under way when the job failed or was cancelled. */
-  #wasInterrupted(record: SeenRecord): boolean {
-    const wasDue = record.sequence > 0 && record.sequence <= this.#init.ending.sequence;
-    return hasOnlyBegun(record) || (record.state === "waiting" && wasDue);
-  }
-
-  /** Gives an interrupted step one more attempt, because a compensation needs its result. */
+  /** Gives an interrupted step its remaining attempts, because a compensation needs its result. */
   async #finish(name: string, step: FoundStep | undefined): Promise<void> {
-    if (step === undefined) return;
-    const options = { ...step.options, retry: { attempts: 1 } };
-    await this.#settle(() => this.#init.steps.step(name, step.run, options));
-    this.#unfinished.delete(name);
+    if (step === undefined || this.#record(name)?.state !== "waiting") return;
+    await this.#settle(() => this.#init.steps.step(name, step.run, step.options));
+    if (!this.#record(name)?.isInDoubt) this.#unfinished.delete(name);
   }
 
   async #undo(name: string, found: FoundStep | undefined): Promise<void> {
@@ -102,9 +96,8 @@ export class Compensations {
         );
       }
       if (isUnfinished) {
-        throw new PermanentError(
-          "the step was interrupted and could not be finished, so it may have had an effect that was not undone",
-        );
+        const why = record?.error ? `its last error was ${firstLine(record.error)}` : "it was interrupted and could not be finished";
+        throw new PermanentError(`the step may have had an effect, but has no result to undo: ${why}`);
       }
       await compensate(steps.decodeResult(record?.output ?? null), step);
     };
@@ -126,16 +119,22 @@ export class Compensations {
       ([, { kind, state }]) => kind === "compensation" && state === "failed",
     );
     if (failed.length === 0) return;
-    const reasons = failed.map(
-      ([key, { error }]) =>
-        `"${String(decodeKey(key)).slice(undoPrefix.length)}" (${error.split("\n", 1)[0]})`,
-    );
+    const stepOf = (key: Key): string => String(decodeKey(key)).slice(undoPrefix.length);
+    const reasons = failed.map(([key, { error }]) => `"${stepOf(key)}" (${firstLine(error)})`);
     const error = new PermanentError(
       `the job ${ending.state === "failed" ? "has failed" : "was cancelled"}, and these steps could not be undone: ` +
         `${reasons.join(", ")}; retrying the job runs their compensations again`,
       ending.state === "failed" ? { cause: ending.error } : undefined,
     );
-    for (const [key] of failed) steps.noteFailure(error, key);
+    for (const [key] of failed) {
+      // A retry has to finish such a step before it can undo it.
+      if (this.#record(stepOf(key))?.isInDoubt) steps.noteFailure(error, encodeKey(stepOf(key)));
+      steps.noteFailure(error, key);
+    }
     throw error;
   }
+}
+
+function firstLine(text: string): string {
+  return text.split("\n", 1)[0] ?? "";
 }

@@ -381,6 +381,7 @@ function recordOf(change: StepChange, sequence: number): SeenRecord {
     dueAt: 0,
     attempts: change.attempts ?? 0,
     hasCompensation: change.hasCompensation === true,
+    isInDoubt: change.isInDoubt === true,
     output: change.output ?? null,
     error: change.error ?? "",
     target: change.target ?? null,

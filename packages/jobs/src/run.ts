@@ -326,7 +326,6 @@ export class Run<Value> {
     const { client, queue } = this.#init;
     const { log, meter, random } = client.context;
     const { attempt, failures } = this.#assignment;
-    const error = describeFailure(thrown);
     // Even a job with a single attempt gets several tries to compensate, so that one timeout does
     // not leave its steps in effect.
     const attempts = Math.max(this.#settings.attempts ?? 0, retryDefaults.attempts);
@@ -336,6 +335,11 @@ export class Run<Value> {
       backoffMs === undefined
         ? undefined
         : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
+    // Compensations that have run to their end report their failures themselves.
+    const isCutShort = this.#isCompensating && retryInMs === undefined && !this.#workflow?.steps.isStepFailure(thrown);
+    const error = describeFailure(
+      isCutShort ? new Error("not all steps of the job were undone; retrying it continues its compensations", { cause: thrown }) : thrown,
+    );
     const blamed = retryInMs === undefined ? this.#workflow?.steps.blamedFor(thrown) : undefined;
     this.#listener.report({
       kind: "failed",
@@ -363,7 +367,7 @@ export class Run<Value> {
 
   #hasStepsToUndo(): boolean {
     const records = [...(this.#workflow?.journal.records().values() ?? [])];
-    const isOwed = records.some((step) => step.hasCompensation && step.state !== "failed");
+    const isOwed = records.some((step) => step.hasCompensation && (step.state !== "failed" || step.isInDoubt));
     return isOwed && !this.#isCompensating;
   }
 

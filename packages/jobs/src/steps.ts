@@ -23,7 +23,7 @@ import {
   type Span,
 } from "@mosaik/primitives";
 import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
-import { describeFailure, isPermanent, requestedDelayMs } from "./failure.ts";
+import { describeFailure, isPermanent, PermanentError, requestedDelayMs } from "./failure.ts";
 import type { Journal, SeenRecord } from "./journal.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "./settings.ts";
 import { jobIdAttribute, stepSpan } from "./spans.ts";
@@ -58,6 +58,8 @@ interface StepPlan<Value> {
 interface Attempt {
   readonly number: number;
   readonly startedMs: number;
+  /** Whether an earlier attempt may have had an effect that has to be undone. */
+  readonly isInDoubt: boolean;
   /** The encoded result with which a transaction has completed the step. */
   committed: Uint8Array | undefined;
 }
@@ -293,9 +295,9 @@ export class Steps {
       if (this.#hasHandlerEnded) return new Promise(() => {});
       journal.expect(plan.key);
       const attempt =
-        record === undefined && plan.hasCompensation
-          ? this.#announceAndAttempt(plan)
-          : this.#attempt(plan, (record?.attempts ?? 0) + 1);
+        plan.hasCompensation && (record === undefined || !hasOnlyBegun(record))
+          ? this.#announceAndAttempt(plan, record)
+          : this.#attempt(plan, record);
       this.#attempts.add(attempt);
       try {
         await journal.busy(attempt);
@@ -307,7 +309,8 @@ export class Steps {
     // The first run also gets a decoded copy, so that it cannot behave differently from a later run.
     if (record.state === "completed") return this.decodeResult(record.output) as Value;
     const { error, attempts } = record;
-    const message = `the step "${plan.name}" has failed: ${error.split("\n", 1)[0]}`;
+    const doubt = record.isInDoubt ? ", but may have had an effect" : "";
+    const message = `the step "${plan.name}" has failed${doubt}: ${error.split("\n", 1)[0]}`;
     const failure = new MosaikError("STEP_FAILED", message, {
       cause: error,
       data: { step: plan.name, attempts, error },
@@ -320,17 +323,24 @@ export class Steps {
    * If the job fails or is cancelled during the attempt, only this record shows that there may be
    * something to undo.
    */
-  async #announceAndAttempt<Value>(plan: StepPlan<Value>): Promise<void> {
+  async #announceAndAttempt<Value>(plan: StepPlan<Value>, before: SeenRecord | undefined): Promise<void> {
     const { key: name, kind } = plan;
-    await this.#journal.store({ name, kind, state: "waiting", hasCompensation: true });
-    return this.#attempt(plan, 1);
+    const past = before && { attempts: before.attempts, error: before.error };
+    await this.#journal.store({ name, kind, state: "waiting", hasCompensation: true, ...past });
+    return this.#attempt(plan, before);
   }
 
   /** Calls the function of a step, and stores the outcome. */
-  async #attempt<Value>(plan: StepPlan<Value>, number: number): Promise<void> {
+  async #attempt<Value>(plan: StepPlan<Value>, before: SeenRecord | undefined): Promise<void> {
     const { client, id, span: runSpan } = this.#init;
     const { clock, tracer } = client.context;
-    const attempt: Attempt = { number, startedMs: clock.monotonic(), committed: undefined };
+    const number = (before?.attempts ?? 0) + 1;
+    const attempt: Attempt = {
+      number,
+      startedMs: clock.monotonic(),
+      isInDoubt: plan.hasCompensation && before !== undefined && isInDoubt(before),
+      committed: undefined,
+    };
     const span = runSpan?.run(() => tracer?.start(stepSpan(this.#init.queue.name, plan.name)));
     span?.set(jobIdAttribute, id);
     span?.set("mosaik.step.name", plan.name);
@@ -344,7 +354,12 @@ export class Steps {
       return this.#storeFailure(plan, attempt, thrown);
     }
     this.#running--;
-    const output = this.#encode(plan, result);
+    let output: Uint8Array;
+    try {
+      output = this.#results.encode(result, id);
+    } catch (cause) {
+      return this.#refuseResult(plan, attempt, cause);
+    }
     if (attempt.committed === undefined) {
       return this.#journal.store(this.#completion(plan, attempt, output));
     }
@@ -384,6 +399,8 @@ export class Steps {
     await this.#journal.store({
       ...this.#ended(plan, attempt),
       error: describeFailure(thrown),
+      // Only a permanent error is an answer to the request that was interrupted.
+      ...(attempt.isInDoubt && !isPermanent(thrown) && { isInDoubt: true }),
       ...(dueInMs === undefined ? { state: "failed" } : { state: "waiting", dueInMs }),
     });
     // The run may end before this outcome is handed out, if a parallel step has failed first.
@@ -406,12 +423,25 @@ export class Steps {
   }
 
   /** Another attempt would repeat the work of the step, and then fail in the same way. So the job fails at once. */
-  #encode({ name }: StepPlan<unknown>, result: unknown): Uint8Array {
+  async #refuseResult(plan: StepPlan<unknown>, attempt: Attempt, cause: unknown): Promise<void> {
+    const message = unstorableResult(plan.name);
+    if (plan.hasCompensation && attempt.committed === undefined) {
+      // The step has had its effect. Without this record it would count as interrupted, and run again.
+      const error = describeFailure(new PermanentError(message, { cause }));
+      await this.#journal.store({ ...this.#ended(plan, attempt), state: "failed", error, isInDoubt: true });
+      // A job that is undoing its steps has to go on with the others.
+      if (this.#journal.ending !== undefined) return;
+    }
+    this.#journal.fail(message, cause);
+  }
+
+  /** If this throws, the transaction is not committed, so the step has had no effect. */
+  #encodeForCommit({ name }: StepPlan<unknown>, result: unknown): Uint8Array {
     try {
       return this.#results.encode(result, this.#init.id);
     } catch (cause) {
-      const message = `the result of the step "${name}" cannot be stored; return plain data of at most 256 KiB, such as an id`;
-      return this.#journal.fail(message, cause);
+      if (this.#journal.ending === undefined) this.#journal.fail(unstorableResult(name), cause);
+      throw new PermanentError(unstorableResult(name), { cause });
     }
   }
 
@@ -445,7 +475,7 @@ export class Steps {
       const value = await runTransaction(client, callback, options, (value) => {
         // After a timeout the fence still passes, until the data nodes have heard of the failure.
         this.#journal.throwIfEnded();
-        output = this.#encode(plan, value);
+        output = this.#encodeForCommit(plan, value);
         const change = this.#completion(plan, attempt, output);
         return [call(queue, commitStep, { id, token, change })];
       });
@@ -459,9 +489,18 @@ export class Steps {
   }
 }
 
-/** True if a step has begun its first attempt, and has stored nothing since. */
-export function hasOnlyBegun({ state, dueAt }: SeenRecord): boolean {
+/** True if a step has begun an attempt, and has stored nothing since. */
+function hasOnlyBegun({ state, dueAt }: SeenRecord): boolean {
   return state === "waiting" && dueAt === 0;
+}
+
+/** True if a step that no run is working on may have had an effect, although it has no result. */
+export function isInDoubt(record: SeenRecord): boolean {
+  return record.isInDoubt || hasOnlyBegun(record);
+}
+
+function unstorableResult(step: string): string {
+  return `the result of the step "${step}" cannot be stored; return plain data of at most 256 KiB, such as an id`;
 }
 
 /** Rounds a duration up. A duration that was computed from a point in time may be negative. */

@@ -129,6 +129,77 @@ it("a step that a cancellation interrupts is finished with the same key, and the
     expect(refunds).toHaveLength(1);
   }));
 
+it.each<[string, () => unknown, RegExp, string[]]>([
+  ["an ordinary error", () => Promise.reject(new Error("503")), /"pay".*may have had an effect.*503/, ["refund"]],
+  ["a permanent error", refuse, /was cancelled$/, []],
+])("an interrupted step whose further attempts end in %s", (_, answer, error, afterRetry) =>
+  withQueue({ retry: { attempts: 2 } }, async (queue, cluster) => {
+    const log: string[] = [];
+    let calls = 0;
+    let respond = answer;
+    const pay = () => (++calls === 1 ? hang() : respond());
+    queue.work((_, run) => run.step("pay", pay, { compensate: () => log.push("refund") }), { concurrency: 2 });
+    const job = await queue.add(1);
+    await cluster.until(() => calls === 1);
+    await queue.cancel(job.id);
+    await expect(queue.waitFor(job)).rejects.toThrow(error);
+    expect(calls).toBe(answer === refuse ? 2 : 3);
+
+    respond = () => "paid";
+    await queue.retry(job.id);
+    await queue.waitFor(job.id).catch(() => {});
+    expect(log).toEqual(afterRetry);
+  }),
+);
+
+it("a step whose second attempt was lost is undone, even if it is cancelled during a later backoff", () =>
+  withQueue({}, async (queue, cluster) => {
+    const log: string[] = [];
+    let calls = 0;
+    const node = await cluster.client();
+    const pay = () => {
+      if (++calls === 2) cluster.kill(node);
+      if (calls === 4) return "paid";
+      return calls === 2 ? hang() : Promise.reject(new Error("503"));
+    };
+    const handler = (_: number, run: JobRun) => run.step("pay", pay, { compensate: () => log.push("refund") });
+    (await node.open(numbers())).work(handler);
+    const job = await queue.add(1);
+    await cluster.until(() => calls === 2);
+    queue.work(handler);
+    await cluster.until(() => calls === 3);
+    await until(queue, cluster, job.id, "sleeping");
+    await queue.cancel(job.id);
+    await until(queue, cluster, job.id, "cancelled");
+    expect(log).toEqual(["refund"]);
+  }));
+
+it("a step whose result is too large runs once, is reported as not undone, and is undone after a fix", () =>
+  withQueue({}, async (queue) => {
+    const log: string[] = [];
+    let length = 300_000;
+    queue.work(async (_, run) => {
+      await book(run, log, "flight");
+      await run.step("hotel", () => log.push("hotel") && "x".repeat(length), {
+        compensate: () => log.push("undo hotel"),
+      });
+    });
+    const job = await queue.add(1);
+    await expect(queue.waitFor(job)).rejects.toThrow(/could not be undone: "hotel".*cannot be stored/);
+    expect(log.splice(0)).toEqual(["flight", "hotel", "undo flight 7"]);
+
+    length = 1;
+    await queue.retry(job.id);
+    await expect(queue.waitFor(job.id)).rejects.toThrow(/cannot be stored/);
+    expect(log).toEqual(["hotel", "undo hotel"]);
+  }));
+
+it("a job whose compensations keep timing out says that its steps were not undone", () =>
+  withQueue({ timeoutMs: 500 }, async (queue) => {
+    queue.work((_, run) => book(run, [], "flight", hang).then(refuse), { concurrency: 8 });
+    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/not all steps.*were undone/);
+  }));
+
 it("an interrupted step that never returns does not keep the other steps from being undone", () =>
   withQueue({ timeoutMs: 500, retry: { attempts: 1 } }, async (queue) => {
     const log: string[] = [];

@@ -27,7 +27,10 @@ import {
 export interface StepChange {
   readonly name: Key;
   readonly kind: StepKind;
-  /** `waiting` begins a wait, or the pause after a failed attempt. For a signal, `completed` accepts its value. */
+  /** 
+   * `waiting` begins a wait, the pause after a failed attempt, or an attempt of a step with a compensation. For a
+   * signal, `completed` accepts its value.
+   */
   readonly state: "waiting" | "completed" | "failed";
   /** The number of the attempt that has ended, and how long it took. */
   readonly attempts?: number | undefined;
@@ -37,6 +40,7 @@ export interface StepChange {
   readonly error?: string | undefined;
   readonly target?: Uint8Array | undefined;
   readonly hasCompensation?: boolean | undefined;
+  readonly isInDoubt?: boolean | undefined;
   /** The sequence of a signal whose value the run cannot read. The value is dropped, and the wait goes on. */
   readonly rejects?: number | undefined;
 }
@@ -227,11 +231,12 @@ export class Journals {
       const name = key.slice(prefix.length);
       const step = this.read(job, name);
       if (step?.state !== "failed") continue;
-      // Once some steps may have been undone, the job can only go on undoing the others.
-      if (ending !== null && step.kind !== "compensation") continue;
+      // Once some steps may have been undone, the job can only go on undoing the others. A step that is in doubt has
+      // to be finished for that.
+      if (ending !== null && step.kind !== "compensation" && !step.isInDoubt) continue;
       if (step.kind === "child") this.#store(journal, name, step, { ...step, attempts: 0 });
       if (!hasAttempts(step.kind)) continue;
-      compensations += Number(step.hasCompensation);
+      compensations += Number(step.hasCompensation) - mayNeedUndoing(step);
       const reset = { ...step, state: "waiting", sequence: 0, endedAt: 0, attempts: 0 } as const;
       bytes += this.#store(journal, name, step, { ...reset, dueAt: this.#context.now });
     }
@@ -274,13 +279,15 @@ export class Journals {
     if (before?.kind === "signal") return this.#judgeSignal(id, before, change);
     // A child that was to be started again has been refused. Its record still names the earlier child, if any.
     const isRefusal = kind === "child" && before?.kind === "child" && before.attempts === 0;
+    // The attempt that was due has begun.
+    const hasBegun = before !== undefined && before.sequence > 0 && attempts === before.attempts && state === "waiting" && change.dueInMs === undefined;
     // A transaction may commit just after its attempt was reported as failed, because its outcome was unknown.
     const isNews =
       before === undefined ||
       isRefusal ||
       (before.state === "waiting" &&
         hasAttempts(before.kind) &&
-        (state === "completed" || attempts > before.attempts));
+        (state === "completed" || attempts > before.attempts || hasBegun));
     if (!isNews) return "ignored";
     const isWaiting = state === "waiting";
     const step: StepRecord = {
@@ -293,6 +300,7 @@ export class Journals {
       dueAt: isWaiting && change.dueInMs !== undefined ? now + change.dueInMs : 0,
       attempts,
       hasCompensation: change.hasCompensation === true,
+      isInDoubt: change.isInDoubt === true,
       output,
       error,
       target: isRefusal ? before.target : (change.target ?? null),
@@ -442,7 +450,7 @@ const emptyFlow: Flow = {
 
 /** 1 if a record counts among the `compensations` of its job, and otherwise 0. */
 function mayNeedUndoing(step: StepRecord | undefined): number {
-  return Number(step?.hasCompensation === true && step.state !== "failed");
+  return Number(step?.hasCompensation === true && (step.state !== "failed" || step.isInDoubt));
 }
 
 /** Whether a record stands for a function that a worker runs, and not for a wait. */

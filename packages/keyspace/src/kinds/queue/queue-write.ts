@@ -581,7 +581,7 @@ export class QueueWrite {
     }
     const error =
       `the job has lost its worker ${losses} times. It may be crashing the process, or blocking the event loop for ` +
-      "longer than the worker's leaseMs";
+      `longer than the worker's leaseMs${isCompensating(job) ? ". Not all of its steps were undone" : ""}`;
     this.#move(id, job, {
       ...this.#withError(returned, error),
       ...withoutRun,

@@ -97,6 +97,7 @@ export const stepChangeSchema: Schema<StepChange> = v.pipe(v.object({
   error: v.optional(errorSchema),
   target: v.optional(bytesUpTo(3 * queueLimits.stepNameLength)),
   hasCompensation: v.optional(v.boolean()),
+  isInDoubt: v.optional(v.boolean()),
   rejects: v.optional(counterSchema),
 }), v.check(({ kind, state, output, target }) => kind !== "child" || (state === "failed" && output !== undefined && target === undefined)));
 

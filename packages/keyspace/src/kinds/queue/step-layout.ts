@@ -51,6 +51,8 @@ export interface StepRecord {
    */
   readonly attempts: number;
   readonly hasCompensation: boolean;
+  /** Whether a step with a compensation may have had an effect, although it has no result to undo. */
+  readonly isInDoubt: boolean;
   /** The result of a step, the value of a signal, or the error with which a child was refused. */
   readonly output: Uint8Array | null;
   /** The last error. */
@@ -102,6 +104,7 @@ export function encodeStep(step: StepRecord): Uint8Array {
       step.dueAt,
       step.attempts,
       Number(step.hasCompensation),
+      Number(step.isInDoubt),
     ],
     [step.output, step.error === "" ? null : encodeData(step.error), step.target],
   );
@@ -120,6 +123,7 @@ export function decodeStep(bytes: Uint8Array): StepRecord {
     dueAt: next.number(),
     attempts: next.number(),
     hasCompensation: next.number() === 1,
+    isInDoubt: next.number() === 1,
     output: next.bytes(),
     error: decodeError(next.bytes()),
     target: next.bytes(),
