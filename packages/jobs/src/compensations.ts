@@ -61,7 +61,7 @@ export class Compensations {
     const placeOf = (name: string): number =>
       this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);
     for (const name of [...wanted].sort((a, b) => placeOf(b) - placeOf(a))) {
-      await this.#undo(name, found.get(name));
+      await this.#undo(name, found.get(name), replay);
     }
     this.#throwIfAnyFailed();
   }
@@ -81,7 +81,7 @@ export class Compensations {
     if (!this.#record(name)?.isInDoubt) this.#unfinished.delete(name);
   }
 
-  async #undo(name: string, found: FoundStep | undefined): Promise<void> {
+  async #undo(name: string, found: FoundStep | undefined, replay: Replay): Promise<void> {
     const { steps } = this.#init;
     const { compensate, retry } = found?.options ?? {};
     const isUnfinished = this.#unfinished.has(name);
@@ -90,11 +90,7 @@ export class Compensations {
     // A release that keeps a step without its compensation has decided that there is nothing to undo.
     if (found !== undefined && compensate === undefined) return;
     const undo = async (step: Step): Promise<void> => {
-      if (compensate === undefined) {
-        throw new PermanentError(
-          "the handler did not reach this step when it was replayed; retry the job with a release that has the step",
-        );
-      }
+      if (compensate === undefined) throw new PermanentError(replay.explainMissing());
       if (isUnfinished) {
         const why = record?.error ? `its last error was ${firstLine(record.error)}` : "it was interrupted and could not be finished";
         throw new PermanentError(`the step may have had an effect, but has no result to undo: ${why}`);

@@ -2,6 +2,7 @@ import { encodeKey } from "@mosaik/keyspace";
 import { queueLimits, type StepKind } from "@mosaik/keyspace/queue";
 import { type Clock, OncePerTurn, type Timer } from "@mosaik/primitives";
 import type { Children } from "./children.ts";
+import { describeFailure } from "./failure.ts";
 import type { Journal, SeenRecord } from "./journal.ts";
 import type { JobSteps, Step, StepOptions } from "./step-api.ts";
 import type { Steps } from "./steps.ts";
@@ -44,6 +45,10 @@ export class Replay {
   #pending = 0;
   #timer: Timer | undefined;
   #isOver = false;
+  /** What may have kept the handler from reaching a step: the last step that was skipped, a call that cannot settle, and its error. */
+  #skipped: string | undefined;
+  #blocked: string | undefined;
+  #thrown: string | undefined;
 
   constructor(init: ReplayInit) {
     this.#init = init;
@@ -57,7 +62,9 @@ export class Replay {
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
-    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch(() => {});
+    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch((thrown) => {
+      this.#thrown = describeFailure(thrown).split("\n", 1)[0];
+    });
     this.#turn.schedule();
     try {
       await Promise.race([this.#over.promise, this.#init.journal.untilEnded()]);
@@ -65,6 +72,19 @@ export class Replay {
       this.#stop();
     }
     return this.#found;
+  }
+
+  /** Says why a wanted step was not found, as far as that is known. */
+  explainMissing(): string {
+    return [
+      "the handler did not reach this step when it was replayed",
+      this.#skipped && `it got undefined from "${this.#skipped}", which this job never ran`,
+      this.#blocked,
+      this.#thrown && `it threw ${this.#thrown}`,
+      "retry the job with a release that reaches the step",
+    ]
+      .filter((part) => part !== undefined)
+      .join("; ");
   }
 
   #forHandler(run: JobRun): JobSteps {
@@ -93,6 +113,7 @@ export class Replay {
           if (journal.get(key)?.kind === "child") return children.recorded<never>(name, key, queue);
           // An invalid child leaves no record, and the handler may have caught that error.
           children.check(name, queue, value, options);
+          this.#blocked = `it stopped at the child "${name}", which this job never started`;
           return this.#refuse();
         })();
         // It may be rejected before the handler gets to it, which must not crash the process.
@@ -115,8 +136,10 @@ export class Replay {
     const record = this.#init.journal.get(encodeKey(name));
     if (record === undefined && kind !== "signal") {
       // The step never ran, so it has no result, whatever its type says.
+      this.#skipped = name;
       return new Promise((resolve) => this.#skips.push(() => resolve(undefined as Value)));
     }
+    if (record?.kind !== kind) this.#blocked = `it stopped at "${name}", which this job has not recorded as a ${kind}`;
     return record?.kind === kind && this.#hadEnded(record) ? this.#handOut(recorded()) : never();
   }
 

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import type { Cluster } from "../../keyspace/test/cluster.ts";
-import { defineQueue, type JobRun, PermanentError, type Queue } from "../src/index.ts";
+import { defineQueue, defineSignal, type JobRun, PermanentError, type Queue } from "../src/index.ts";
 import { hang, type NumberOptions, numbers, withQueue } from "./setup.ts";
 
 /** Runs a step that notes in a log when it runs, and when it is undone. */
@@ -391,6 +391,27 @@ it("steps that a later release has added are skipped on the way to a compensatio
     await expect(ended).rejects.toMatchObject({ code: "JOB_CANCELLED" });
     expect(log).toEqual(undone);
   }));
+
+it.each<[string, (run: JobRun) => Promise<unknown>, RegExp]>([
+  [
+    "uses the result of a new step",
+    async (run) => (await run.step("lookup", () => ({ rate: 1 }))).rate,
+    /"hotel".*got undefined from "lookup".*threw TypeError.*rate/,
+  ],
+  ["starts a new child", (run) => run.startChild("label", numbers(), 1), /"hotel".*stopped at the child "label"/],
+  ["waits for a new signal", (run) => run.waitForSignal(defineSignal("go", { schema: z.number() })), /"hotel".*stopped at "go"/],
+])("the dead letter says why a release that %s does not reach a compensation", (_, added, error) =>
+  withQueue({}, async (queue, cluster) => {
+    const log: string[] = [];
+    const ended = cancelAfterDeploy(queue, cluster, log, async (run) => {
+      await book(run, log, "flight");
+      await added(run);
+      await book(run, log, "hotel");
+    });
+    await expect(ended).rejects.toThrow(error);
+    expect(log).toEqual(["flight", "hotel", "undo flight 7"]);
+  }),
+);
 
 it("a compensation that a later release has removed makes a dead letter that says so", () =>
   withQueue({}, async (queue, cluster) => {
