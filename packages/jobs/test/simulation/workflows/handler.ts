@@ -107,7 +107,7 @@ export class Handler {
       (error: unknown) => {
         // Once the run is over, all that it has left behind rejects with the reason for that.
         const isOver = this.#hasEnded || this.#run.signal.aborted;
-        const isOwn = !isOver && (instruction.kind === "step" || instruction.kind === "child");
+        const isOwn = !isOver && ["step", "child", "twin"].includes(instruction.kind);
         if (isOwn && isMosaikError(error) && caughtCodes.includes(error.code)) return error.code;
         throw error;
       },
@@ -137,6 +137,10 @@ export class Handler {
         });
       case "start":
         return this.#startChild(name, instruction.child);
+      case "twin": {
+        const queue = defineWorkflows(this.#workflow.queue, this.#host.plan);
+        return run.startChild(name, queue, 0, { id: run.id }).then(({ id }) => id);
+      }
       case "child": {
         const child = this.#children.get(instruction.started);
         if (child === undefined) throw new Error(`the plan starts no child ${instruction.started}`);
@@ -223,4 +227,4 @@ const outcomeOf = (result: SignalResult): number | string =>
   result.timedOut ? "timed out" : result.value;
 
 /** The errors of steps and children, after which the workflow goes on. */
-const caughtCodes: readonly string[] = ["STEP_FAILED", "JOB_FAILED", "JOB_CANCELLED", "NOT_FOUND"];
+const caughtCodes: readonly string[] = ["STEP_FAILED", "JOB_FAILED", "JOB_CANCELLED", "NOT_FOUND", "ALREADY_EXISTS"];

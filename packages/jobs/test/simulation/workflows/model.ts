@@ -39,6 +39,10 @@ function recordedOf(serial: number, name: string, journal: Journal): Execution |
   return typeof result === "number" ? journal.executions[result] : undefined;
 }
 
+function reportsDoubt(error: string | undefined, step: string): boolean {
+  return error?.includes(`"${step}" (PermanentError: the step may have had an effect`) === true;
+}
+
 /** Each workflow ends exactly once, in the way that its code and the application have asked for. */
 function* checkEnd(workflow: Workflow, journal: Journal, plan: Plan): Generator<string> {
   const { serial, ending, intervention } = workflow;
@@ -65,8 +69,11 @@ function* checkEnd(workflow: Workflow, journal: Journal, plan: Plan): Generator<
     ({ name, compensation }) =>
       compensation === "fails" && journal.executionsOf(serial, undoName(name)).length > 0,
   );
+  // A step that is interrupted and then only throws stays in doubt. The interruption may precede its function.
+  const mayBeInterrupted = plan.strikes.length > 0 || mayBeCancelled(workflow, journal);
+  const isInDoubt = mayBeInterrupted && stepsOf(workflow).some(({ name, work }) => work === "fails" && reportsDoubt(job.error, name));
   const isPlanned = (ending === "throws" || ending === "step-fails") && journal.endings.has(serial);
-  if (job.state === "failed" && !isPlanned && !hasFailedToUndo && job.losses < lossesMax)
+  if (job.state === "failed" && !isPlanned && !hasFailedToUndo && !isInDoubt && job.losses < lossesMax)
     yield `has failed with ${job.error}`;
   if (job.state === "cancelled" && hasFailedToUndo)
     yield "is no dead letter, although a compensation has failed";
@@ -224,8 +231,14 @@ function* checkCompensations(workflow: Workflow, journal: Journal): Generator<st
     const isKnown = recorded !== undefined || journal.timelines.has(serial);
     if (isKnown && calls.some(({ undoes }) => undoes !== recorded?.number))
       yield `has undone another result of ${name} than the recorded one`;
-    if (recorded === undefined || end?.job === undefined || state === "completed") continue;
-    if (end.job.losses >= lossesMax) continue;
+    if (end?.job === undefined || state === "completed" || end.job.losses >= lossesMax) continue;
+    if (recorded === undefined) {
+      const attempts = journal.executionsOf(serial, name).map(({ attempt }) => attempt);
+      const wasInterrupted = new Set(attempts).size < attempts.length;
+      if (wasInterrupted && journal.timelines.has(serial) && !reportsDoubt(end.job.error, name))
+        yield `is ${state}, but does not say that the interrupted step ${name} was not undone`;
+      continue;
+    }
     const isUndone = calls.some(
       ({ attempt, atMs }) => atMs <= end.seenMs && (compensation !== "flaky" || attempt > 1),
     );

@@ -159,6 +159,10 @@ export const mutants: readonly Mutant<Plan>[] = [
     strikes("deploy", "entering undo:ship"),
     ["const skip = this.#skips.shift();", "const skip = undefined;"],
   ),
+  mutant("refusal-blocks-undo", "a refused child hides the compensations after it", isUndone, [
+    "if (this.#refusals.size > 0) this.#storeRefusals();",
+    "",
+  ]),
 
   // Keys, and what is left behind.
   mutant(

@@ -30,12 +30,12 @@ type Recorded =
   | { readonly kind: "sleep"; readonly name: string; readonly ms: number }
   | { readonly kind: "child"; readonly name: string; readonly started: string };
 
-/** One line of a workflow. A `stumble` throws once, outside of any step. */
+/** One line of a workflow. A `stumble` throws once, outside of any step. A `twin` is a child that is refused. */
 export type Instruction =
   | Recorded
   | { readonly kind: "start"; readonly name: string; readonly child: number }
   | { readonly kind: "all" | "race"; readonly name: string; readonly branches: readonly Recorded[] }
-  | { readonly kind: "stumble"; readonly name: string };
+  | { readonly kind: "stumble" | "twin"; readonly name: string };
 
 /** A workflow. Its serial number is its place in the plan, and the value of its job. */
 export interface Workflow {
@@ -155,6 +155,7 @@ function tour(ending: Workflow["ending"]): Workflow[] {
     },
     { kind: "child", name: "labelled", started: "label" },
     signal("complaint", 300),
+    { kind: "twin", name: "twin" },
     step("ship", "quick", { compensation: "quick" }),
   ];
   const intervention =
