@@ -99,7 +99,12 @@ export class Children {
   }
 
   /** Throws what {@link start} throws for bad arguments, and starts nothing. */
-  check(name: string, queue: CollectionRef, value: unknown, options: ChildOptions | undefined): void {
+  check(
+    name: string,
+    queue: CollectionRef,
+    value: unknown,
+    options: ChildOptions | undefined,
+  ): void {
     checkStepName("a child", name);
     const format = formatOf(queue);
     checkOptions("startChild()", options, childOptions);
@@ -172,7 +177,8 @@ export class Children {
         // without the child.
         if (error.code === "LEASE_LOST") return journal.untilEnded();
         if (error.code === "TOO_LARGE" && error.data?.["field"] === "steps") journal.failAsFull();
-        if (!error.retryable && error.code !== "UNKNOWN_OUTCOME") return this.#refuse(start.name, error);
+        if (!error.retryable && error.code !== "UNKNOWN_OUTCOME")
+          return this.#refuse(start.name, error);
         await sleep(clock, backoffMs(workerBackoff, failures, random));
       }
     }

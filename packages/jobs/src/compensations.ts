@@ -92,8 +92,12 @@ export class Compensations {
     const undo = async (step: Step): Promise<void> => {
       if (compensate === undefined) throw new PermanentError(replay.explainMissing());
       if (isUnfinished) {
-        const why = record?.error ? `its last error was ${firstLine(record.error)}` : "it was interrupted and could not be finished";
-        throw new PermanentError(`the step may have had an effect, but has no result to undo: ${why}`);
+        const why = record?.error
+          ? `its last error was ${firstLine(record.error)}`
+          : "it was interrupted and could not be finished";
+        throw new PermanentError(
+          `the step may have had an effect, but has no result to undo: ${why}`,
+        );
       }
       await compensate(steps.decodeResult(record?.output ?? null), step);
     };

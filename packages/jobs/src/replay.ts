@@ -62,9 +62,11 @@ export class Replay {
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
-    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch((thrown) => {
-      this.#thrown = describeFailure(thrown).split("\n", 1)[0];
-    });
+    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch(
+      (thrown) => {
+        this.#thrown = describeFailure(thrown).split("\n", 1)[0];
+      },
+    );
     this.#turn.schedule();
     try {
       await Promise.race([this.#over.promise, this.#init.journal.untilEnded()]);
@@ -139,7 +141,8 @@ export class Replay {
       this.#skipped = name;
       return new Promise((resolve) => this.#skips.push(() => resolve(undefined as Value)));
     }
-    if (record?.kind !== kind) this.#blocked = `it stopped at "${name}", which this job has not recorded as a ${kind}`;
+    if (record?.kind !== kind)
+      this.#blocked = `it stopped at "${name}", which this job has not recorded as a ${kind}`;
     return record?.kind === kind && this.#hadEnded(record) ? this.#handOut(recorded()) : never();
   }
 

@@ -40,6 +40,9 @@ import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
  */
 const handlerReturned = new MosaikError("CLOSED", "the handler of the job has returned");
 
+const cutShortMessage =
+  "not all steps of the job were undone; retrying it continues its compensations";
+
 /** The parts of a run that only a job with steps needs. */
 interface Workflow {
   readonly journal: Journal;
@@ -336,10 +339,12 @@ export class Run<Value> {
         ? undefined
         : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
     // Compensations that have run to their end report their failures themselves.
-    const isCutShort = this.#isCompensating && retryInMs === undefined && !this.#workflow?.steps.isStepFailure(thrown);
-    const error = describeFailure(
-      isCutShort ? new Error("not all steps of the job were undone; retrying it continues its compensations", { cause: thrown }) : thrown,
-    );
+    const isCutShort =
+      this.#isCompensating &&
+      retryInMs === undefined &&
+      !this.#workflow?.steps.isStepFailure(thrown);
+    const reported = isCutShort ? new Error(cutShortMessage, { cause: thrown }) : thrown;
+    const error = describeFailure(reported);
     const blamed = retryInMs === undefined ? this.#workflow?.steps.blamedFor(thrown) : undefined;
     this.#listener.report({
       kind: "failed",
@@ -367,7 +372,9 @@ export class Run<Value> {
 
   #hasStepsToUndo(): boolean {
     const records = [...(this.#workflow?.journal.records().values() ?? [])];
-    const isOwed = records.some((step) => step.hasCompensation && (step.state !== "failed" || step.isInDoubt));
+    const isOwed = records.some(
+      (step) => step.hasCompensation && (step.state !== "failed" || step.isInDoubt),
+    );
     return isOwed && !this.#isCompensating;
   }
 

@@ -323,7 +323,10 @@ export class Steps {
    * If the job fails or is cancelled during the attempt, only this record shows that there may be
    * something to undo.
    */
-  async #announceAndAttempt<Value>(plan: StepPlan<Value>, before: SeenRecord | undefined): Promise<void> {
+  async #announceAndAttempt<Value>(
+    plan: StepPlan<Value>,
+    before: SeenRecord | undefined,
+  ): Promise<void> {
     const { key: name, kind } = plan;
     const past = before && { attempts: before.attempts, error: before.error };
     await this.#journal.store({ name, kind, state: "waiting", hasCompensation: true, ...past });
@@ -428,7 +431,12 @@ export class Steps {
     if (plan.hasCompensation && attempt.committed === undefined) {
       // The step has had its effect. Without this record it would count as interrupted, and run again.
       const error = describeFailure(new PermanentError(message, { cause }));
-      await this.#journal.store({ ...this.#ended(plan, attempt), state: "failed", error, isInDoubt: true });
+      await this.#journal.store({
+        ...this.#ended(plan, attempt),
+        state: "failed",
+        error,
+        isInDoubt: true,
+      });
       // A job that is undoing its steps has to go on with the others.
       if (this.#journal.ending !== undefined) return;
     }

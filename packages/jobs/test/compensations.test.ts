@@ -1,7 +1,13 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import type { Cluster } from "../../keyspace/test/cluster.ts";
-import { defineQueue, defineSignal, type JobRun, PermanentError, type Queue } from "../src/index.ts";
+import {
+  defineQueue,
+  defineSignal,
+  type JobRun,
+  PermanentError,
+  type Queue,
+} from "../src/index.ts";
 import { hang, type NumberOptions, numbers, withQueue } from "./setup.ts";
 
 /** Runs a step that notes in a log when it runs, and when it is undone. */
@@ -130,7 +136,12 @@ it("a step that a cancellation interrupts is finished with the same key, and the
   }));
 
 it.each<[string, () => unknown, RegExp, string[]]>([
-  ["an ordinary error", () => Promise.reject(new Error("503")), /"pay".*may have had an effect.*503/, ["refund"]],
+  [
+    "an ordinary error",
+    () => Promise.reject(new Error("503")),
+    /"pay".*may have had an effect.*503/,
+    ["refund"],
+  ],
   ["a permanent error", refuse, /was cancelled$/, []],
 ])("an interrupted step whose further attempts end in %s", (_, answer, error, afterRetry) =>
   withQueue({ retry: { attempts: 2 } }, async (queue, cluster) => {
@@ -138,7 +149,9 @@ it.each<[string, () => unknown, RegExp, string[]]>([
     let calls = 0;
     let respond = answer;
     const pay = () => (++calls === 1 ? hang() : respond());
-    queue.work((_, run) => run.step("pay", pay, { compensate: () => log.push("refund") }), { concurrency: 2 });
+    queue.work((_, run) => run.step("pay", pay, { compensate: () => log.push("refund") }), {
+      concurrency: 2,
+    });
     const job = await queue.add(1);
     await cluster.until(() => calls === 1);
     await queue.cancel(job.id);
@@ -162,7 +175,8 @@ it("a step whose second attempt was lost is undone, even if it is cancelled duri
       if (calls === 4) return "paid";
       return calls === 2 ? hang() : Promise.reject(new Error("503"));
     };
-    const handler = (_: number, run: JobRun) => run.step("pay", pay, { compensate: () => log.push("refund") });
+    const handler = (_: number, run: JobRun) =>
+      run.step("pay", pay, { compensate: () => log.push("refund") });
     (await node.open(numbers())).work(handler);
     const job = await queue.add(1);
     await cluster.until(() => calls === 2);
@@ -185,7 +199,9 @@ it("a step whose result is too large runs once, is reported as not undone, and i
       });
     });
     const job = await queue.add(1);
-    await expect(queue.waitFor(job)).rejects.toThrow(/could not be undone: "hotel".*cannot be stored/);
+    await expect(queue.waitFor(job)).rejects.toThrow(
+      /could not be undone: "hotel".*cannot be stored/,
+    );
     expect(log.splice(0)).toEqual(["flight", "hotel", "undo flight 7"]);
 
     length = 1;
@@ -398,8 +414,16 @@ it.each<[string, (run: JobRun) => Promise<unknown>, RegExp]>([
     async (run) => (await run.step("lookup", () => ({ rate: 1 }))).rate,
     /"hotel".*got undefined from "lookup".*threw TypeError.*rate/,
   ],
-  ["starts a new child", (run) => run.startChild("label", numbers(), 1), /"hotel".*stopped at the child "label"/],
-  ["waits for a new signal", (run) => run.waitForSignal(defineSignal("go", { schema: z.number() })), /"hotel".*stopped at "go"/],
+  [
+    "starts a new child",
+    (run) => run.startChild("label", numbers(), 1),
+    /"hotel".*stopped at the child "label"/,
+  ],
+  [
+    "waits for a new signal",
+    (run) => run.waitForSignal(defineSignal("go", { schema: z.number() })),
+    /"hotel".*stopped at "go"/,
+  ],
 ])("the dead letter says why a release that %s does not reach a compensation", (_, added, error) =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];

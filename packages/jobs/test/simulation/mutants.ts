@@ -82,8 +82,8 @@ export const mutants: readonly Mutant<Plan>[] = [
     "describing an object without a prototype throws inside the worker",
     does("throws", "flaky"),
     [
-      "const error = describeFailure(thrown);",
-      "const error = String(thrown) && describeFailure(thrown);",
+      "const error = describeFailure(reported);",
+      "const error = String(thrown) && describeFailure(reported);",
     ],
   ),
   mutant("cause-lost", "the stored error lacks its cause", does("throws", "flaky"), [

@@ -227,4 +227,10 @@ const outcomeOf = (result: SignalResult): number | string =>
   result.timedOut ? "timed out" : result.value;
 
 /** The errors of steps and children, after which the workflow goes on. */
-const caughtCodes: readonly string[] = ["STEP_FAILED", "JOB_FAILED", "JOB_CANCELLED", "NOT_FOUND", "ALREADY_EXISTS"];
+const caughtCodes: readonly string[] = [
+  "STEP_FAILED",
+  "JOB_FAILED",
+  "JOB_CANCELLED",
+  "NOT_FOUND",
+  "ALREADY_EXISTS",
+];

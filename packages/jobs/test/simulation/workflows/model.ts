@@ -71,9 +71,17 @@ function* checkEnd(workflow: Workflow, journal: Journal, plan: Plan): Generator<
   );
   // A step that is interrupted and then only throws stays in doubt. The interruption may precede its function.
   const mayBeInterrupted = plan.strikes.length > 0 || mayBeCancelled(workflow, journal);
-  const isInDoubt = mayBeInterrupted && stepsOf(workflow).some(({ name, work }) => work === "fails" && reportsDoubt(job.error, name));
+  const isInDoubt =
+    mayBeInterrupted &&
+    stepsOf(workflow).some(({ name, work }) => work === "fails" && reportsDoubt(job.error, name));
   const isPlanned = (ending === "throws" || ending === "step-fails") && journal.endings.has(serial);
-  if (job.state === "failed" && !isPlanned && !hasFailedToUndo && !isInDoubt && job.losses < lossesMax)
+  if (
+    job.state === "failed" &&
+    !isPlanned &&
+    !hasFailedToUndo &&
+    !isInDoubt &&
+    job.losses < lossesMax
+  )
     yield `has failed with ${job.error}`;
   if (job.state === "cancelled" && hasFailedToUndo)
     yield "is no dead letter, although a compensation has failed";

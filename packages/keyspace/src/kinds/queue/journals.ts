@@ -27,7 +27,7 @@ import {
 export interface StepChange {
   readonly name: Key;
   readonly kind: StepKind;
-  /** 
+  /**
    * `waiting` begins a wait, the pause after a failed attempt, or an attempt of a step with a compensation. For a
    * signal, `completed` accepts its value.
    */
@@ -120,7 +120,14 @@ export class Journals {
     const before = this.read(this.#job(id), name);
     const begun = { kind: "child", state: "waiting", attempts: 1, target } as const;
     if (before !== undefined) {
-      this.#replace(id, name, before, { ...before, ...begun, sequence: 0, endedAt: 0, output: null, error: "" });
+      this.#replace(id, name, before, {
+        ...before,
+        ...begun,
+        sequence: 0,
+        endedAt: 0,
+        output: null,
+        error: "",
+      });
     } else if (this.#apply(id, { name, ...begun }) === "full") return false;
     this.#changeFlow(id, { hasChildren: true });
     return true;
@@ -280,7 +287,12 @@ export class Journals {
     // A child that was to be started again has been refused. Its record still names the earlier child, if any.
     const isRefusal = kind === "child" && before?.kind === "child" && before.attempts === 0;
     // The attempt that was due has begun.
-    const hasBegun = before !== undefined && before.sequence > 0 && attempts === before.attempts && state === "waiting" && change.dueInMs === undefined;
+    const hasBegun =
+      before !== undefined &&
+      before.sequence > 0 &&
+      attempts === before.attempts &&
+      state === "waiting" &&
+      change.dueInMs === undefined;
     // A transaction may commit just after its attempt was reported as failed, because its outcome was unknown.
     const isNews =
       before === undefined ||

@@ -86,20 +86,26 @@ export const stepNameSchema: Schema<Key> = v.pipe(
 );
 
 /** What a run says about a step. Of a child it can only record a refusal, because any other record names a job. */
-export const stepChangeSchema: Schema<StepChange> = v.pipe(v.object({
-  name: stepNameSchema,
-  kind: v.picklist(stepKinds),
-  state: v.picklist(["waiting", "completed", "failed"]),
-  attempts: v.optional(counterSchema),
-  tookMs: v.optional(durationSchema),
-  dueInMs: v.optional(durationSchema),
-  output: v.optional(outputSchema),
-  error: v.optional(errorSchema),
-  target: v.optional(bytesUpTo(3 * queueLimits.stepNameLength)),
-  hasCompensation: v.optional(v.boolean()),
-  isInDoubt: v.optional(v.boolean()),
-  rejects: v.optional(counterSchema),
-}), v.check(({ kind, state, output, target }) => kind !== "child" || (state === "failed" && output !== undefined && target === undefined)));
+export const stepChangeSchema: Schema<StepChange> = v.pipe(
+  v.object({
+    name: stepNameSchema,
+    kind: v.picklist(stepKinds),
+    state: v.picklist(["waiting", "completed", "failed"]),
+    attempts: v.optional(counterSchema),
+    tookMs: v.optional(durationSchema),
+    dueInMs: v.optional(durationSchema),
+    output: v.optional(outputSchema),
+    error: v.optional(errorSchema),
+    target: v.optional(bytesUpTo(3 * queueLimits.stepNameLength)),
+    hasCompensation: v.optional(v.boolean()),
+    isInDoubt: v.optional(v.boolean()),
+    rejects: v.optional(counterSchema),
+  }),
+  v.check(
+    ({ kind, state, output, target }) =>
+      kind !== "child" || (state === "failed" && output !== undefined && target === undefined),
+  ),
+);
 
 /** An id or a name that no client could decode would break every worker and every listing that meets it. */
 function isEncodedText(key: Key): boolean {
