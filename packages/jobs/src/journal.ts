@@ -19,9 +19,10 @@ import {
 import { backoffMs, OncePerTurn, sleep, type Timer } from "@mosaik/primitives";
 import { workerBackoff } from "./config.ts";
 import { PermanentError } from "./failure.ts";
+import { type Interest, ObservedPromise } from "./observed-promise.ts";
 
 /** What a run needs to know of a record. */
-export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt">;
+export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt" | "arrival">;
 
 /** What a {@link Journal} needs of its run. */
 export interface JournalInit {
@@ -49,14 +50,15 @@ interface Waiter {
  *    has then reacted to one before it gets the next, so every run sees the same winner of a race.
  * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
  * 3. The run is suspended when nothing is under way, and the handler awaits a record that has not ended.
+ * 4. A signal is handed out only to a wait that is awaited, so a wait that has lost a race can give its signal back.
  */
 export class Journal {
   readonly #init: JournalInit;
   readonly #records = new Map<Key, SeenRecord>();
   /** The names that this run has used. */
   readonly #claimed = new Set<Key>();
-  /** The waits that the handler has begun, but does not await yet. */
-  readonly #unawaited = new Set<Key>();
+  /** The promises that the handler has got for its steps and waits. */
+  readonly #promises = new Map<Key, ObservedPromise<unknown>>();
   /** The records that the handler is about to ask for. Their outcomes may be known first, and keep their place. */
   readonly #expected = new Set<Key>();
   readonly #waiters = new Map<Key, Waiter>();
@@ -204,10 +206,16 @@ export class Journal {
    * with other work that the journal cannot see.
    */
   whenAwaited<Value>(name: Key, promise: Promise<Value>): Promise<Value> {
-    this.#unawaited.add(name);
-    return ObservedPromise.of(promise, () => {
-      if (this.#unawaited.delete(name)) this.#turn.schedule();
+    const observed = ObservedPromise.of(promise, () => {
+      if (this.#waiters.has(name)) this.#turn.schedule();
     });
+    this.#promises.set(name, observed);
+    return observed;
+  }
+
+  /** Whether the handler awaits a step or a wait. */
+  interestIn(name: Key): Interest {
+    return this.#promises.get(name)?.interest ?? "awaited";
   }
 
   /** Keeps the run from being suspended until a promise has settled. */
@@ -286,9 +294,9 @@ export class Journal {
     for (const [name, waiter] of this.#waiters) {
       const record = this.#records.get(name);
       if (record === undefined || record.sequence === 0 || record.sequence > this.#sequence) {
-        isAwaiting ||= !this.#unawaited.has(name);
+        isAwaiting ||= this.interestIn(name) !== "none";
       } else if (next === undefined || record.sequence < next.record.sequence) {
-        next = { name, record, waiter };
+        if (!this.#isHeldBack(name, record)) next = { name, record, waiter };
       }
     }
     this.#timer?.cancel();
@@ -300,6 +308,12 @@ export class Journal {
       this.#end = "suspended";
       this.#init.suspend(this.#sequence);
     } else this.#setTimer();
+  }
+
+  /** A sleep is held back like a signal, because it would otherwise win a later race against an earlier signal. */
+  #isHeldBack(name: Key, { kind }: SeenRecord): boolean {
+    if (kind === "signal") return this.interestIn(name) !== "awaited";
+    return kind === "sleep" && this.interestIn(name) === "none";
   }
 
   #isExpectedBefore(sequence: number): boolean {
@@ -386,30 +400,4 @@ function recordOf(change: StepChange, sequence: number): SeenRecord {
     error: change.error ?? "",
     target: change.target ?? null,
   };
-}
-
-/** A promise that reports when somebody starts to await it. */
-class ObservedPromise<Value> extends Promise<Value> {
-  #observed: (() => void) | undefined;
-
-  static override get [Symbol.species](): PromiseConstructor {
-    return Promise;
-  }
-
-  static of<Value>(source: Promise<Value>, observed: () => void): Promise<Value> {
-    const promise = new ObservedPromise<Value>((resolve) => resolve(source));
-    // It may be rejected before the handler gets to it, which must not crash the process.
-    promise.catch(() => {});
-    promise.#observed = observed;
-    return promise;
-  }
-
-  // biome-ignore lint/suspicious/noThenProperty: `await` calls it, which is the purpose of this class
-  override then<Fulfilled = Value, Rejected = never>(
-    fulfilled?: ((value: Value) => Fulfilled | PromiseLike<Fulfilled>) | null,
-    rejected?: ((reason: unknown) => Rejected | PromiseLike<Rejected>) | null,
-  ): Promise<Fulfilled | Rejected> {
-    this.#observed?.();
-    return super.then(fulfilled, rejected);
-  }
 }

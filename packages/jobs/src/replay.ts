@@ -149,6 +149,7 @@ export class Replay {
   /** Whether an earlier run can have acted on the outcome of a record. */
   #hadEnded({ kind, state, sequence, attempts }: SeenRecord): boolean {
     const isUnchecked = kind === "signal" && state === "completed" && attempts === 0;
+    if (state === "abandoned") return false;
     return state !== "waiting" && sequence <= this.#init.sequence && !isUnchecked;
   }
 

@@ -159,6 +159,10 @@ export interface JobSteps {
    * one wait. A value that does not match the schema is dropped with a warning, and the wait
    * continues.
    *
+   * A wait that loses a `Promise.race` against other steps or waits uses up no signal. The signal
+   * goes to the next wait for it. Pass the wait to the race directly or through `then`, because a
+   * wait inside an `async` function does not notice that the function has lost.
+   *
    * @throws The reason of `run.signal` if the run has lost its job.
    * @example
    * ```ts
@@ -226,7 +230,7 @@ export interface JobStep {
   /**
    * `waiting` means that it waits for a time, a signal, a child or its next attempt. `timed-out`
    * means that no signal arrived in time. `abandoned` means that it was still waiting when the job
-   * ended.
+   * ended, or that it lost a race and a later wait for the same signal took its place.
    */
   readonly state: "waiting" | "completed" | "failed" | "timed-out" | "abandoned";
   /** When it began, in milliseconds since 1970. */

@@ -1,6 +1,7 @@
 import {
   type CollectionRef,
   call,
+  decodeKey,
   type Key,
   type KeyspaceClient,
   runTransaction,
@@ -88,6 +89,8 @@ export class Steps {
   readonly #refusals = new Map<Error, StepChange>();
   /** Defined while refusals are being stored. */
   #storingRefusals: Promise<unknown> | undefined;
+  /** The waits whose outcomes the handler has not got, by the names of their signals. */
+  readonly #openWaits = new Map<string, Set<Key>>();
   #hasHandlerEnded = false;
 
   constructor(init: StepsInit) {
@@ -150,9 +153,29 @@ export class Steps {
     const target = encodeUtf8(signal.name);
     const schema = signal.schema as Schema<Value>; // only the type of its input is forgotten
     const values = new StepValues(this.#init.queue.name, `signal "${signal.name}"`, schema);
-    return this.begin(name, "signal", (key) =>
-      this.#receive({ name: key, kind: "signal", state: "waiting", target, ...timeout }, values),
-    );
+    return this.begin(name, "signal", (key) => {
+      const open = this.#openWaits.get(signal.name) ?? new Set();
+      this.#abandonLost(open);
+      this.#openWaits.set(signal.name, open.add(key));
+      const wait = { name: key, kind: "signal", state: "waiting", target, ...timeout } as const;
+      return this.#receive(wait, values, open);
+    });
+  }
+
+  /**
+   * Ends the waits for a signal that have lost their races, now that a new wait takes their place. The data nodes take
+   * back any signal that these waits have got. Until now, the handler could still have awaited them again.
+   */
+  #abandonLost(open: Set<Key>): void {
+    for (const name of open) {
+      if (this.#journal.interestIn(name) !== "lost") continue;
+      const { state, attempts = 0 } = this.#journal.get(name) ?? {};
+      if (state === "timed-out" || attempts > 0) continue;
+      open.delete(name);
+      if (state === "abandoned") continue;
+      // It is rejected only if the run has ended.
+      this.#journal.store({ name, kind: "signal", state: "abandoned" }).catch(() => {});
+    }
   }
 
   /** Claims a name, and does the work for it. The promise never settles once the run is suspended. */
@@ -255,10 +278,17 @@ export class Steps {
   async #receive<Value>(
     wait: StepChange,
     values: StepValues<Value>,
+    open: Set<Key>,
   ): Promise<SignalOutcome<Value>> {
     const { client, queue, id } = this.#init;
     const { name, kind } = wait;
     for (let record = await this.#wait(wait); ; record = await this.#journal.outcome(name)) {
+      if (!open.delete(name) || record.state === "abandoned") {
+        this.#journal.fail(
+          `the wait "${decodeKey(name)}" is awaited after it has lost a race and a later wait for the same signal ` +
+            "has taken its place; await the later wait, or use the first one in every race",
+        );
+      }
       if (record.state === "timed-out") return { timedOut: true };
       const isAccepted = record.attempts > 0;
       try {
@@ -277,6 +307,7 @@ export class Steps {
           id,
           error,
         });
+        open.add(name);
         this.#journal.expect(name);
         const dropped = `a signal was dropped: ${error}`
           .slice(0, queueLimits.errorLength)

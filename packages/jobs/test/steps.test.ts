@@ -6,6 +6,7 @@ import { defineSignal, type JobRun, PermanentError, type Queue, type Step } from
 import { collect, hang, numbers, recordingLogger, withQueue } from "./setup.ts";
 
 const Vote = defineSignal("vote", { schema: z.number() });
+const Stop = defineSignal("stop", { schema: z.number() });
 const Booked = numbers();
 
 async function untilState(queue: Queue<number>, cluster: Cluster, id: string, state: string) {
@@ -342,6 +343,76 @@ describe("a wait", () => {
       await queue.signal(job.id, Vote, 1);
       await queue.resume();
       expect(await queue.waitFor(job)).toEqual([{ timedOut: true }, { timedOut: false, value: 1 }]);
+    }));
+
+  it.each([
+    ["before the job starts", -1],
+    ["while the steps run", 10],
+    ["while the job sleeps", 2_000],
+  ])("that loses a race in a loop uses up none of the signals sent %s", (_, gapMs) =>
+    withQueue({}, async (queue, cluster) => {
+      const runs: unknown[][] = [];
+      const handler = async (_: number, run: JobRun) => {
+        const got: unknown[] = [];
+        runs.push(got);
+        for (let round = 0; round < 6; round++) {
+          const winner = await Promise.race([
+            run.waitForSignal(Vote, { name: `vote:${round}` }),
+            run.waitForSignal(Stop, { name: `stop:${round}` }).then(({ value }) => ({ value })),
+          ]);
+          got.push(winner.value);
+          await run.step(`work:${round}`, () => cluster.sleep(300));
+        }
+        await run.sleep("replay", 1_000);
+      };
+      const job = await queue.add(1);
+      if (gapMs >= 0) {
+        queue.work(handler);
+        await untilState(queue, cluster, job.id, "sleeping");
+      }
+      for (const [at, signal] of [Stop, Vote, Vote, Stop, Stop, Vote].entries()) {
+        await queue.signal(job.id, signal, at);
+        await cluster.sleep(Math.max(0, gapMs));
+      }
+      if (gapMs < 0) queue.work(handler);
+      await cluster.within(10_000, queue.waitFor(job));
+      expect(runs.at(-1)).toEqual([0, 1, 2, 3, 4, 5]);
+      for (const got of runs) expect(got).toEqual([0, 1, 2, 3, 4, 5].slice(0, got.length));
+    }),
+  );
+
+  it("that has lost a race can be awaited again, until a later wait takes its place", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (waitsAgain, run) => {
+        const vote = run.waitForSignal(Vote);
+        await Promise.race([vote, run.sleep("limit", 100)]);
+        await run.step("remind", () => queue.signal(run.id, Vote, 7));
+        if (waitsAgain) await run.waitForSignal(Vote, { name: "again" });
+        return (await vote).value;
+      });
+      expect(await queue.waitFor(await queue.add(0))).toBe(7);
+      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
+        'the wait "vote" is awaited after it has lost a race',
+      );
+    }));
+
+  it("keeps its signal if it shares only Promise.all or a callback with an earlier outcome", () =>
+    withQueue({}, async (queue) => {
+      queue.work(async (_, run) => {
+        const got: unknown[] = [];
+        const [note] = [(outcome: unknown) => void got.push(outcome)];
+        await Promise.all([
+          run.step("first", () => 0).then(note, note),
+          run.waitForSignal(Vote).then(note, note),
+          run.sleep("pause", 100).then(() => run.step("send", () => queue.signal(run.id, Vote, 1))),
+        ]);
+        return [...got, await run.waitForSignal(Vote, { name: "again", timeoutMs: 100 })];
+      });
+      expect(await queue.waitFor(await queue.add(1))).toEqual([
+        0,
+        { timedOut: false, value: 1 },
+        { timedOut: true },
+      ]);
     }));
 
   it("wins a race in every run if it has won it once", () =>

@@ -244,7 +244,7 @@ export const JobsSection = defineSection("keyspace.jobs", {
 const step = v.object({
   name: v.string(),
   kind: v.picklist(stepKinds),
-  /** A step that is `waiting` has not ended for good. `abandoned`: the job ended while this was waiting. */
+  /** A step that is `waiting` has not ended for good. `abandoned`: the job ended while this was waiting, or it lost a race. */
   state: v.picklist(["waiting", "completed", "failed", "timed-out", "abandoned"]),
   /** In milliseconds since 1970. There is no end while it is waiting. */
   startedAtMs: count,

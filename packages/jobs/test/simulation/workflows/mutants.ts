@@ -93,16 +93,16 @@ export const mutants: readonly Mutant<Plan>[] = [
     "now + Math.floor(change.dueInMs / 2)",
   ]),
   mutant("early-signal-lost", "a wait ignores the signals that came before it", isRandom, [
-    "if (isWaiting) this.#takeEarlySignal(id, name, step);",
-    "if (isWaiting && step.dueAt === 0) this.#takeEarlySignal(id, name, step);",
+    'if (isWaiting && kind === "signal") this.#open(id, name);',
+    'if (isWaiting && kind === "signal" && step.dueAt === 0) this.#open(id, name);',
   ]),
   mutant(
     "signal-twice",
     "an early signal is given to every wait",
     isRandom,
     [
-      "const [key, { value }] = early;\n    this.#table.delete(key);",
-      "const [, { value }] = early;",
+      "const [key, { value }] = early;\n      this.#table.delete(key);",
+      "const [key, { value }] = early;",
     ],
     ["signals: signals - 1, bytes: bytes - value.byteLength", ""],
   ),

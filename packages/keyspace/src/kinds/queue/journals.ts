@@ -29,9 +29,9 @@ export interface StepChange {
   readonly kind: StepKind;
   /**
    * `waiting` begins a wait, the pause after a failed attempt, or an attempt of a step with a compensation. For a
-   * signal, `completed` accepts its value.
+   * signal, `completed` accepts its value, and `abandoned` gives it back.
    */
-  readonly state: "waiting" | "completed" | "failed";
+  readonly state: "waiting" | "completed" | "failed" | "abandoned";
   /** The number of the attempt that has ended, and how long it took. */
   readonly attempts?: number | undefined;
   readonly tookMs?: number | undefined;
@@ -63,7 +63,7 @@ export type StepReceipt =
 
 /** How a wait has ended. */
 export type WaitOutcome = Pick<StepRecord, "state"> &
-  Partial<Pick<StepRecord, "output" | "error" | "target">>;
+  Partial<Pick<StepRecord, "output" | "error" | "target" | "arrival">>;
 
 /** What {@link Journals} need of the write that they are a part of. */
 export interface JournalHost {
@@ -86,6 +86,8 @@ export class Journals {
   readonly #host: JournalHost;
   /** The number of entries of discarded journals that this write may still delete. */
   #deletionsLeft = queueLimits.sweptEntries;
+  /** The waits of each job that have not looked for an early signal yet. */
+  readonly #opened = new Map<Key, Set<Key>>();
 
   constructor(table: Table, context: WriteContext, host: JournalHost) {
     this.#table = table;
@@ -98,20 +100,37 @@ export class Journals {
     return readStepRecord(this.#table, job, name);
   }
 
-  /** Applies the report of a worker. Repeating it has no further effect. */
-  report(worker: number, { id, token, change }: StepReport): StepReceipt {
+  /** Applies the reports of a worker. Repeating them has no further effect. */
+  report(worker: number, reports: readonly StepReport[]): StepReceipt[] {
+    const receipts = reports.map((report) => this.#report(worker, report));
+    for (const id of this.#opened.keys()) this.#takeEarlySignals(id);
+    // The receipt for a wait has to tell the run about the early signals that have been taken since.
+    return receipts.map((receipt, at) => {
+      const report = reports[at];
+      if (receipt.length === 1 || report?.change?.kind !== "signal") return receipt;
+      return [receipt[0], this.#flow(report.id).sequence];
+    });
+  }
+
+  #report(worker: number, { id, token, change }: StepReport): StepReceipt {
     const job = this.#host.job(id);
     // Like a result, the step of a run whose lease has ended counts until another run has started.
     if (job === undefined || job.token !== token || job.worker !== worker) return ["stale"];
-    if (change !== undefined) return this.record(id, change);
-    this.#endDue(id);
-    return ["ignored", this.#flow(id).sequence];
+    return this.#record(id, change);
   }
 
   /** Stores the outcome of an attempt, or begins a wait. The caller has checked that the run holds the job. */
   record(id: Key, change: StepChange): StepReceipt {
-    this.#endDue(id);
-    const outcome = this.#apply(id, change);
+    const receipt = this.#record(id, change);
+    this.#takeEarlySignals(id);
+    return receipt;
+  }
+
+  #record(id: Key, change: StepChange | undefined): StepReceipt {
+    // Consecutive waits for signals take their early signals together, and before any of them can time out.
+    if (change?.kind !== "signal") this.#takeEarlySignals(id);
+    if (!this.#opened.has(id)) this.#endDue(id);
+    const outcome = change === undefined ? "ignored" : this.#apply(id, change);
     return outcome === "full" ? [outcome] : [outcome, this.#flow(id).sequence];
   }
 
@@ -162,22 +181,18 @@ export class Journals {
   signal(id: Key, signal: Uint8Array, value: Uint8Array): boolean {
     const job = this.#host.job(id);
     if (job === undefined || hasEnded(job.state)) return false;
-    const { journal, signals, bytes, sequence } = this.#flow(id);
+    const { signals, bytes, sequence } = this.#flow(id);
     if (bytes + value.byteLength > queueLimits.journalBytes) {
       const message = `the steps and signals of the job would exceed ${queueLimits.journalBytes} bytes; send a reference in place of the value`;
       throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
     }
     this.#endDue(id);
-    // An older wait may have lost a race, and would swallow a signal that the handler is waiting for now.
-    const waiters = { ...prefixRange(signalPrefix(journal, "waiter", signal)), reverse: true };
-    const [waiter] = take(this.#table, waiters, 1);
-    if (waiter !== undefined) {
-      const name = decodeData<Key>(waiter[1].value);
-      this.#end(id, name, this.#indexed(id, name), { state: "completed", output: value });
+    const name = this.#newestWaiter(id, signal);
+    const arrival = this.#context.nextToken();
+    if (name !== undefined) {
+      this.#end(id, name, this.#indexed(id, name), { state: "completed", output: value, arrival });
     } else if (signals < queueLimits.keptSignals) {
-      const key = signalPrefix(journal, "inbox", signal) + counterKey(this.#context.nextToken());
-      this.#table.put(key, value);
-      this.#changeFlow(id, { signals: signals + 1, bytes: bytes + value.byteLength });
+      this.#keepSignal(id, signal, arrival, value);
     } else {
       const message = `the job has ${signals} signals that it has not waited for yet, and keeps no more; try again later`;
       throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
@@ -283,6 +298,8 @@ export class Journals {
     const job = this.#job(id);
     const flow = this.#flow(id);
     const before = this.read(job, name);
+    if (state === "abandoned")
+      return before?.kind === "signal" ? this.#abandon(id, name, before) : "ignored";
     if (before?.kind === "signal") return this.#judgeSignal(id, before, change);
     // A child that was to be started again has been refused. Its record still names the earlier child, if any.
     const isRefusal = kind === "child" && before?.kind === "child" && before.attempts === 0;
@@ -313,6 +330,7 @@ export class Journals {
       attempts,
       hasCompensation: change.hasCompensation === true,
       isInDoubt: change.isInDoubt === true,
+      arrival: 0,
       output,
       error,
       target: isRefusal ? before.target : (change.target ?? null),
@@ -334,7 +352,7 @@ export class Journals {
       losses,
       flow: { ...flow, records, bytes, sequence, compensations, hasUndone },
     });
-    if (isWaiting) this.#takeEarlySignal(id, name, step);
+    if (isWaiting && kind === "signal") this.#open(id, name);
     return "stored";
   }
 
@@ -350,23 +368,66 @@ export class Journals {
         sequence: 0,
         endedAt: 0,
         output: null,
+        arrival: 0,
         error,
       };
       this.#replace(id, name, step, reopened);
-      this.#takeEarlySignal(id, name, reopened);
+      this.#open(id, name);
     }
     return "ignored";
   }
 
-  #takeEarlySignal(id: Key, name: Key, step: StepRecord): void {
-    if (step.kind !== "signal" || step.target === null) return;
+  /** Ends a wait that has lost a race. A signal that it has got goes back to its old place among the early signals. */
+  #abandon(id: Key, name: Key, step: StepRecord): "ignored" {
+    const { state, attempts, target, output, arrival } = step;
+    const isUnused = state === "waiting" || (state === "completed" && attempts === 0);
+    if (!isUnused || target === null) return "ignored";
+    this.#end(id, name, step, { state: "abandoned", output: null, arrival: 0 });
+    if (output === null) return "ignored";
+    this.#keepSignal(id, target, arrival, output);
+    const waiter = this.#newestWaiter(id, target);
+    if (waiter !== undefined) this.#open(id, waiter);
+    return "ignored";
+  }
+
+  #keepSignal(id: Key, signal: Uint8Array, arrival: number, value: Uint8Array): void {
     const { journal, signals, bytes } = this.#flow(id);
-    const [early] = take(this.#table, prefixRange(signalPrefix(journal, "inbox", step.target)), 1);
-    if (early === undefined) return;
-    const [key, { value }] = early;
-    this.#table.delete(key);
-    this.#changeFlow(id, { signals: signals - 1, bytes: bytes - value.byteLength });
-    this.#end(id, name, step, { state: "completed", output: value });
+    this.#table.put(signalPrefix(journal, "inbox", signal) + counterKey(arrival), value);
+    this.#changeFlow(id, { signals: signals + 1, bytes: bytes + value.byteLength });
+  }
+
+  /** An older wait may have lost a race, and would swallow a signal that the handler is waiting for now. */
+  #newestWaiter(id: Key, signal: Uint8Array): Key | undefined {
+    const range = prefixRange(signalPrefix(this.#flow(id).journal, "waiter", signal));
+    const [waiter] = take(this.#table, { ...range, reverse: true }, 1);
+    return waiter && decodeData<Key>(waiter[1].value);
+  }
+
+  /** Notes a wait for {@link #takeEarlySignals}. */
+  #open(id: Key, name: Key): void {
+    this.#opened.set(id, (this.#opened.get(id) ?? new Set<Key>()).add(name));
+  }
+
+  /** Waits that begin together end in the order in which their signals have arrived, so the earliest wins a race. */
+  #takeEarlySignals(id: Key): void {
+    const names = this.#opened.get(id);
+    if (names === undefined) return;
+    this.#opened.delete(id);
+    const taken: { name: Key; step: StepRecord; output: Uint8Array; arrival: number }[] = [];
+    for (const name of names) {
+      const step = this.#indexed(id, name);
+      if (step.state !== "waiting" || step.target === null) continue;
+      const { journal, signals, bytes } = this.#flow(id);
+      const prefix = signalPrefix(journal, "inbox", step.target);
+      const [early] = take(this.#table, prefixRange(prefix), 1);
+      if (early === undefined) continue;
+      const [key, { value }] = early;
+      this.#table.delete(key);
+      this.#changeFlow(id, { signals: signals - 1, bytes: bytes - value.byteLength });
+      taken.push({ name, step, output: value, arrival: readCounter(key, prefix.length) });
+    }
+    for (const { name, step, output, arrival } of taken.sort((a, b) => a.arrival - b.arrival))
+      this.#end(id, name, step, { state: "completed", output, arrival });
   }
 
   /** Ends the waits of a job whose time has come, in the order of their times. */

@@ -295,7 +295,7 @@ export const reportRuns: WriteOperation<
     change(table, context, (queue) => {
       checkWorker(table, worker, context.peer);
       for (const run of started) queue.started(run);
-      const receipts = steps?.map((step) => queue.journals.report(worker, step));
+      const receipts = steps && queue.journals.report(worker, steps);
       for (const report of reports) queue.report(worker, report);
       const output = { isRegistered: queue.update(worker, state), now: context.now };
       return receipts === undefined ? output : { ...output, receipts };

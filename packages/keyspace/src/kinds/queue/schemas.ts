@@ -90,7 +90,7 @@ export const stepChangeSchema: Schema<StepChange> = v.pipe(
   v.object({
     name: stepNameSchema,
     kind: v.picklist(stepKinds),
-    state: v.picklist(["waiting", "completed", "failed"]),
+    state: v.picklist(["waiting", "completed", "failed", "abandoned"]),
     attempts: v.optional(counterSchema),
     tookMs: v.optional(durationSchema),
     dueInMs: v.optional(durationSchema),

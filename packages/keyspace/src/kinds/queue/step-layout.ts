@@ -24,10 +24,13 @@ export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";
 /** All kinds of records. */
 export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child", "compensation"];
 
-/** The state of a record. A step that is `waiting` has failed and has attempts left, or has a compensation and has begun. */
-type RecordState = "waiting" | "completed" | "failed" | "timed-out";
+/**
+ * The state of a record. A step that is `waiting` has failed and has attempts left, or has a compensation and has begun.
+ * A wait for a signal is `abandoned` if it has lost a race, and a later wait has taken its place.
+ */
+type RecordState = "waiting" | "completed" | "failed" | "timed-out" | "abandoned";
 
-const recordStates: readonly RecordState[] = ["waiting", "completed", "failed", "timed-out"];
+const recordStates: readonly RecordState[] = ["waiting", "completed", "failed", "timed-out", "abandoned"];
 
 /** A step or a wait of a job. */
 export interface StepRecord {
@@ -51,6 +54,8 @@ export interface StepRecord {
    */
   readonly attempts: number;
   readonly hasCompensation: boolean;
+  /** The place of its signal in the order in which the signals have arrived; 0 if it has none. */
+  readonly arrival: number;
   /** Whether a step with a compensation may have had an effect, although it has no result to undo. */
   readonly isInDoubt: boolean;
   /** The result of a step, the value of a signal, or the error with which a child was refused. */
@@ -105,6 +110,7 @@ export function encodeStep(step: StepRecord): Uint8Array {
       step.attempts,
       Number(step.hasCompensation),
       Number(step.isInDoubt),
+      step.arrival,
     ],
     [step.output, step.error === "" ? null : encodeData(step.error), step.target],
   );
@@ -124,6 +130,7 @@ export function decodeStep(bytes: Uint8Array): StepRecord {
     attempts: next.number(),
     hasCompensation: next.number() === 1,
     isInDoubt: next.number() === 1,
+    arrival: next.number(),
     output: next.bytes(),
     error: decodeError(next.bytes()),
     target: next.bytes(),
