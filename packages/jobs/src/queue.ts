@@ -497,7 +497,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Calls {@link cancel} for many jobs, with up to 256 jobs in each write.
+   * Calls {@link cancel} for many jobs, with up to 256 jobs in each write. The jobs that are running
+   * or hold a key are cancelled last, so that none of the others starts in their place.
    *
    * @returns The number of jobs that were cancelled.
    * @example
@@ -524,7 +525,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Calls {@link remove} for many jobs, with up to 256 jobs in each write.
+   * Calls {@link remove} for many jobs, with up to 256 jobs in each write. The jobs that are running
+   * or hold a key are removed last, so that none of the others starts in their place.
    *
    * @returns The number of jobs that were deleted.
    * @example
@@ -668,9 +670,17 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
     const { capacity } = this.#format;
     const batches = [...inBatches([...ids].map(encodeJobId), (id) => id.length)];
+    const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, capacity }));
+    // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
+    // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.
+    const needsTwoPasses =
+      batches.length > 1 && (operation === cancelJobs || operation === removeJobs);
+    const firstPass = needsTwoPasses
+      ? batches.toReversed().map((batch) => ({ ids: batch, sparesBlocking: true }))
+      : [];
     let changed = 0;
     await this.#client.runSeries(
-      batches.map((batch) => call(this.#queue, operation, { ids: batch, capacity })),
+      [...firstPass, ...selections].map((selection) => call(this.#queue, operation, selection)),
       (count) => {
         changed += count;
       },

@@ -281,6 +281,33 @@ it("one write cancels at most 256 children, and later writes cancel the rest", (
     expect((await parents.get(job.id))?.version).toBe(Math.min(...cancelled));
   }));
 
+it.each<[string, (family: Family) => Promise<unknown>]>([
+  ["is cancelled", ({ parents }) => parents.cancel("root")],
+  ["loses its queue", ({ node }) => node.data.drop("jobs")],
+])("none of the many waiting children of a parent that %s starts", (_, end) =>
+  withFamily({}, async (family) => {
+    const { cluster, parents, children, Children, until } = family;
+    parents.work(async (count, run) => {
+      await Promise.all(
+        Array.from({ length: count }, (_, n) => run.startChild(`${n}`, Children, n, { key: "a" })),
+      );
+      await run.sleep("long", 1e9);
+    });
+    await parents.add(300, { id: "root" });
+    await until("root", "sleeping");
+    await children.add(-1, { key: "a" });
+    const started: number[] = [];
+    children.work((n) => started.push(n) && hang(), { concurrency: 5 });
+    await cluster.until(() => started.length === 1);
+    await end(family);
+    await cluster.sleep(1_000);
+    expect(started).toEqual([0, -1]);
+    expect(await children.counts()).toMatchObject({ cancelled: 300, running: 1 });
+    for await (const { id, attempt } of children.jobs("cancelled"))
+      if (attempt > 0) expect((await children.get(id))?.value).toBe(0);
+  }),
+);
+
 it("a parent hears of more children in a dropped queue than one write visits", () =>
   withFamily({}, async ({ node, parents, Children, until }) => {
     parents.work(async (count, run) => {

@@ -56,6 +56,18 @@ it.each([
   }),
 );
 
+it.each(["cancelMany", "removeMany"] as const)("%s starts none of its jobs", (method) =>
+  withQueue({}, async (queue, cluster) => {
+    const started: number[] = [];
+    await queue.addMany(range(600).map((value) => ({ value, id: `${value}`, key: "ann" })));
+    queue.work((value) => started.push(value) && hang(), { concurrency: 5 });
+    await cluster.until(() => started.length === 1);
+    expect(await queue[method](range(600).map(String))).toBe(600);
+    await cluster.sleep(100);
+    expect(started).toEqual([0]);
+  }),
+);
+
 it("keys take turns, and the jobs without a key together have one turn", () =>
   withQueue({ perKey: { concurrency: 10 } }, async (queue, cluster) => {
     await addAll(queue, range(600, 1_000));

@@ -14,7 +14,7 @@ import {
   readLink,
 } from "./family-layout.ts";
 import { flowOf, type JournalHost, type Journals } from "./journals.ts";
-import { hasEnded, type JobRecord, queueKeys } from "./layout.ts";
+import { decodeJob, hasEnded, type JobRecord, queueKeys } from "./layout.ts";
 import { queueLimits } from "./limits.ts";
 
 /** How a child has ended. */
@@ -48,7 +48,7 @@ export interface FamilyHost extends Omit<JournalHost, "move"> {
  *    dropped does that take several writes.
  * 2. A parent hears of one end for each start of a child, because the first end removes the link in the parent's queue.
  * 3. A parent that will not complete cancels its children. One operation visits a bounded number of links, at all
- *    depths together, and a timer continues with the rest.
+ *    depths together, and a timer continues with the rest. None of those starts in the meantime.
  */
 export class Family {
   readonly #table: Table;
@@ -101,6 +101,26 @@ export class Family {
   cancelChildren({ flow }: JobRecord): void {
     if (!flow?.hasChildren) return;
     this.#advance(cascadeKey(flow.journal), { kind: "cancel", journal: flow.journal });
+  }
+
+  /** Whether an unfinished cascade is going to cancel a job, because one of its ancestors will not complete. */
+  isDoomed(job: JobRecord): boolean {
+    // The cancellations that are still to be delivered in this operation may leave cascades for any child.
+    if (this.#relay.linksLeft === 0 && this.#relay.notices.length > 0) return true;
+    let table = this.#table;
+    let link = readLink(table, job);
+    for (let left = queueLimits.checkedAncestors; link !== undefined && left > 0; left--) {
+      const { parent, journal } = link;
+      const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
+      if (above?.get(childKey(link)) === undefined) return isBeingCut(table, link);
+      if (above.get(cascadeKey(journal)) !== undefined) return true;
+      const entry = above.get(queueKeys.job + parent.id);
+      const ancestor = entry && decodeJob(entry.value);
+      if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) return false;
+      table = above;
+      link = readLink(table, ancestor);
+    }
+    return false;
   }
 
   /** Called when a job is retried with the journal that it had. The children that are not cancelled yet may go on. */
@@ -212,6 +232,19 @@ const tooLarge: ChildEnd = {
     `the child has completed, but with its result the steps of the parent would exceed ${queueLimits.journalBytes} ` +
     "bytes; let children return references in place of large results",
 };
+
+/** Whether the queue of a child is still cancelling the children of a queue that was dropped, such as this one. */
+function isBeingCut(table: Table, { parent, child }: FamilyLink): boolean {
+  return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(([, { value }]) => {
+    const cascade = decodeData<Cascade>(value);
+    return (
+      cascade.kind === "dropped" &&
+      cascade.prefix === queueKeys.parent &&
+      cascade.queue === parent.queue.name &&
+      child.order < cascade.before
+    );
+  });
+}
 
 function endOf({ state, output, error }: JobRecord): ChildEnd {
   if (state === "completed") return { output };

@@ -38,6 +38,7 @@ import { queueLimits } from "./limits.ts";
 import {
   change,
   type NewJob,
+  type QueueWrite,
   type Report,
   type StartedRun,
   type WorkerState,
@@ -168,9 +169,19 @@ export const addScheduledJob: WriteOperation<
 export interface JobSelection {
   readonly ids: readonly Key[];
   readonly capacity?: number | undefined;
+  /** Whether cancelling or removing leaves out the jobs whose end would let other jobs start. */
+  readonly sparesBlocking?: boolean | undefined;
 }
 
-const selectionSchema = v.object({ ids: batchOf(keySchema), capacity: v.optional(counterSchema) });
+const selectionSchema = v.object({
+  ids: batchOf(keySchema),
+  capacity: v.optional(counterSchema),
+  sparesBlocking: v.optional(v.boolean()),
+});
+
+function idsToEnd(queue: QueueWrite, { ids, sparesBlocking }: JobSelection): readonly Key[] {
+  return sparesBlocking ? ids.filter((id) => !queue.blocksOthers(id)) : ids;
+}
 
 /** Lets dead letters and cancelled jobs wait again, and returns their number. */
 export const retryJobs: WriteOperation<JobSelection, number> = defineWrite(
@@ -197,8 +208,8 @@ export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite(
   "queue.cancel",
   "manage",
   selectionSchema,
-  (table, { ids }: JobSelection, context) =>
-    change(table, context, (queue) => ids.filter((id) => queue.cancel(id)).length),
+  (table, jobs: JobSelection, context) =>
+    change(table, context, (queue) => idsToEnd(queue, jobs).filter((id) => queue.cancel(id)).length),
   "always",
 );
 
@@ -207,8 +218,8 @@ export const removeJobs: WriteOperation<JobSelection, number> = defineWrite(
   "queue.remove",
   "manage",
   selectionSchema,
-  (table, { ids }: JobSelection, context) =>
-    change(table, context, (queue) => ids.filter((id) => queue.remove(id)).length),
+  (table, jobs: JobSelection, context) =>
+    change(table, context, (queue) => idsToEnd(queue, jobs).filter((id) => queue.remove(id)).length),
   "always",
 );
 

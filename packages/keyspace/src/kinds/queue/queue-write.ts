@@ -279,6 +279,12 @@ export class QueueWrite {
     return true;
   }
 
+  /** Whether a job has a slot or a key, so that its end may let another job start. */
+  blocksOthers(id: Key): boolean {
+    const job = this.#job(id);
+    return job !== undefined && !hasEnded(job.state) && (job.state === "running" || job.holdsKey);
+  }
+
   /** Removes a job in any state, and returns whether there was one. */
   remove(id: Key): boolean {
     const job = this.#job(id);
@@ -636,13 +642,17 @@ export class QueueWrite {
         hasFound = true;
         if (!this.#mayStartAnother(handedOut)) return;
         const id = idInIndex(key);
+        const job = this.#indexedJob(id);
+        // The timer cancels 256 more jobs every millisecond, so the jobs behind this one do not wait for long.
+        if (job.flow?.hasParent && this.family.isDoomed(job))
+          return this.#wakeBy(this.#context.now);
         const rank = readCounter(key, 1);
         const isSuspect = rank < ranks.firstPriority;
-        const number = isSuspect ? this.#workerForSuspect(this.#indexedJob(id)) : free;
+        const number = isSuspect ? this.#workerForSuspect(job) : free;
         // Suspects that no worker can take must not hold up the other jobs.
         if (number === undefined) start = indexPrefixes.waiting + counterKey(rank + 1);
         else {
-          handedOut.bytes += this.#assign(id, number);
+          handedOut.bytes += this.#assign(id, job, number);
           handedOut.jobs++;
         }
         // A suspect may have taken a slot of the worker whose turn it is, or reserved all of them.
@@ -684,8 +694,7 @@ export class QueueWrite {
   }
 
   /** Starts a run, and returns the size of the job's value. */
-  #assign(id: Key, number: number): number {
-    const job = this.#indexedJob(id);
+  #assign(id: Key, job: JobRecord, number: number): number {
     const value = this.#table.get(queueKeys.value + id)?.value;
     invariant(value !== undefined, "every job has a value");
     const worker = this.#freeWorker(number);
