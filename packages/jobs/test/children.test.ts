@@ -193,6 +193,28 @@ it.each([
   }),
 );
 
+it("a parent that was replaced replaces its child with a fixed id", () =>
+  withFamily({}, async ({ parents, children, Children, until }) => {
+    parents.work(async (n, run) =>
+      run.waitForChild(await run.startChild("only", Children, n, { id: `of ${run.id}` })),
+    );
+    await parents.add(1, { id: "root" });
+    await until("root", "sleeping");
+    await parents.add(2, { id: "root", replace: true });
+    children.work((n) => n);
+    expect(await parents.waitFor("root")).toBe(2);
+    expect(await parents.waitFor(await parents.add(3, { id: "root", replace: true }))).toBe(3);
+  }));
+
+it("a parent does not replace a child that its completed predecessor has left running", () =>
+  withFamily({}, async ({ parents, children, Children }) => {
+    parents.work((n, run) => outcomeOf(run.startChild("only", Children, n, { id: "child" })));
+    await parents.waitFor(await parents.add(1, { id: "root" }));
+    const again = await parents.add(2, { id: "root", replace: true });
+    expect(await parents.waitFor(again)).toBe("REJECTED");
+    expect(await children.get("child")).toMatchObject({ value: 1, state: "waiting" });
+  }));
+
 it("a child with its parent's key is refused in the same queue, and only there", () =>
   withFamily({}, async ({ parents, Children }) => {
     parents.work(async (n, run) => [

@@ -9,9 +9,9 @@ import {
 import { need } from "../../rights.ts";
 import { type Key, prefixRange, type ReadonlyTable, type Table, take } from "../../table.ts";
 import { isCompensating } from "./compensation.ts";
-import { decodeChild, type FamilyLink, readLink } from "./family-layout.ts";
+import { decodeChild, type FamilyLink, type JobRef, readLink } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
-import { heldJob, type JobRecord, queueKeys } from "./layout.ts";
+import { hasEnded, heldJob, type JobRecord, queueKeys } from "./layout.ts";
 import { change, type NewJob, type QueueWrite } from "./queue-write.ts";
 import { newJobSchema, runEntries, stepNameSchema } from "./schemas.ts";
 import { readStepRecord } from "./step-layout.ts";
@@ -78,7 +78,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
       if (earlier !== undefined && children.job(earlier.id)?.order === earlier.order) {
         return linkTo(earlier.id, takeUp(children, earlier.id, job.capacity));
       }
-      return linkTo(job.id, add(children, childTable, job, held));
+      return linkTo(job.id, add(children, childTable, job, parent, flowOf(held).journal));
     });
     change(table, context, (parents) => parents.family.becomeParent(link));
     // This comes last, because a child that has completed already tells its parent so at once.
@@ -96,17 +96,30 @@ function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): Jo
   return storedJob(children, id);
 }
 
-function add(children: QueueWrite, table: Table, job: NewJob, parent: JobRecord): JobRecord {
+function add(children: QueueWrite, table: Table, job: NewJob, parent: JobRef, journal: number): JobRecord {
   const existing = children.job(job.id);
-  // A parent that starts over after its compensations meets the children that it had the first time.
+  // A parent that was replaced, or that starts over after its compensations, meets the children that it had before.
   const link = existing && readLink(table, existing);
-  const isLeftOver = link?.parent.order === parent.order && link.journal !== flowOf(parent).journal;
-  if (existing !== undefined && isLeftOver) refuseIfCompensating(existing);
+  const isLeftOver =
+    link?.parent.queue.name === parent.queue.name &&
+    link.parent.id === parent.id &&
+    link.journal !== journal;
+  if (existing !== undefined && isLeftOver) refuseIfUnfinished(existing);
   if (children.add({ ...job, replace: isLeftOver })) return storedJob(children, job.id);
   const message =
-    "the queue of the child has a job with its id already, and a job can have only one parent; leave the id out, or " +
-    "make it from run.id";
+    "the queue of the child has another job with its id, which this parent has not started or has started under " +
+    "another name; remove that job, leave the id out, or make it from run.id and the name of the child";
   throw new MosaikError("ALREADY_EXISTS", message);
+}
+
+/** Replacing such a child would skip its compensations, or end work that a completed parent has left running. */
+function refuseIfUnfinished(child: JobRecord): void {
+  refuseIfCompensating(child);
+  if (hasEnded(child.state)) return;
+  const message =
+    "a child with this id, which an earlier job with the parent's id has started, has not ended yet; wait for it, " +
+    "or cancel it";
+  throw new MosaikError("REJECTED", message, { data: { reason: "unfinished" } });
 }
 
 function refuseIfCompensating(child: JobRecord): void {
