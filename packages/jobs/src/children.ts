@@ -134,6 +134,7 @@ export class Children {
 
   /** `run.waitForChild()`. */
   waitFor<Result>(child: ChildJob<Result>): Promise<Result> {
+    this.#init.steps.refuseInStep("run.waitForChild()");
     const started = this.#find(child);
     started.result ??= this.#init.journal.whenAwaited(started.key, this.#resultOf(child, started));
     return started.result as Promise<Result>; // it is decoded with the schema that has given the child its type

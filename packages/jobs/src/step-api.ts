@@ -107,7 +107,7 @@ export type SignalOutcome<Value> =
  *
  * Each step and wait needs a name of 1 to 200 characters that is unique within its job. A job may
  * have 10,000 steps and waits, with 16 MiB of results in total. Using a name twice or exceeding a
- * limit makes the job a dead letter.
+ * limit makes the job a dead letter, and so does a wait inside the function of a step.
  */
 export interface JobSteps {
   /**

@@ -10,7 +10,9 @@ import {
 } from "@mosaik/keyspace";
 import { commitStep, type JobSettings, queueLimits, type StepChange } from "@mosaik/keyspace/queue";
 import {
+  type AsyncVariable,
   checkOptions,
+  createAsyncVariable,
   checkType,
   detached,
   encodeUtf8,
@@ -67,6 +69,9 @@ interface Attempt {
 
 const stepOptions: OptionNames<StepOptions> = { retry: true, compensate: true };
 const signalWaitOptions: OptionNames<SignalWaitOptions> = { timeoutMs: true, name: true };
+
+/** The step whose function has led to the running code. It holds no reference to the run, because sockets inherit it. */
+let currentStep: AsyncVariable<{ readonly token: number; readonly name: string }> | undefined;
 
 /** The steps, sleeps and waits for signals of one run. */
 export class Steps {
@@ -133,6 +138,7 @@ export class Steps {
   sleep(name: string, ms: number): Promise<void> {
     checkStepName("a sleep", name);
     const dueInMs = readDuration(`the time of the sleep "${name}"`, ms);
+    this.refuseInStep("run.sleep()");
     return this.begin(name, "sleep", async (key) => {
       await this.#wait({ name: key, kind: "sleep", state: "waiting", dueInMs });
     });
@@ -153,6 +159,7 @@ export class Steps {
     const target = encodeUtf8(signal.name);
     const schema = signal.schema as Schema<Value>; // only the type of its input is forgotten
     const values = new StepValues(this.#init.queue.name, `signal "${signal.name}"`, schema);
+    this.refuseInStep("run.waitForSignal()");
     return this.begin(name, "signal", (key) => {
       const open = this.#openWaits.get(signal.name) ?? new Set();
       this.#abandonLost(open);
@@ -176,6 +183,16 @@ export class Steps {
       // It is rejected only if the run has ended.
       this.#journal.store({ name, kind: "signal", state: "abandoned" }).catch(() => {});
     }
+  }
+
+  /** Fails the job if the function of a step begins a wait. The step would keep the slot that a child may need. */
+  refuseInStep(wait: string): void {
+    const step = currentStep?.getStore();
+    if (step?.token !== this.#init.token || !this.isInStep) return;
+    this.#journal.fail(
+      `${wait} was called inside the step "${step.name}", but a job cannot sleep while a step is running; call it ` +
+        "in the handler, between two steps, and do the same with run.startChild()",
+    );
   }
 
   /** Claims a name, and does the work for it. The promise never settles once the run is suspended. */
@@ -382,7 +399,10 @@ export class Steps {
     let result: Value;
     this.#running++;
     try {
-      result = await inSpan(span, () => plan.run(this.#forFunction(plan, attempt)));
+      currentStep ??= createAsyncVariable();
+      result = await currentStep.run({ token: this.#init.token, name: plan.name }, () =>
+        inSpan(span, () => plan.run(this.#forFunction(plan, attempt))),
+      );
     } catch (thrown) {
       this.#running--;
       return this.#storeFailure(plan, attempt, thrown);

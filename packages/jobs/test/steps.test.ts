@@ -225,6 +225,15 @@ describe("a handler that has to be changed", () => {
       (run) => run.step("a", (step) => step.transaction(() => 1).then(() => 2)),
     ],
     ["has thrown after its transaction", (run) => run.step("a", twice)],
+    ['run.sleep() was called inside the step "a"', (run) => run.step("a", () => run.sleep("b", 1))],
+    [
+      'run.waitForSignal() was called inside the step "a"',
+      (run) => run.step("a", () => run.waitForSignal(Vote, { timeoutMs: 1 })),
+    ],
+    [
+      'run.waitForChild() was called inside the step "a"',
+      (run) => run.step("a", async () => run.waitForChild(await run.startChild("b", Booked, 2))),
+    ],
     [
       "more than 10000 steps",
       async (run) => {

@@ -20,6 +20,11 @@ export function createDetach(keys: readonly unknown[] = contextKeys): Detach {
   return detachWithout(keys);
 }
 
+/** Creates a variable that follows asynchronous calls. */
+export function createStorage<Value>(): AsyncLocalStorage<Value> {
+  return new AsyncLocalStorage();
+}
+
 /** Tries it out, because Node 22 has the fields only while an `AsyncLocalStorage` is in use. */
 function checkErasing(keys: readonly unknown[]): void {
   const probe = new AsyncLocalStorage<true>();

@@ -15,13 +15,14 @@ import {
   verify,
 } from "node:crypto";
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
+import { setAsyncVariables } from "../async-variable.ts";
 import { concatBytes, decodeHex } from "../bytes.ts";
 import type { Clock } from "../clock.ts";
 import { detached, setDetach } from "../detached.ts";
 import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
 import type { Random } from "../random.ts";
-import { createDetach } from "./empty-context.ts";
+import { createDetach, createStorage } from "./empty-context.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
 export { countRead } from "./young-buffers.ts";
@@ -72,6 +73,7 @@ export function systemSha256(bytes: Uint8Array): Uint8Array {
 }
 
 setDetach(createDetach());
+setAsyncVariables(createStorage);
 
 /**
  * The clock of the machine. Its callbacks run with every `AsyncLocalStorage` empty: one timer often serves many
