@@ -80,6 +80,21 @@ describe("a step", () => {
       expect(await queue.get(job.id)).toMatchObject({ attempt: 1, failures: 0 });
     }));
 
+  it("is retried at once if its job is promoted, which does not end a sleep", () =>
+    withQueue({ retry: { backoffMs: 1e6, backoffMaxMs: 1e6 } }, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        await run.step("call", ({ attempt }) => (attempt < 2 ? Promise.reject("down") : attempt));
+        await run.sleep("long", 1e6);
+      });
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "sleeping");
+      await queue.promote(job.id);
+      await cluster.sleep(1_000);
+      await queue.promote(job.id);
+      await cluster.sleep(1_000);
+      expect(await timeline(queue, job.id)).toEqual(["call completed", "long waiting"]);
+    }));
+
   it("is retried while a parallel step keeps the run going", () =>
     withQueue({}, async (queue) => {
       const { promise, resolve } = Promise.withResolvers<void>();

@@ -63,7 +63,7 @@ export type StepReceipt =
 
 /** How a wait has ended. */
 export type WaitOutcome = Pick<StepRecord, "state"> &
-  Partial<Pick<StepRecord, "output" | "error" | "target" | "arrival">>;
+  Partial<Pick<StepRecord, "output" | "error" | "target" | "arrival" | "dueAt">>;
 
 /** What {@link Journals} need of the write that they are a part of. */
 export interface JournalHost {
@@ -224,6 +224,21 @@ export class Journals {
   wake(id: Key): void {
     this.#endDue(id);
     this.#notify(id);
+  }
+
+  /** Ends the backoff of the steps of a job that wait for their next attempt. Returns whether there was one. */
+  endBackoffs(id: Key): boolean {
+    const { journal, sequence } = this.#flow(id);
+    const timers = prefixRange(sectionPrefix(journal, "timer"));
+    for (const [key] of take(this.#table, timers, queueLimits.batchJobs)) {
+      const name = key.slice(timeOffset + counterKeyBytes);
+      const step = this.#indexed(id, name);
+      if (hasAttempts(step.kind))
+        this.#end(id, name, step, { state: "waiting", dueAt: this.#context.now });
+    }
+    const hasEndedAny = this.#flow(id).sequence > sequence;
+    if (hasEndedAny) this.#notify(id);
+    return hasEndedAny;
   }
 
   /** Notes the failed steps that have made a job a dead letter. */

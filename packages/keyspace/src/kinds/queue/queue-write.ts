@@ -262,10 +262,11 @@ export class QueueWrite {
     return true;
   }
 
-  /** Ends the delay of a job, and returns false if it is not delayed. */
+  /** Ends the delay of a job, or else the backoff of its steps, and returns false if there is neither. */
   promote(id: Key): boolean {
     const job = this.#job(id);
-    if (job?.state !== "delayed") return false;
+    if (job === undefined || hasEnded(job.state)) return false;
+    if (job.state !== "delayed") return this.journals.endBackoffs(id);
     this.#move(id, job, { ...job, ...this.#dueIn(0) });
     return true;
   }
