@@ -225,6 +225,14 @@ it("a child with its parent's key is refused in the same queue, and only there",
     expect(await parents.waitFor(job)).toEqual(["INVALID_VALUE", "children"]);
   }));
 
+it("a child may have its parent's key if keys have no limit", () =>
+  withQueue({ perKey: { concurrency: Number.POSITIVE_INFINITY } }, async (queue) => {
+    queue.work(async (n, run) =>
+      n === 0 ? "leaf" : run.waitForChild(await run.startChild("c", numbers(), 0, { key: "ann" })),
+    );
+    expect(await queue.waitFor(await queue.add(1, { key: "ann" }))).toBe("leaf");
+  }));
+
 it("a parent starts its child in a later attempt if the child's queue refuses it", () =>
   withFamily({}, async ({ parents, children, Children, until }) => {
     children.work((n) => n);

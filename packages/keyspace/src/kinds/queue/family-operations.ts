@@ -11,7 +11,7 @@ import { type Key, prefixRange, type ReadonlyTable, type Table, take } from "../
 import { isCompensating } from "./compensation.ts";
 import { decodeChild, type FamilyLink, type JobRef, readLink } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
-import { hasEnded, heldJob, type JobRecord, queueKeys } from "./layout.ts";
+import { hasEnded, heldJob, type JobRecord, queueKeys, readQueueHead } from "./layout.ts";
 import { change, type NewJob, type QueueWrite } from "./queue-write.ts";
 import { newJobSchema, runEntries, stepNameSchema } from "./schemas.ts";
 import { readStepRecord } from "./step-layout.ts";
@@ -60,10 +60,12 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
     const earlier = record?.target ? decodeChild(record.target) : undefined;
     if (earlier !== undefined && record?.attempts !== 0) return earlier.id;
     const queue = queueOf(start.queue);
-    if (queue.name === collection.name && held.key !== null && held.key === job.key) {
+    const sharesKey = queue.name === collection.name && held.key !== null && held.key === job.key;
+    // Under any limit, waiting parents could hold all shares of the key.
+    if (sharesKey && readQueueHead(table).rules?.keyConcurrency !== Number.MAX_SAFE_INTEGER) {
       const message =
         "a child cannot have the key of its parent in the same queue, because the parent holds that key until it " +
-        "ends; give the child another key, or none";
+        "ends; give the child another key or none, or set perKey.concurrency to Infinity";
       throw new MosaikError("INVALID_VALUE", message, { data: { field: "key" } });
     }
     const parent = { queue: queueOf(collection), id, order: held.order };
