@@ -57,8 +57,12 @@ export const undoPrefix = "undo:";
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the name of a step, a wait or a signal. */
 export function checkStepName(owner: string, name: string): void {
-  const isText = typeof name === "string" && name.isWellFormed();
-  checkType(`the name of ${owner}`, "a string", name, isText);
+  checkType(`the name of ${owner}`, "a string", name, typeof name === "string");
+  if (!name.isWellFormed()) {
+    throw new RangeError(
+      `the name of ${owner} must be well-formed text, but ${JSON.stringify(name)} has half of a surrogate pair`,
+    );
+  }
   checkInteger(`the length of the name of ${owner}`, name.length, 1, queueLimits.stepNameLength);
   if (name.startsWith(undoPrefix)) {
     throw new RangeError(

@@ -270,6 +270,12 @@ describe("a handler that has to be changed", () => {
     }),
   );
 
+  it("is told what is wrong with a name that was cut within a character", () =>
+    withQueue({ retry: { attempts: 1 } }, async (queue) => {
+      queue.work((_, run) => run.step("😀".slice(0, 1), () => {}));
+      await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("half of a surrogate pair");
+    }));
+
   it("is told to use step.transaction inside a step", () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
       queue.work((_, run) => run.step("a", () => run.transaction(() => {})));
