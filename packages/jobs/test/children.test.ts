@@ -333,8 +333,8 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
     await cluster.sleep(1_000);
     expect(started).toEqual([0, -1]);
     expect(await children.counts()).toMatchObject({ cancelled: 300, running: 1 });
-    for await (const { id, attempt } of children.jobs("cancelled"))
-      if (attempt > 0) expect((await children.get(id))?.value).toBe(0);
+    for await (const { value, attempt } of children.jobs("cancelled"))
+      expect([value, attempt]).toEqual([value, Number(value === 0)]);
   }),
 );
 
