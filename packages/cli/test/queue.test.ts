@@ -76,7 +76,7 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
   const Approval = defineSignal("approval", { schema: z.boolean() });
   const orders = await node.open(Orders);
   const fulfilling = orders.work(async (item, run) => {
-    await run.step("charge", () => ({ cents: 499 }));
+    await run.step("charge", () => new Map([["cents", 499]]));
     const mail = () => Promise.reject("no such mailbox"); // without a stack, which has paths
     await run.step("mail", mail, { retry: { attempts: 1 } }).catch(() => {});
     const approval = await run.waitForSignal(Approval, { name: "manager", timeoutMs: 300_000 });

@@ -1,4 +1,5 @@
-import { type JobReport, JobsSection, StepsSection, type TimelineRow } from "@mosaik/keyspace";
+import { inspect } from "node:util";
+import { type JobReport, JobsSection, parseValue, StepsSection, type TimelineRow } from "@mosaik/keyspace";
 import type { InspectFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { paced, pagesOf } from "../data/paced.ts";
@@ -59,13 +60,23 @@ function jobLines(job: JobReport, keptSignals: number): Line[] {
     parent: parent && nameOf(parent),
     attempt: String(attempt),
     signals: keptSignals > 0 && `${keptSignals} received but not yet awaited`,
-    value,
-    [state === "completed" ? "result" : "progress"]: output,
+    value: readable(value),
+    [state === "completed" ? "result" : "progress"]: readable(output),
     error: firstLineOf(error),
   };
   return factLines(
     Object.entries(facts).flatMap(([name, text]) => (text ? [[name, text] as const] : [])),
   );
+}
+
+/** Shows a value that JSON cannot express, such as a `Map`, as Node prints it instead of as superjson. */
+function readable(text: string | undefined): string | undefined {
+  if (!text?.startsWith('{"json":')) return text;
+  try {
+    return inspect(parseValue(text), { depth: null, breakLength: Infinity, compact: true });
+  } catch {
+    return text; // it was shortened
+  }
 }
 
 /** Describes what a step is waiting for, or how it ended. */
@@ -74,7 +85,7 @@ function outcomeOf({ name, child, signal, untilMs, result, shown, error }: Timel
     child && nameOf(child),
     signal !== undefined && signal !== name && `signal '${signal}'`,
     untilMs !== undefined && `until ${timeOf(untilMs)}`,
-    shown === "opaque" ? "(not text)" : result,
+    shown === "opaque" ? "(not text)" : readable(result),
     error && firstLineOf(error),
   ]
     .filter(Boolean)
