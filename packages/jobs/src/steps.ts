@@ -12,8 +12,8 @@ import { commitStep, type JobSettings, queueLimits, type StepChange } from "@mos
 import {
   type AsyncVariable,
   checkOptions,
-  createAsyncVariable,
   checkType,
+  createAsyncVariable,
   detached,
   encodeUtf8,
   equalBytes,

@@ -7,6 +7,7 @@
  * @module
  */
 
+export { type AsyncVariable, createAsyncVariable } from "./async-variable.ts";
 export { type BackoffPolicy, backoffMs } from "./backoff.ts";
 export { BufferPool, type BufferSize, SharedBuffer } from "./buffer-pool.ts";
 export {
@@ -27,7 +28,6 @@ export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec, superjsonText } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
-export { type AsyncVariable, createAsyncVariable } from "./async-variable.ts";
 export { detached } from "./detached.ts";
 export {
   checkDefinition,

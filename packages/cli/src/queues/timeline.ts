@@ -1,5 +1,11 @@
 import { inspect } from "node:util";
-import { type JobReport, JobsSection, parseValue, StepsSection, type TimelineRow } from "@mosaik/keyspace";
+import {
+  type JobReport,
+  JobsSection,
+  parseValue,
+  StepsSection,
+  type TimelineRow,
+} from "@mosaik/keyspace";
 import type { InspectFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { paced, pagesOf } from "../data/paced.ts";

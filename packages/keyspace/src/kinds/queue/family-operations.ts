@@ -98,7 +98,13 @@ function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): Jo
   return storedJob(children, id);
 }
 
-function add(children: QueueWrite, table: Table, job: NewJob, parent: JobRef, journal: number): JobRecord {
+function add(
+  children: QueueWrite,
+  table: Table,
+  job: NewJob,
+  parent: JobRef,
+  journal: number,
+): JobRecord {
   const existing = children.job(job.id);
   // A parent that was replaced, or that starts over after its compensations, meets the children that it had before.
   const link = existing && readLink(table, existing);

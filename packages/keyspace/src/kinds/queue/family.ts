@@ -235,15 +235,17 @@ const tooLarge: ChildEnd = {
 
 /** Whether the queue of a child is still cancelling the children of a queue that was dropped, such as this one. */
 function isBeingCut(table: Table, { parent, child }: FamilyLink): boolean {
-  return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(([, { value }]) => {
-    const cascade = decodeData<Cascade>(value);
-    return (
-      cascade.kind === "dropped" &&
-      cascade.prefix === queueKeys.parent &&
-      cascade.queue === parent.queue.name &&
-      child.order < cascade.before
-    );
-  });
+  return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(
+    ([, { value }]) => {
+      const cascade = decodeData<Cascade>(value);
+      return (
+        cascade.kind === "dropped" &&
+        cascade.prefix === queueKeys.parent &&
+        cascade.queue === parent.queue.name &&
+        child.order < cascade.before
+      );
+    },
+  );
 }
 
 function endOf({ state, output, error }: JobRecord): ChildEnd {

@@ -209,7 +209,11 @@ export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite(
   "manage",
   selectionSchema,
   (table, jobs: JobSelection, context) =>
-    change(table, context, (queue) => idsToEnd(queue, jobs).filter((id) => queue.cancel(id)).length),
+    change(
+      table,
+      context,
+      (queue) => idsToEnd(queue, jobs).filter((id) => queue.cancel(id)).length,
+    ),
   "always",
 );
 
@@ -219,7 +223,11 @@ export const removeJobs: WriteOperation<JobSelection, number> = defineWrite(
   "manage",
   selectionSchema,
   (table, jobs: JobSelection, context) =>
-    change(table, context, (queue) => idsToEnd(queue, jobs).filter((id) => queue.remove(id)).length),
+    change(
+      table,
+      context,
+      (queue) => idsToEnd(queue, jobs).filter((id) => queue.remove(id)).length,
+    ),
   "always",
 );
 

@@ -30,7 +30,13 @@ export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child
  */
 type RecordState = "waiting" | "completed" | "failed" | "timed-out" | "abandoned";
 
-const recordStates: readonly RecordState[] = ["waiting", "completed", "failed", "timed-out", "abandoned"];
+const recordStates: readonly RecordState[] = [
+  "waiting",
+  "completed",
+  "failed",
+  "timed-out",
+  "abandoned",
+];
 
 /** A step or a wait of a job. */
 export interface StepRecord {
