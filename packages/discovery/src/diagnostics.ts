@@ -87,7 +87,7 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
        * before it failed. Missing if the two were never connected.
        */
       aliveAt: v.optional(v.number()),
-      /** True after {@link DismissAction}. */
+      /** True after the action `catalog.dismiss`. */
       dismissed: v.optional(v.boolean()),
     }),
   ),

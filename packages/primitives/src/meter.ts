@@ -20,7 +20,7 @@ export interface Histogram {
 
 /**
  * The definition of a metric. Each package defines all its metrics in one place, with
- * {@link defineMetric}.
+ * `defineMetric()`.
  */
 export interface Metric {
   readonly kind: "counter" | "gauge" | "histogram";

@@ -2,7 +2,7 @@ import { isPromise } from "./cleanup.ts";
 
 /**
  * What travels with a call, a job or an item so that the next node can continue its trace. Only a {@link Tracer} reads
- * these bytes; services pass them on or store them. They are at most {@link traceBytesMax} long.
+ * these bytes; services pass them on or store them. They are at most 537 bytes long.
  */
 export type TraceContext = Uint8Array;
 
