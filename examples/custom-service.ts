@@ -1,4 +1,4 @@
-// A service of your own: a protocol, a factory, and it sits on the network under its name.
+// A custom service consists of a protocol and a factory, and becomes a property of the node.
 import { defineMessage, type PeerId } from "@mosaik/primitives";
 import { composeNode, defineProtocol, type Service, type ServiceFactory } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
@@ -12,7 +12,7 @@ const EchoProtocol = defineProtocol("example/echo", {
 interface Echo extends Service {
   /** Connects to the peer at an address and returns its id. */
   find(address: string): Promise<PeerId>;
-  /** Sends a text to a peer and waits for what comes back. */
+  /** Sends a text to a peer and returns its answer. */
   shout(peer: PeerId, text: string): Promise<string>;
 }
 

@@ -5,7 +5,7 @@ import { applyUpdate, Doc } from "yjs";
 
 const Edits = defineStream("edits", { codec: rawCodec });
 const node = await createNode({ network: "notes", seeds: process.argv.slice(2) });
-await node.history.retain(Edits); // so that those who join later get all edits, from any node
+await node.history.retain(Edits); // lets late joiners get the earlier edits from this node
 const edits = node.streams.produce(Edits);
 
 const notes = new Doc();

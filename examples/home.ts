@@ -7,15 +7,15 @@ import { z } from "zod";
 
 const ShoppingList = defineSet("shopping", { schema: z.string() });
 const [dir = "data", ...seeds] = process.argv.slice(2);
-// The first machine makes the secret of the network: copy the file to the others before they start.
+// The first machine creates the network's secret. Copy the file to the others before they start.
 try {
   writeFileSync("secret", randomBytes(32).toString("hex"), { flag: "wx", mode: 0o600 });
-} catch {} // it is there
+} catch {} // the file already exists
 const secret = readFileSync("secret", "utf8").trim();
-// The three founders start the list together. From then on, two of them must be on.
+// The first start needs all three machines. After that, any two are enough.
 const node = await createNode({ network: "home", secret, seeds, mdns: true, dir, founders: 3 });
 console.log(`if the others do not find this machine: node home.mts data ${node.invite()}`);
-await node.dataNode?.group.when.online(); // however long the others take
+await node.dataNode?.group.when.online(); // waits for the others, without a time limit
 const list = await node.open(ShoppingList);
 
 createInterface({ input: process.stdin })

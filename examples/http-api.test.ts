@@ -4,10 +4,10 @@ import { killExamples, startExample } from "./start-example.ts";
 
 afterEach(killExamples);
 
-test.each(["http-api", "http-api-fastify"])(
-  "%s accepts an order at once, and its report is there though a worker is killed",
-  async (name) => {
-    const file = fileURLToPath(new URL(`./${name}.ts`, import.meta.url));
+test(
+  "the API accepts an order at once, and the report is written even if a worker is killed",
+  async () => {
+    const file = fileURLToPath(new URL("./http-api.ts", import.meta.url));
     const api = startExample(file, [], { PORT: "0" });
     const [, url = ""] = await api.said(/(http:\S+)\/reports\n/);
     const [, args = ""] = await api.said(/node api\.mts (.+)\n/);

@@ -8,7 +8,7 @@ const Reports = defineQueue("reports", {
   result: z.string(),
 });
 const [role = "office", ...seeds] = process.argv.slice(2);
-// The office is the data node, which keeps the queue. Workers are clients.
+// The office is the data node, which stores the queue. Workers are clients.
 const data = role === "worker" ? false : "memory";
 const node = await createNode({ network: "reports", tags: [role], seeds, data });
 const reports = await node.open(Reports);
@@ -20,7 +20,7 @@ if (role === "worker") {
       await setTimeout(1_000, undefined, { signal });
       return `the report for ${month}`;
     },
-    { concurrency: 1 }, // kill this process during a job: within three seconds, it runs elsewhere
+    { concurrency: 1 }, // if you kill this process during a job, another worker runs that job
   );
 } else {
   console.log(`now run, once or more: node jobs.mts worker ${node.invite()}`);

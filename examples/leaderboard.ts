@@ -4,10 +4,10 @@ import { z } from "zod";
 
 const Scores = definePriorityQueue("scores", {
   schema: z.object({ at: z.date() }),
-  capacity: 10, // the lowest score makes room
+  capacity: 10, // an eleventh entry evicts the lowest score
 });
 const [player, score, ...seeds] = process.argv.slice(2);
-const data = player === undefined ? "memory" : false; // the board keeps the scores
+const data = player === undefined ? "memory" : false; // the board is the data node
 const node = await createNode({ network: "game", seeds, data });
 
 if (player === undefined) {

@@ -12,7 +12,7 @@ if (symbol === undefined) {
   }, 1);
   console.log(`now run: node screen.mts EURUSD ${node.invite()}`);
 } else {
-  // The market sends only this symbol, and a new price when the last one is on the screen.
+  // The producer sends only this symbol, and skips to the latest price if the screen falls behind.
   const screen = node.streams.consume(Quotes, { filter: { symbol }, lag: "latest" });
   let shown = 0;
   for await (const quote of screen) {

@@ -12,7 +12,7 @@ if (role === "serve") {
 } else {
   await node.functions.when.available(Rate, { atLeast: 2 });
   for (;;) {
-    // The own zone first, then the nearest one. To go by distance alone: `prefer: "nearest"`.
+    // Prefer this zone, then the nearest node. `prefer: "nearest"` would go by distance alone.
     const rate = await node.functions.call(Rate, "USD", {
       prefer: ({ tags, estimatedRttMs = 0 }) =>
         tags.has(`zone=${zone}`) ? 0 : 1_000 + estimatedRttMs,

@@ -2,7 +2,7 @@
 import { createNode } from "mosaik";
 
 const [cron = "0 3 * * *", ...seeds] = process.argv.slice(2);
-// The three founders start together. From then on, two of them must be running.
+// The first start needs all three processes. After that, any two are enough.
 const node = await createNode({ network: "nightly", seeds, data: "memory", founders: 3 });
 console.log(`now run in two other terminals: node nightly.mts "${cron}" ${node.invite()}`);
 

@@ -17,7 +17,7 @@ const OrderBook = defineMachine("order-book", {
         let left = order.amount;
         const matching = waiting
           .filter(({ side, price }) => side !== order.side && sign * (order.price - price) >= 0)
-          .sort((one, other) => sign * (one.price - other.price)); // the best price first
+          .sort((a, b) => sign * (a.price - b.price)); // the best price first
         for (const offer of matching) {
           const amount = Math.min(left, offer.amount);
           if (amount > 0) trades.push({ amount, price: offer.price });

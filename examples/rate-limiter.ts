@@ -4,7 +4,7 @@ import { z } from "zod";
 
 const Requests = defineMap("requests", { schema: z.number() });
 const seeds = process.argv.slice(2);
-const data = seeds.length === 0 ? "memory" : false; // the first server keeps the counters
+const data = seeds.length === 0 ? "memory" : false; // the first server is the data node
 const node = await createNode({ network: "limiter", seeds, data });
 const requests = await node.open(Requests);
 

@@ -11,7 +11,7 @@ const [role = "shop", ...seeds] = process.argv.slice(2);
 const node = await createNode({ network: "orders", tags: [role], seeds });
 
 if (role === "packer") {
-  // Start as many as you need, and kill one in the middle of an order: another packs it.
+  // Start several workers. If you kill one in the middle of an order, another packs that order.
   node.streams.work(
     Orders,
     async ({ number, customer }) => {

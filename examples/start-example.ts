@@ -2,7 +2,7 @@ import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "n
 
 const running: ChildProcess[] = [];
 
-/** Ends all examples that run. */
+/** Kills all running examples. */
 export function killExamples(): void {
   for (const child of running.splice(0)) child.kill("SIGKILL");
 }
@@ -41,7 +41,7 @@ export function followProcess(child: ChildProcessWithoutNullStreams) {
     ended,
     /** Types a line on the keyboard of the process. */
     type: (line: string) => void child.stdin.write(`${line}\n`),
-    /** Ends the process without notice. */
+    /** Kills the process with SIGKILL. */
     kill: () => void child.kill("SIGKILL"),
     said: (pattern: RegExp): Promise<RegExpExecArray> =>
       new Promise((resolve, reject) => {

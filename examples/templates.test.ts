@@ -7,7 +7,7 @@ import { type Template, templateOf, tutorialNames } from "../packages/cli/src/in
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..");
-// inside the package, so that what the templates need resolves; git ignores the folder
+// This folder is inside the package, so that the templates' imports resolve. Git ignores it.
 const generated = join(import.meta.dirname, "generated");
 const names: readonly Template[] = ["stream", "group", "collection", "browser", ...tutorialNames];
 

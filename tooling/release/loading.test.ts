@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { freePort } from "@mosaik/testing/processes";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { checkRoutes, checkShutdown, startProgram } from "../../examples/users-api.ts";
 import { pnpm, run } from "./src/run.ts";
 import { packAll } from "./src/tarball.ts";
 import { publishedPackages, withNeeds } from "./src/workspace.ts";
@@ -154,13 +155,41 @@ describe("in a route handler of Next.js", () => {
       expect(await askServer(cwd, [next, "start", "--hostname", "127.0.0.1"])).toBe(expected);
     },
   );
+
+  it("runs the application of the guide, with its worker", { timeout }, async () => {
+    const [port, seed] = [await freePort(), `127.0.0.1:${await freePort()}`];
+    const url = `http://127.0.0.1:${port}`;
+    const production = { NEXT_TELEMETRY_DISABLED: "1", NODE_ENV: "production" };
+    await run(next, ["build"], { cwd, env: production });
+    const dataNode = { MOSAIK_DATA: "memory", MOSAIK_LISTEN: seed, MOSAIK_MDNS: "false" };
+    const worker = startProgram(["worker.mts"], dataNode, cwd);
+    const client = { ...production, PORT: String(port), MOSAIK_SEED: seed };
+    const server = startProgram([next, "start", "--hostname", "127.0.0.1"], client, cwd);
+    await checkRoutes(url, server, worker);
+    await checkShutdown(url, server);
+  });
 });
 
-it("compiles and runs in a controller of NestJS", { timeout }, async () => {
-  const nest = ["@nestjs/common@12.7.2", "@nestjs/core@12.7.0", "@nestjs/platform-express@12.6.3"];
-  const cwd = await install("nest", [...nest, "reflect-metadata@0.2.2", "rxjs@7.8.2", ...types]);
-  await run(command(cwd, "tsc"), [], { cwd }); // which is what `nest build` runs
-  expect(await askServer(cwd, ["dist/main.js"])).toBe(expected);
+describe("in NestJS", () => {
+  let cwd = "";
+  beforeAll(async () => {
+    const nest = ["@nestjs/common@12.7.2", "@nestjs/core@12.7.0", "@nestjs/platform-express@12.6.3"];
+    cwd = await install("nest", [...nest, "reflect-metadata@0.2.2", "rxjs@7.8.2", ...types]);
+    await run(command(cwd, "tsc"), [], { cwd }); // which is what `nest build` runs
+  }, timeout);
+
+  it("runs in a controller", { timeout }, async () => {
+    expect(await askServer(cwd, ["dist/main.js"])).toBe(expected);
+  });
+
+  it("runs the application of the guide", { timeout }, async () => {
+    const port = await freePort();
+    const url = `http://127.0.0.1:${port}`;
+    const variables = { PORT: String(port), MOSAIK_DATA: "memory", MOSAIK_MDNS: "false" };
+    const server = startProgram(["dist/src/main.js"], variables, cwd);
+    await checkRoutes(url, server);
+    await checkShutdown(url, server);
+  });
 });
 
 it("runs in jest, with the flag that jest needs for every ES module", { timeout }, async () => {

@@ -50,7 +50,6 @@ const texts: Readonly<Record<string, TestText>> = {
   assert.equal(await (await other.open(ShoppingList)).has("milk"), true);`,
   ],
   "http-api": ["a worker on another node runs the job", "", jobs],
-  "http-api-fastify": ["a worker on another node runs the job", "", jobs],
   "job-queue": ["a worker on another node runs the job", "", jobs],
   leaderboard: [
     "the best score is the first",

@@ -25,11 +25,10 @@ interface Promised {
 
 const promised: Readonly<Record<string, Promised>> = {
   start: { last: /sent to user3@/ },
-  chat: { readyAt: /now others read/, types: "hello", first: /: hello\n/ },
+  chat: { readyAt: /you are in the room/, types: "hello", first: /: hello\n/ },
   documents: { readyAt: /others join/, types: "milk", first: /the last one: milk\n/ },
   home: { readyAt: /to buy: /, types: "milk", first: /to buy: milk\n/ },
   "http-api": { last: /the report for May\n/ },
-  "http-api-fastify": { last: /the report for May\n/ },
   "job-queue": { first: /the report for March/ },
   leaderboard: { first: /^ann 120$/m },
   "live-configuration": { first: /the log level is debug\n/ },
@@ -41,7 +40,7 @@ const promised: Readonly<Record<string, Promised>> = {
     first: /lamp: refunded/,
   },
   "page-calls": { first: /open http/ },
-  presence: { first: /present: NAME\n/ },
+  presence: { first: /NAME is available\n/ },
   "rate-limiter": { last: /request 3 of ann: refused\n/ },
   telemetry: { last: /Z \*+ [\d.]+\n/ },
 };
