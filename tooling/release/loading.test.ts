@@ -173,7 +173,11 @@ describe("in a route handler of Next.js", () => {
 describe("in NestJS", () => {
   let cwd = "";
   beforeAll(async () => {
-    const nest = ["@nestjs/common@12.7.2", "@nestjs/core@12.7.0", "@nestjs/platform-express@12.6.3"];
+    const nest = [
+      "@nestjs/common@12.7.2",
+      "@nestjs/core@12.7.0",
+      "@nestjs/platform-express@12.6.3",
+    ];
     cwd = await install("nest", [...nest, "reflect-metadata@0.2.2", "rxjs@7.8.2", ...types]);
     await run(command(cwd, "tsc"), [], { cwd }); // which is what `nest build` runs
   }, timeout);

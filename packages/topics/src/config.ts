@@ -6,19 +6,25 @@ const mib = 1024 * kib;
 /** Timings and limits of the topics service. */
 export interface TopicsTuning {
   /**
-   * How long `subscribe()` waits for a publisher that does not answer, and the first messages of a publisher for a
-   * subscriber, in milliseconds. The first use of a topic may wait this long once more, for the peers that it asks who
-   * else uses the topic. Default: 2,000.
+   * How long `subscribe()` waits for a publisher that does not answer, and how long a publisher's
+   * first messages wait for such a subscriber, in milliseconds. The first use of a topic may wait
+   * this long once more, to learn which other nodes use the topic. Default: 2,000.
    */
   readonly peerWaitMs?: number | undefined;
   /**
-   * How long each of these waits may last instead while the first link to a peer is still being set up, and nothing
-   * shows that the peer is paused, dead or out of reach, in milliseconds. Default: 15,000.
+   * Replaces `peerWaitMs` while the first link to a peer is still being set up, unless that peer
+   * appears to be paused, dead or unreachable. In milliseconds. Default: 15,000.
    */
   readonly connectWaitMs?: number | undefined;
-  /** How many bytes may wait at this node for one subscribing node of one topic. Default: 32 MiB. */
+  /**
+   * How many bytes this node queues for each subscribing node of each topic. Further messages for
+   * that node are dropped. Default: 32 MiB.
+   */
   readonly queueBytes?: number | undefined;
-  /** How many bytes may wait in the buffers of all subscriptions of this node together. Default: 128 MiB. */
+  /**
+   * The maximum total size of the buffers of all subscriptions on this node, in bytes. Beyond it,
+   * the largest buffers drop their oldest messages. Default: 128 MiB.
+   */
   readonly totalBufferBytes?: number | undefined;
 }
 

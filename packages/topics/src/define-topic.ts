@@ -37,7 +37,10 @@ export interface TopicDefinition<Value, Input = Value> extends TopicIdentity, To
 
 /** Options of {@link defineTopic}. */
 export interface TopicOptions<Value, Input = Value> {
-  /** A schema of any Standard Schema library. It validates values on both sides; a transform is applied once. */
+  /**
+   * A schema from any Standard Schema library, such as Zod. Both the publisher and the subscribers
+   * validate each value, and a transform is applied once. Default: no validation.
+   */
   readonly schema?: SchemaOption<Value, Input>;
   /** The encoding of the values. Default: superjson. */
   readonly codec?: Codec<Value> | Codec<NoInfer<Input>>;
@@ -48,15 +51,13 @@ export interface TopicOptions<Value, Input = Value> {
 const topicOptions: OptionNames<TopicOptions<never>> = { schema: true, codec: true, allow: true };
 
 /**
- * Defines a topic: a family of subjects, such as one for each room, whose messages have the same type. It starts
- * nothing; publishers and subscribers import the same definition.
+ * Defines a pub/sub topic. A topic has any number of subjects, such as one for each chat room,
+ * whose messages all have the same type. Defining a topic starts nothing. Import the same
+ * definition in publishers and subscribers.
  *
  * @throws `RangeError` if the name is empty, is longer than 128 characters, or contains `/` or `*`.
  * @example
  * ```ts
- * import { defineTopic } from "@mosaik/topics";
- * import { z } from "zod";
- *
  * export const Chat = defineTopic("chat", {
  *   schema: z.object({ from: z.string(), text: z.string() }),
  * });

@@ -1,3 +1,12 @@
+/**
+ * Pub/sub and presence, without a broker or a data node.
+ *
+ * Describe a topic with {@link defineTopic}, and publish and subscribe through `node.topics`
+ * ({@link Topics}). To track who is online, use {@link definePresence} and `node.presence`
+ * ({@link Presence}). Neither service stores anything.
+ *
+ * @module
+ */
 export type { TopicsOptions, TopicsTuning } from "./config.ts";
 export { defineTopic, type TopicDefinition, type TopicOptions } from "./define-topic.ts";
 export {

@@ -60,7 +60,7 @@ export function topics(
   };
 }
 
-/** The topics service of a node. */
+/** Publishes messages to topics and subscribes to them (pub/sub). It is `node.topics`. */
 export class Topics implements Service {
   /** For the presence service. */
   readonly [exchange]: Exchange;
@@ -76,23 +76,21 @@ export class Topics implements Service {
   }
 
   /**
-   * Publishes a value to everyone who subscribes to its subject now, on this node and on others. Messages are not
-   * stored. Those of one node and topic keep their order, and arrive at most once.
+   * Publishes a value to the current subscribers of a subject, on this node and on other nodes.
+   * Messages are not stored. The messages that one node publishes to one topic arrive in order, and
+   * at most once.
    *
-   * Resolves when the message is queued. Await it in a loop: it then waits for nodes that are merely busy, so that they
-   * miss nothing. It never waits for a slow subscription, and for a stalled node only about a second. Close the node
-   * before the process exits, or messages that are still queued are lost.
+   * Resolves when the message is queued, not when it has arrived. Await it in a loop for
+   * backpressure: it then waits for busy nodes, so that they miss nothing. It never waits for a
+   * slow subscription, and waits only about a second for a stalled node. Close the node before the
+   * process exits, or the queued messages are lost.
    *
    * @param subject - Tokens separated by dots, such as `room.42`, without wildcards or whitespace.
-   * @throws `RangeError` if the subject is not valid; `INVALID_VALUE`; `TOO_LARGE` above 4 MiB; `CLOSED`. Nothing was
-   * published then.
+   * @throws `RangeError` if the subject is invalid, `INVALID_VALUE` if the value does not match the
+   * schema, `TOO_LARGE` if it exceeds 4 MiB, and `CLOSED` if the node is closed. In each case
+   * nothing was published.
    * @example
    * ```ts
-   * import { createNode, defineTopic } from "mosaik";
-   * import { z } from "zod";
-   *
-   * const Chat = defineTopic("chat", { schema: z.object({ text: z.string() }) });
-   * await using node = await createNode({ network: "chat-example" });
    * await node.topics.publish(Chat, "room.42", { text: "hello" });
    * ```
    */
@@ -115,24 +113,22 @@ export class Topics implements Service {
   }
 
   /**
-   * Subscribes to the subjects that match a pattern. Once this has resolved, whatever any connected node publishes
-   * arrives, or the subscription is told that it has missed messages. A publisher that does not answer is waited for
-   * 2 seconds, or up to 15 seconds while the first link to it is still being set up.
+   * Subscribes to the subjects that match a pattern. Once this has resolved, the subscription
+   * receives everything that a connected node publishes, or is told that it has missed messages.
+   * The call waits 2 seconds for a publisher that does not answer, or up to 15 seconds while the
+   * first link to that publisher is being set up.
    *
-   * @param pattern - A subject in which `*` stands for any one token, and a final `>` for one or more tokens.
-   * @throws `RangeError` if the pattern is not valid; `CLOSED`; the reason of `signal` if it aborts first.
+   * @param pattern - A subject in which `*` matches one token, and a final `>` matches one or more
+   * tokens.
+   * @throws `RangeError` if the pattern is invalid, `CLOSED` if the node is closed, and the reason
+   * of `signal` if it aborts first.
    * @example
    * ```ts
-   * import { createNode, defineTopic } from "mosaik";
-   * import { z } from "zod";
-   *
-   * const Chat = defineTopic("chat", { schema: z.object({ text: z.string() }) });
-   * await using node = await createNode({ network: "chat-example" });
    * const rooms = await node.topics.subscribe(Chat, "room.*");
    * await node.topics.publish(Chat, "room.42", { text: "hello" });
    * for await (const { subject, value } of rooms) {
    *   console.log(subject, value.text); // room.42 hello
-   *   break;
+   *   break; // leaving the loop closes the subscription
    * }
    * ```
    */

@@ -11,14 +11,15 @@ import { type Count, type Counters, defineCounters } from "./counters.ts";
 /** Options of {@link RateLimitStore}. */
 export interface RateLimitStoreOptions {
   /**
-   * The name of the map that holds the counters. Limiters with the same name and the same `windowMs` count together,
-   * so give each limiter of an application its own name. The node logs a warning if two without a name count together.
-   * Default: `"rate-limits"`.
+   * The name of the map that holds the counters. Limiters with the same name and the same
+   * `windowMs` share their counters, so give each limiter of an application its own name. The node
+   * logs a warning if two unnamed stores share their counters. Default: `"rate-limits"`.
    */
   readonly name?: string | undefined;
   /**
-   * The most counters or bytes in the map, such as `{ entries: 100_000, whenFull: "evict" }`. This is not the limit of
-   * requests, which is an option of `rateLimit()`. Default: only the quota of the key space.
+   * The maximum number of counters or bytes in the map, such as
+   * `{ entries: 100_000, whenFull: "evict" }`. This is not the request limit, which is an option of
+   * `rateLimit()`. Default: only the quota of the key space applies.
    */
   readonly limit?: CacheLimitOptions | undefined;
   /**
@@ -67,7 +68,11 @@ export class RateLimitStore implements Store {
   readonly #isNamed: boolean;
   #windowMs: number | undefined;
 
-  /** It contacts no data node before the first request. @throws `TypeError` or `RangeError` for an invalid option. */
+  /**
+   * Creates the store. It does not contact the data nodes until the first request.
+   *
+   * @throws `TypeError` or `RangeError` if an option is invalid.
+   */
   constructor(node: StoreNode, options: RateLimitStoreOptions = {}) {
     checkOptions("new RateLimitStore()", options, optionNames);
     const { name = defaultNames.rateLimits, limit, timeoutMs } = options;
@@ -78,7 +83,11 @@ export class RateLimitStore implements Store {
     this.prefix = `${name}:`;
   }
 
-  /** Takes the length of the window. `rateLimit()` calls this. @throws `RangeError` unless it is positive. */
+  /**
+   * Sets the length of the window. `rateLimit()` calls this.
+   *
+   * @throws `RangeError` if `windowMs` is not positive.
+   */
   init({ windowMs }: Pick<Options, "windowMs">): void {
     if (!(windowMs > 0)) {
       throw new RangeError(`windowMs must be a positive number of milliseconds, got ${windowMs}`);
@@ -94,12 +103,18 @@ export class RateLimitStore implements Store {
     );
   }
 
-  /** Takes a request back, for `skipSuccessfulRequests` and `skipFailedRequests`. A count never falls below 0. */
+  /**
+   * Subtracts a request from a client's count, for `skipSuccessfulRequests` and
+   * `skipFailedRequests`. A count never falls below 0.
+   */
   async decrement(key: string): Promise<void> {
     await this.#use((counters, wait) => counters.subtract(this.#keyOf(key), wait));
   }
 
-  /** A client's count and the end of its window, or `undefined` if it has no current window. */
+  /**
+   * Returns a client's count and the end of its window, or `undefined` if the client has no current
+   * window.
+   */
   async get(key: string): Promise<ClientRateLimitInfo | undefined> {
     const count = await this.#use((counters, wait) => counters.read(this.#keyOf(key), wait));
     return count && infoOf(count);

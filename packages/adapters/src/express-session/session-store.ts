@@ -30,7 +30,10 @@ export interface SessionStoreOptions {
    * than its cookie. With 0, every request writes. Default: one minute.
    */
   readonly touchAfterMs?: number | undefined;
-  /** The most sessions or bytes, such as `{ bytes: 100e6 }`. Default: only the quota of the key space. */
+  /**
+   * The maximum number of sessions or bytes, such as `{ bytes: 100e6 }`. Default: only the quota of
+   * the key space applies.
+   */
   readonly limit?: CacheLimitOptions | undefined;
 }
 
@@ -78,7 +81,11 @@ export class SessionStore extends expressSession.Store {
   /** The touches that are under way, by session id. A page that loads fifty resources at once needs only one. */
   readonly #touches = new Map<string, { readonly ttlMs: number; readonly done: Promise<void> }>();
 
-  /** It contacts no data node before the first request. @throws `TypeError` or `RangeError` for an invalid option. */
+  /**
+   * Creates the store. It does not contact the data nodes until the first request.
+   *
+   * @throws `TypeError` or `RangeError` if an option is invalid.
+   */
   constructor(node: StoreNode, options: SessionStoreOptions = {}) {
     super();
     checkOptions("new SessionStore()", options, optionNames);
@@ -113,8 +120,8 @@ export class SessionStore extends expressSession.Store {
   }
 
   /**
-   * Moves the expiry of a session to that of its cookie, if they differ by `touchAfterMs`. It never changes the data of
-   * a session, and never brings back a session that was destroyed.
+   * Renews a session until its cookie expires, if that moves its expiry by at least `touchAfterMs`.
+   * It never changes the data of a session, and never brings back a session that was destroyed.
    */
   override touch(id: string, session: StorableSession, callback?: Callback): void {
     this.#answer(callback, async () => {

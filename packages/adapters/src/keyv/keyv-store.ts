@@ -20,9 +20,10 @@ export interface KeyvStoreOptions {
   /** The name of the map that holds the entries of all namespaces. Default: `"keyv"`. */
   readonly name?: string | undefined;
   /**
-   * The most entries or bytes. Give a cache a limit such as `{ bytes: 50e6, whenFull: "evict" }`, so that it cannot fill
-   * the key space. It applies to all stores with the same `name`, so it needs a `name`, and those stores need the same
-   * limit. Default: only the quota of the key space.
+   * The maximum number of entries or bytes. Give a cache a limit such as
+   * `{ bytes: 50e6, whenFull: "evict" }`, so that it cannot fill the key space. A limit requires a
+   * `name`, and all stores with that name need the same limit. Default: only the quota of the key
+   * space applies.
    */
   readonly limit?: CacheLimitOptions | undefined;
   /**
@@ -75,7 +76,11 @@ export class KeyvStore {
   readonly #log: Logger;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** It contacts no data node before its first use. @throws `TypeError` or `RangeError` for an invalid option. */
+  /**
+   * Creates the store. It does not contact the data nodes until its first use.
+   *
+   * @throws `TypeError` or `RangeError` if an option is invalid.
+   */
   constructor(node: StoreNode, options: KeyvStoreOptions = {}) {
     checkOptions("new KeyvStore()", options, optionNames);
     const { name = defaultNames.keyv, limit, timeoutMs } = options;
@@ -94,24 +99,24 @@ export class KeyvStore {
     this.#log = log.child("keyv");
   }
 
-  /** The text that Keyv has stored under a key, or `undefined`. */
+  /** Returns the serialized value of a key, or `undefined` if it has none. */
   async get(key: string): Promise<string | undefined> {
     return this.#use(async (entries, wait) => textOf(await entries.get(this.#keyOf(key), wait)));
   }
 
-  /** The texts of several keys, in the same order. */
+  /** Returns the serialized values of several keys, in the order of the keys. */
   async getMany(keys: string[]): Promise<(string | undefined)[]> {
     return this.#use(async (entries, wait) =>
       (await entries.getMany(this.#keysOf(keys), wait)).map(textOf),
     );
   }
 
-  /** Whether a key has a value. */
+  /** Returns true if a key has a value. */
   async has(key: string): Promise<boolean> {
     return this.#use((entries, wait) => entries.has(this.#keyOf(key), wait));
   }
 
-  /** Whether each of several keys has a value. */
+  /** Returns for each key whether it has a value. */
   async hasMany(keys: string[]): Promise<boolean[]> {
     return Promise.all(keys.map((key) => this.has(key)));
   }
@@ -143,7 +148,7 @@ export class KeyvStore {
     return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
   }
 
-  /** Deletes an entry, and returns whether there was one. */
+  /** Deletes an entry, and returns whether it existed. */
   async delete(key: string): Promise<boolean> {
     return this.#use((entries, wait) => entries.delete(this.#keyOf(key), wait));
   }

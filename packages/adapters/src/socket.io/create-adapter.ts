@@ -7,7 +7,10 @@ import { MosaikAdapter } from "./adapter.ts";
 import { Cluster, defineAdapterTopic } from "./cluster.ts";
 import { requestTimeoutMsDefault } from "./config.ts";
 
-/** What the Socket.IO adapter needs of a node. Every node of `createNode` has it, and none has to be a data node. */
+/**
+ * The parts of a node that the Socket.IO adapter uses. Any node from `createNode` works, and the
+ * network needs no data node.
+ */
 export interface SocketIoNode {
   readonly peer: PeerId;
   readonly discovery: Discovery;

@@ -35,15 +35,13 @@ const presenceOptions: OptionNames<PresenceOptions<never>> = {
 };
 
 /**
- * Defines a kind of presence, such as the users who are online, with the type of their metadata. It starts nothing; all
- * nodes import the same definition. A topic with the same name is unrelated.
+ * Defines a kind of presence, such as the users who are online, and the type of its metadata.
+ * Defining it starts nothing. Import the same definition on all nodes. A topic with the same name
+ * is unrelated.
  *
  * @throws `RangeError` if the name is empty, is longer than 128 characters, or contains `/` or `*`.
  * @example
  * ```ts
- * import { definePresence } from "@mosaik/topics";
- * import { z } from "zod";
- *
  * export const Online = definePresence("online", {
  *   schema: z.object({ name: z.string(), typing: z.boolean() }),
  * });

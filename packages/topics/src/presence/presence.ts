@@ -2,7 +2,10 @@ import type { PeerId } from "@mosaik/primitives";
 import type { Service } from "@mosaik/transport";
 import type { PresenceDefinition } from "./define-presence.ts";
 
-/** One presence of a key under a subject, such as one browser tab of a user in a room. */
+/**
+ * An entry that shows a key as present under a subject, such as one browser tab of a user in a
+ * room.
+ */
 export interface PresenceEntry<Metadata> {
   /** Identifies this entry in the whole network. It stays the same across updates, and is never used again. */
   readonly id: string;
@@ -24,18 +27,25 @@ export type PresenceEvent<Metadata> =
     }
   | { readonly kind: "leave"; readonly entry: PresenceEntry<Metadata> };
 
-/** An entry that this node tracks. It lasts until it is closed, or until this run of the node ends. */
+/**
+ * An entry that this node tracks. It lasts until you close it, or until the node closes or crashes.
+ */
 export interface TrackedEntry<Input> extends AsyncDisposable {
   /** The id that lists and watches show for this entry. */
   readonly id: string;
   readonly subject: string;
   readonly key: string;
   /**
-   * Replaces the metadata. Resolves when the change is queued for the watching nodes. Metadata that has not changed
-   * causes no event.
+   * Replaces the metadata. Resolves when the change is queued for the watching nodes. If the
+   * metadata has not changed, watchers get no event.
    *
-   * @throws `INVALID_VALUE` or `TOO_LARGE`, as `track` does: the entry keeps its metadata. `CLOSED` if the entry or the
-   * node is closed.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` as in {@link Presence.track}, in which case the entry
+   * keeps its metadata. `CLOSED` if the entry or the node is closed.
+   * @example
+   * ```ts
+   * const entry = await node.presence.track(Online, "room.42", "ann", { typing: false });
+   * await entry.update({ typing: true });
+   * ```
    */
   update(metadata: Input): Promise<void>;
   /** Removes the entry, so that watchers get a `leave`. Idempotent, and never rejects. */
@@ -71,25 +81,19 @@ export interface PresenceReadOptions {
 /** Tracks who is online, and where. It is `node.presence`. */
 export interface Presence extends Service {
   /**
-   * Makes a key present under a subject, until the entry is closed or this node ends. Once this has resolved, `list`
-   * shows the entry on every connected node.
+   * Adds an entry for a key under a subject. The entry lasts until you close it or this node stops.
+   * Once the call has resolved, `list` shows the entry on every connected node.
    *
-   * @param subject - Tokens with dots between them, such as `room.42`, without wildcards.
+   * @param subject - Tokens separated by dots, such as `room.42`, without wildcards.
    * @param key - Any text of 1 to 1,024 characters, such as the id of a user.
-   * @throws `TypeError` or `RangeError` if the subject or the key is not valid. `INVALID_VALUE` if the metadata does not
-   * fit the schema. `TOO_LARGE` if it has more than 16 KiB, or if this node's entries of the definition would exceed
-   * 16 MiB. `CLOSED` if the node is closed.
+   * @throws `TypeError` or `RangeError` if the subject or the key is invalid. `INVALID_VALUE` if
+   * the metadata does not match the schema. `TOO_LARGE` if the metadata exceeds 16 KiB, or if this
+   * node's entries for the definition would exceed 16 MiB. `CLOSED` if the node is closed.
    * @example
    * ```ts
-   * import { definePresence } from "mosaik";
-   * import { createTestNode } from "mosaik/testing";
-   * import { z } from "zod";
-   *
-   * const Online = definePresence("online", { schema: z.object({ typing: z.boolean() }) });
-   * await using node = await createTestNode();
-   *
    * const entry = await node.presence.track(Online, "room.42", "ann", { typing: false });
-   * await entry.update({ typing: true });
+   *
+   * // When Ann disconnects:
    * await entry.close();
    * ```
    */
@@ -100,27 +104,22 @@ export interface Presence extends Service {
     metadata: NoInfer<Input>,
   ): Promise<TrackedEntry<Input>>;
   /**
-   * Lists the entries of all connected nodes whose subjects match a pattern, in no particular order. It takes one round
-   * trip to the nodes that track entries. A node that has not answered after `tuning.topics.peerWaitMs`, by default
-   * 2 seconds, is not waited for, so its entries may be absent. So are those of a node that refuses this one, which is
-   * logged as a warning. A node to which the first link is still being set up is waited for up to 15 seconds.
+   * Lists the entries whose subjects match a pattern, from all connected nodes and in no particular
+   * order. This takes one round trip to the nodes that track entries.
    *
-   * @param pattern - A subject, in which `*` matches one token and a final `>` matches one or more.
-   * @throws `TypeError` or `RangeError` if the pattern is not valid. `CLOSED`
-   * if the node is closed. The reason of `signal` when it aborts.
+   * The result may lack the entries of a node that has not answered within
+   * `tuning.topics.peerWaitMs` (2 seconds by default, or up to 15 seconds while the first link to
+   * that node is being set up). It also lacks the entries of a node that denies this node access,
+   * which is logged as a warning.
+   *
+   * @param pattern - A subject in which `*` matches one token, and a final `>` matches one or more
+   * tokens.
+   * @throws `TypeError` or `RangeError` if the pattern is invalid. `CLOSED` if the node is closed.
+   * The reason of `signal` if it aborts.
    * @example
    * ```ts
-   * import { definePresence } from "mosaik";
-   * import { createTestNode } from "mosaik/testing";
-   * import { z } from "zod";
-   *
-   * const Online = definePresence("online", { schema: z.object({ device: z.string() }) });
-   * await using node = await createTestNode();
-   * await node.presence.track(Online, "room.42", "ann", { device: "phone" });
-   * await node.presence.track(Online, "room.42", "ann", { device: "laptop" });
-   *
    * const entries = await node.presence.list(Online, "room.42");
-   * console.log(new Set(entries.map(({ key }) => key)).size); // 1 user, on 2 devices
+   * const users = new Set(entries.map(({ key }) => key)); // a user may have several entries
    * ```
    */
   list<Metadata, Input>(
@@ -129,17 +128,12 @@ export interface Presence extends Service {
     options?: PresenceReadOptions,
   ): Promise<PresenceEntry<Metadata>[]>;
   /**
-   * Follows the entries whose subjects match a pattern. Resolves when the present entries have arrived, as `list` does.
+   * Watches the entries whose subjects match a pattern. Resolves when the current entries have
+   * arrived, as `list` does. The watch yields a `join` for each of them, and then every change.
    *
    * @throws The same errors as {@link Presence.list}.
    * @example
    * ```ts
-   * import { definePresence } from "mosaik";
-   * import { createTestNode } from "mosaik/testing";
-   * import { z } from "zod";
-   *
-   * const Online = definePresence("online", { schema: z.object({ typing: z.boolean() }) });
-   * await using node = await createTestNode();
    * await node.presence.track(Online, "room.42", "ann", { typing: false });
    *
    * for await (const { kind, entry } of await node.presence.watch(Online, "room.*")) {

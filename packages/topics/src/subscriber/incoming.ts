@@ -7,7 +7,10 @@ export type LossReason =
   | "buffer-full"
   /** This node, or its connection, was too slow for the publisher, which dropped messages. */
   | "slow-node"
-  /** There was no link to the publisher for a while. It may be that nothing was published for this subscription. */
+  /**
+   * The link to the publisher was down for a while. It may not have published anything for this
+   * subscription in that time.
+   */
   | "disconnected"
   /** The publisher sends nothing for this pattern, because this node has no right to it. */
   | "not-allowed"

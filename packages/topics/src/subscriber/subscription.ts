@@ -20,15 +20,21 @@ export interface TopicMessage<Value> {
 /** Options of `node.topics.subscribe()`. */
 export interface TopicSubscribeOptions<Value> {
   /**
-   * Takes the messages in place of `for await`, without a buffer. It is called synchronously, in each publisher's order
-   * across all subscriptions of the topic on this node. A promise that it returns is not awaited. Errors are logged.
+   * Receives the messages instead of a `for await` loop, without a buffer. It is called
+   * synchronously, and in each publisher's order across all subscriptions to the topic on this
+   * node. A promise that it returns is not awaited, and its errors are logged.
    */
   readonly onMessage?: ((message: TopicMessage<Value>) => unknown) | undefined;
   /** Called when messages were missed, even if no further message follows. Default: the loss is logged as a warning. */
   readonly onMissed?: ((loss: Loss) => unknown) | undefined;
-  /** How many bytes of messages may wait for `for await`. Beyond that, the oldest are dropped. Default: 16 MiB. */
+  /**
+   * The size of the buffer for a `for await` loop, in bytes. If the buffer is full, its oldest
+   * messages are dropped. Default: 16 MiB.
+   */
   readonly bufferBytes?: number | undefined;
-  /** False leaves out the messages that this node publishes. Default: true. */
+  /**
+   * Whether the subscription also receives the messages that this node publishes. Default: true.
+   */
   readonly own?: boolean | undefined;
   /** Closes the subscription when it aborts. */
   readonly signal?: AbortSignal | undefined;
@@ -39,9 +45,12 @@ export interface TopicSubscription<Value>
   extends AsyncIterable<TopicMessage<Value>>,
     AsyncDisposable {
   readonly pattern: string;
-  /** How many messages it has missed in all. A loss of unknown size counts as 1. */
+  /**
+   * The total number of messages that the subscription has missed. A loss of unknown size counts as
+   * 1.
+   */
   readonly missed: number;
-  /** Ends the subscription and its iteration, and discards the messages that wait. Idempotent. */
+  /** Ends the subscription and its loop, and discards its buffered messages. Idempotent. */
   close(): Promise<void>;
 }
 
