@@ -1,5 +1,6 @@
 // server.mts — npm install mosaik zod hono @hono/node-server
-import { serve } from "@hono/node-server";
+import { createServer } from "node:http";
+import { getRequestListener } from "@hono/node-server";
 import { Hono } from "hono";
 import { HTTPException } from "hono/http-exception";
 import { createNode, defineMap, defineQueue, isMosaikError, optionsFromEnv } from "mosaik";
@@ -23,7 +24,7 @@ app.on("GET", ["/healthz", "/readyz"], (c) => health.fetch(c.req.raw));
 
 app.put("/users/:id", async (c) => {
   const id = c.req.param("id");
-  const body = await c.req.json().catch(() => null);
+  const body = await c.req.json<{ email: string }>().catch(() => ({ email: "" }));
   await users.set(id, body); // the schema validates the body
   await mails.add({ to: body.email }, { id: `welcome:${id}` });
   return c.body(null, 204);
@@ -44,4 +45,5 @@ app.onError((error, c) => {
 });
 
 const { PORT = "3000" } = process.env;
-drainOnClose(node, serve({ fetch: app.fetch, port: Number(PORT) }));
+const server = createServer(getRequestListener(app.fetch));
+drainOnClose(node, server.listen(Number(PORT)));
