@@ -25,7 +25,7 @@ class MosaikFilter extends BaseExceptionFilter {
 class AppModule {}
 
 async function bootstrap() {
-  const app = await NestFactory.create(AppModule);
+  const app = await NestFactory.create(AppModule, { return503OnClosing: true });
   app.enableShutdownHooks();
   await app.listen(process.env.PORT ?? 3000);
 }
