@@ -9,7 +9,9 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const version = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(0xffff));
 const name = v.pipe(v.string(), v.minLength(1), v.maxLength(160));
 const text = v.pipe(v.string(), v.maxLength(512));
-const plain = v.custom<Plain>(() => true); // what CBOR gives is plain; the section's schema checks it
+// Whatever CBOR decodes is plain, and the section's schema checks the rest. The input is typed as
+// `unknown` because TypeScript 7.1 rejects `v.optional` of a recursive input type in our declarations.
+const plain: v.GenericSchema<unknown, Plain> = v.custom<Plain>(() => true);
 const listed = v.pipe(
   v.array(v.object({ name, version })),
   v.maxLength(diagnosticsLimits.sectionsMax),
