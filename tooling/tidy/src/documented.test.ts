@@ -20,6 +20,16 @@ describe("documented", () => {
     }
   });
 
+  it("finds public methods that have no doc comment", () => {
+    const within = (head: string, member: string) =>
+      broken(`/** A. */\nexport ${head} {\n${member}\n}`);
+    expect(within("class a", "run() {}")).toEqual([`${folder}/a.ts:3`]);
+    expect(within("interface a", "run(): void;")).toEqual([`${folder}/a.ts:3`]);
+    expect(within("interface a", "/** Runs. */\nrun(): void;\nrun(x: 1): void;")).toEqual([]);
+    expect(within("class a", "#run() {}\nprotected stop() {}\n[Symbol.dispose]() {}")).toEqual([]);
+    expect(within("class a implements b", "run() {}")).toEqual([]);
+  });
+
   it("follows exports through files, stars and other names", () => {
     const files = {
       [`${folder}/index.ts`]: 'export * from "./b.ts";',

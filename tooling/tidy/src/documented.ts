@@ -11,7 +11,7 @@ import type { Rule, Violation } from "./violation.ts";
 const rule = "documented";
 const fix = "say in a doc comment what it does: units, limits, order, codes that it throws";
 
-/** Whatever a package exports has a doc comment where it is declared. */
+/** Every export of a package, and every public method of an export, has a doc comment where it is declared. */
 export const documented: Rule = (repository) => {
   const found = new Map<string, Violation>();
   for (const own of repository.packages.values()) {
@@ -52,7 +52,9 @@ function checkExports(
       const declared = exportedNames(statement).filter(
         (name) => names === undefined || names.has(name),
       );
-      if (declared.length === 0 || hasDocComment(module.ast, statement)) continue;
+      if (declared.length === 0) continue;
+      found.push(...checkMethods(module, statement));
+      if (hasDocComment(module.ast, statement)) continue;
       if (isLaterOverload(module.ast, statement)) continue;
       const line = lineOf(module.ast, statement);
       const problem = `'${declared.join("', '")}' is exported and not documented`;
@@ -60,6 +62,28 @@ function checkExports(
     }
   }
   return found;
+}
+
+/** The public methods of a class or an interface that have no doc comment on any of their signatures. */
+function checkMethods({ ast, path }: SourceModule, statement: ts.Statement): Violation[] {
+  if (!ts.isClassDeclaration(statement) && !ts.isInterfaceDeclaration(statement)) return [];
+  // The methods of such a class are documented on its interface.
+  if (statement.heritageClauses?.some(({ token }) => token === ts.SyntaxKind.ImplementsKeyword))
+    return [];
+  const members: readonly ts.NamedDeclaration[] = statement.members;
+  const overloads = Map.groupBy(members.filter(isPublicMethod), ({ name }) => name?.getText());
+  return [...overloads].flatMap(([name, signatures]) => {
+    if (signatures.some((signature) => hasDocComment(ast, signature))) return [];
+    const problem = `'${statement.name?.text}.${name}' is public and not documented`;
+    return [{ rule, file: path, line: lineOf(ast, signatures[0] ?? statement), problem, fix }];
+  });
+}
+
+/** Methods with computed names, such as `[Symbol.asyncDispose]`, do not count: the language defines them. */
+function isPublicMethod(member: ts.NamedDeclaration): boolean {
+  if (!ts.isMethodDeclaration(member) && !ts.isMethodSignature(member)) return false;
+  const hidden = ts.ModifierFlags.NonPublicAccessibilityModifier | ts.ModifierFlags.Override;
+  return ts.isIdentifier(member.name) && (ts.getCombinedModifierFlags(member) & hidden) === 0;
 }
 
 function followExport(
@@ -81,8 +105,8 @@ function followExport(
   return checkExports(repository, target, taken, seen);
 }
 
-function hasDocComment(ast: ts.SourceFile, statement: ts.Statement): boolean {
-  const comments = ts.getLeadingCommentRanges(ast.text, statement.getFullStart()) ?? [];
+function hasDocComment(ast: ts.SourceFile, node: ts.Node): boolean {
+  const comments = ts.getLeadingCommentRanges(ast.text, node.getFullStart()) ?? [];
   return comments.some(({ pos }) => ast.text.startsWith("/**", pos));
 }
 
