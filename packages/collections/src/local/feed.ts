@@ -297,6 +297,7 @@ function commitsOf(changes: readonly Change[]): Commit[] {
  * begins. Leaving the loop or disposing of the iterator ends the subscription.
  */
 export interface ChangeStream<Item> extends AsyncIterableIterator<Item>, Disposable {
+  /** Ends the subscription. A `for await` loop calls this when you leave it. */
   return(): Promise<IteratorResult<Item>>;
 }
 
