@@ -463,8 +463,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Makes a delayed job due now. This ends its initial delay, or the backoff before its next
    * attempt. In a workflow, it also ends the backoff of failed steps, but never a sleep or a wait.
+   * A sleeping workflow resumes, so it gets past a wait that a new release has removed.
    *
-   * @returns False if the job is not delayed, and has no step that waits for its next attempt.
+   * @returns False if the job is neither delayed nor sleeping, and has no step that waits for its next attempt.
    * @example
    * ```ts
    * await mails.add({ to }, { id: "reminder:ann", delayMs: 86_400_000 });

@@ -505,3 +505,15 @@ describe("a journal", () => {
       expect(await entries()).toBeLessThanOrEqual(5);
     }));
 });
+
+it("a job that sleeps in a wait which a later release has removed goes on when it is promoted", () =>
+  withQueue({}, async (queue, cluster) => {
+    const old = queue.work((_, run) => run.sleep("long", 1e9));
+    const job = await queue.add(1);
+    await untilState(queue, cluster, job.id, "sleeping");
+    await old.close();
+    queue.work(() => "done");
+    expect(await queue.promote(job.id)).toBe(true);
+    await cluster.sleep(1_000);
+    expect(await queue.get(job.id)).toMatchObject({ state: "completed", attempt: 1 });
+  }));

@@ -27,8 +27,8 @@ export const mutants: readonly Mutant<Plan>[] = [
     ['flow.sequence > sequence ? "waiting" : "sleeping"', '"sleeping"'],
   ),
   mutant("no-alarm", "a sleeping job is never woken by its time", always, [
-    "this.journals.wake(id);",
-    ";",
+    "0)) this.journals.wake(id);",
+    "0));",
   ]),
   mutant("keeps-slot", "a suspended run keeps the slot of its worker", isRandom, [
     "token: this.#token, sequence });\n    this.#release?.();",

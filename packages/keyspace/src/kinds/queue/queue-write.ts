@@ -262,10 +262,15 @@ export class QueueWrite {
     return true;
   }
 
-  /** Ends the delay of a job, or else the backoff of its steps, and returns false if there is neither. */
+  /** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps. Returns false if none applies. */
   promote(id: Key): boolean {
     const job = this.#job(id);
     if (job === undefined || hasEnded(job.state)) return false;
+    if (job.state === "sleeping") {
+      // A new release may no longer have the wait in which the job sleeps, and only a run can find that out.
+      if (!this.journals.endBackoffs(id)) this.journals.wake(id);
+      return true;
+    }
     if (job.state !== "delayed") return this.journals.endBackoffs(id);
     this.#move(id, job, { ...job, ...this.#dueIn(0) });
     return true;
