@@ -19,7 +19,7 @@ import {
 import { backoffMs, OncePerTurn, sleep, type Timer } from "@mosaik/primitives";
 import { workerBackoff } from "./config.ts";
 import { PermanentError } from "./failure.ts";
-import { type Interest, ObservedPromise } from "./observed-promise.ts";
+import { type WaitUse, ObservedPromise } from "./observed-promise.ts";
 
 /** What a run needs to know of a record. */
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt" | "arrival">;
@@ -214,7 +214,7 @@ export class Journal {
   }
 
   /** Whether the handler awaits a step or a wait. */
-  interestIn(name: Key): Interest {
+  interestIn(name: Key): WaitUse {
     return this.#promises.get(name)?.interest ?? "awaited";
   }
 

@@ -12,7 +12,7 @@ type Reaction =
 const calledResolvers = new WeakSet<object>();
 
 /** Who is interested in a promise: nobody so far, only races that it has lost, or somebody who would get its value. */
-export type Interest = "none" | "lost" | "awaited";
+export type WaitUse = "none" | "lost" | "awaited";
 
 /**
  * A promise that knows whether anybody awaits it, and whether it has lost a race. It relies only on what the language
@@ -52,7 +52,7 @@ export class ObservedPromise<Value> extends Promise<Value> {
     return promise;
   }
 
-  get interest(): Interest {
+  get interest(): WaitUse {
     if (this.#awaits > 0) return "awaited";
     if (this.#reactions.length === 0) return "none";
     const isLost = this.#reactions.every((reaction) =>
