@@ -19,7 +19,7 @@ import {
 import { backoffMs, OncePerTurn, sleep, type Timer } from "@mosaik/primitives";
 import { workerBackoff } from "./config.ts";
 import { PermanentError } from "./failure.ts";
-import { type WaitUse, ObservedPromise } from "./observed-promise.ts";
+import { ObservedPromise, type WaitUse } from "./observed-promise.ts";
 
 /** What a run needs to know of a record. */
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt" | "arrival">;
