@@ -15,7 +15,7 @@ const logo = "/logo.svg";
 
 const hero = {
   name: "mosaik",
-  text: "Queues, pub/sub and shared state. No server to run.",
+  text: "Queues, pub/sub and shared state.\nNo server to run.",
   tagline:
     "A TypeScript library for backends that have outgrown one process. Your processes find each other and replicate the data among themselves.",
   image: { src: logo, alt: "" },

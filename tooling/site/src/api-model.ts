@@ -26,6 +26,8 @@ export interface Api {
   readonly pages: readonly Page[];
   /** The address of each page and declaration, relative to `api/`. */
   readonly urls: ReadonlyMap<Reflection, string>;
+  /** The declarations by names such as `Queue` and `Queue.add`. */
+  readonly byName: ReadonlyMap<string, Reflection>;
   /** The first entry point that exports a declaration. Types that only appear in signatures have none. */
   readonly exportedBy: ReadonlyMap<Reflection, string>;
 }
@@ -69,9 +71,15 @@ export function arrange(project: ProjectReflection, entryPoints: ReadonlyMap<str
     if (each.kindOf(ReflectionKind.Function)) return 3 * rank;
     return 3 * rank + (hasMethods(each) ? 1 : 2);
   };
-  const sorted = [...shown].sort((a, b) => rankOf(a) - rankOf(b) || a.name.localeCompare(b.name));
+  // The class with the most members is usually the subject of its page, such as Queue.
+  const sizeOf = (each: DeclarationReflection): number =>
+    hasMethods(each) ? membersOf(each).length : 0;
+  const sorted = [...shown].sort(
+    (a, b) => rankOf(a) - rankOf(b) || sizeOf(b) - sizeOf(a) || a.name.localeCompare(b.name),
+  );
   const byTask = Map.groupBy(sorted, taskOfDeclaration);
   const urls = new Map<Reflection, string>();
+  const byName = new Map<string, Reflection>();
   for (const task of tasks) {
     const url = `${task.page}.md`;
     const sections = (byTask.get(task) ?? []).flatMap((owner) => [
@@ -85,6 +93,8 @@ export function arrange(project: ProjectReflection, entryPoints: ReadonlyMap<str
     // Headings with the same anchor are numbered, as VitePress numbers them.
     const counts = new Map<string, number>();
     for (const { title, declaration } of sections) {
+      const name = title.replace("()", "");
+      if (!byName.has(name)) byName.set(name, declaration);
       const slug = slugify(title);
       const count = counts.get(slug) ?? 0;
       counts.set(slug, count + 1);
@@ -96,7 +106,7 @@ export function arrange(project: ProjectReflection, entryPoints: ReadonlyMap<str
     pages.push({ url, model, task, sections });
   }
   for (const { model, url } of pages) urls.set(model, url);
-  return { pages, urls, exportedBy };
+  return { pages, urls, byName, exportedBy };
 }
 
 export function taskOfDeclaration(declaration: DeclarationReflection): Task {

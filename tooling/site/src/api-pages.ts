@@ -1,15 +1,23 @@
 import {
   type Comment,
   type DeclarationReflection,
+  type InlineTagDisplayPart,
+  Reflection,
   ReflectionKind,
   type SignatureReflection,
 } from "typedoc";
-import type { MarkdownThemeContext as Context } from "typedoc-plugin-markdown";
+import type { MarkdownThemeContext } from "typedoc-plugin-markdown";
 import { type Api, type Page, signaturesOf, taskOfDeclaration } from "./api-model.ts";
 import { pageOfEntryPoint } from "./api-tasks.ts";
 
+interface Context {
+  readonly theme: MarkdownThemeContext;
+  readonly api: Api;
+}
+
 /** The Markdown of a page of the API reference. */
-export function renderPage(context: Context, api: Api, page: Page): string {
+export function renderPage(theme: MarkdownThemeContext, api: Api, page: Page): string {
+  const context = { theme, api };
   const blocks: string[] = [];
   if ("task" in page) {
     const { title, guide } = page.task;
@@ -22,7 +30,7 @@ export function renderPage(context: Context, api: Api, page: Page): string {
   } else {
     blocks.push(`# ${page.entryPoint}`, ...comment(context, page.model.comment), "## Exports");
     for (const [task, exports] of Map.groupBy(page.exports, taskOfDeclaration)) {
-      const links = exports.map((each) => `[\`${each.name}\`](${context.urlTo(each)})`);
+      const links = exports.map((each) => `[\`${each.name}\`](${theme.urlTo(each)})`);
       blocks.push(`- **${task.title}:** ${links.join(", ")}`);
     }
   }
@@ -41,7 +49,7 @@ function describe(context: Context, declaration: DeclarationReflection): string[
   const hasFields =
     declaration.type?.type === "reflection" && declaration.type.declaration.children;
   const showsType = declaration.type && !(hasFields && declaration.kindOf(ReflectionKind.Variable));
-  const own = showsType ? [oneLine(context.partials.declarationTitle(declaration))] : [];
+  const own = showsType ? [oneLine(context.theme.partials.declarationTitle(declaration))] : [];
   // TypeDoc gives the docstring of a property that holds a function to the signature of that function.
   const inner = declaration.type?.type === "reflection" ? declaration.type.declaration : undefined;
   const [called] = inner?.signatures ?? [];
@@ -59,7 +67,7 @@ function describe(context: Context, declaration: DeclarationReflection): string[
 }
 
 function signature(context: Context, model: SignatureReflection, docstring?: Comment): string[] {
-  const title = context.partials.signatureTitle(model);
+  const title = context.theme.partials.signatureTitle(model);
   const isGetter = model.kindOf(ReflectionKind.GetSignature);
   const line = oneLine(isGetter ? title.replace("()", "") : title);
   return [line, ...comment(context, docstring, model)];
@@ -67,7 +75,8 @@ function signature(context: Context, model: SignatureReflection, docstring?: Com
 
 /** A docstring: the summary, the parameters, the result, the errors and the examples, in this order. */
 function comment(context: Context, docstring?: Comment, called?: SignatureReflection): string[] {
-  const text = (parts: Comment["summary"] = []) => context.helpers.getCommentParts(parts).trim();
+  const text = (parts: Comment["summary"] = []): string =>
+    parts.map((part) => (part.kind === "inline-tag" ? link(context, part) : part.text)).join("").trim();
   const tags = (name: `@${string}`): string[] =>
     (docstring?.getTags(name) ?? []).map(({ content }) => text(content));
   const parameters = (called?.parameters ?? [])
@@ -80,6 +89,20 @@ function comment(context: Context, docstring?: Comment, called?: SignatureReflec
     ...tags("@throws").map((each) => `**Throws:** ${each}`),
     ...tags("@example"),
   ];
+}
+
+/**
+ * A link tag. A docstring may name any declaration of the reference, even if its file does not import that name.
+ * A name that exists but is not in the reference is shown as code.
+ */
+function link({ theme, api }: Context, { target, text }: InlineTagDisplayPart): string {
+  const isShown = target instanceof Reflection && api.urls.has(target);
+  const found = isShown ? target : api.byName.get(text);
+  const label = /^[\w.]+$/.test(text) ? `\`${text}\`` : text;
+  if (found !== undefined) return `[${label}](${theme.urlTo(found)})`;
+  if (typeof target === "string") return `[${label}](${target})`;
+  if (target === undefined) console.warn(`${theme.page.url}: unknown name in {@link ${text}}`);
+  return label;
 }
 
 /** A signature on one line. It is set in a fixed-width font as a whole, so its parts need no code spans. */

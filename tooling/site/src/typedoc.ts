@@ -21,7 +21,7 @@ export async function writeApi(root: string, folder: string): Promise<void> {
     tsconfig: join(import.meta.dirname, "..", "tsconfig.json"),
     out: folder,
     readme: "none",
-    logLevel: "Warn" as const,
+    logLevel: "Error" as const, // it warns of every field that the members of a union share
     skipErrorChecking: true,
     excludeExternals: true,
     excludeInternal: true,
@@ -29,7 +29,6 @@ export async function writeApi(root: string, folder: string): Promise<void> {
     disableGit: true,
     sourceLinkTemplate: "{path}",
     sort: ["source-order" as const],
-    validation: { notExported: false, invalidLink: true, rewrittenLink: false },
     router: "tasks",
     theme: "tasks",
     publicPath: "/api",
@@ -41,7 +40,6 @@ export async function writeApi(root: string, folder: string): Promise<void> {
   app.options.setCompilerOptions([...files.keys()], compilerOptions, undefined);
   const project = await app.convert();
   if (project === undefined) throw new Error("TypeDoc could not read the packages");
-  app.validate(project);
   defineLayout(app, arrange(project, files));
   await app.generateOutputs(project);
   if (app.logger.hasErrors()) throw new Error("TypeDoc could not write the API reference");
