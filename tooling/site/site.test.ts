@@ -125,7 +125,7 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
     "/reference/index.html",
     "/api/transactions.html",
     "/compare.html",
-    "/source/examples/quickstart.ts.html",
+    "/source/examples/custom-service.ts.html",
   ])("axe finds nothing serious in %s in either theme", { timeout: 120_000 }, async (path) => {
     const page = await open(path, { viewport: { width: 1280, height: 900 } });
     expect(await findSerious(page, "light")).toEqual([]);
@@ -138,10 +138,16 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
     const viewport = { width: 390, height: 844 };
     const page = await open("/index.html", { viewport, javaScriptEnabled: false });
     const tooWide: string[] = [];
-    for (const path of pages.keys()) {
+    for (const [path, html] of pages) {
       if (path.startsWith("/source/")) continue; // these pages wrap everywhere
-      await page.goto(`http://localhost${path}`);
-      const width = await page.evaluate(() => document.documentElement.scrollWidth);
+      // All pages have the same styles, and replacing the body is much faster than navigating.
+      const width = await page.evaluate(
+        (body) => {
+          document.body.innerHTML = body;
+          return document.documentElement.scrollWidth;
+        },
+        html.slice(html.indexOf("<body")),
+      );
       if (width > viewport.width) tooWide.push(`${path}: ${width} pixels`);
     }
     expect(tooWide).toEqual([]);

@@ -94,7 +94,10 @@ export function arrange(project: ProjectReflection, entryPoints: ReadonlyMap<str
     const counts = new Map<string, number>();
     for (const { title, declaration } of sections) {
       const name = title.replace("()", "");
-      if (!byName.has(name)) byName.set(name, declaration);
+      byName.set(name, declaration);
+      // A docstring may also name a member by the base type that declares it.
+      const inherited = declaration.inheritedFrom?.name;
+      if (inherited !== undefined && !byName.has(inherited)) byName.set(inherited, declaration);
       const slug = slugify(title);
       const count = counts.get(slug) ?? 0;
       counts.set(slug, count + 1);

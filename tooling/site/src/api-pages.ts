@@ -13,11 +13,13 @@ import { pageOfEntryPoint } from "./api-tasks.ts";
 interface Context {
   readonly theme: MarkdownThemeContext;
   readonly api: Api;
+  /** The names that a docstring may link to even if the reference does not show them. */
+  readonly knownNames: ReadonlySet<string>;
 }
 
 /** The Markdown of a page of the API reference. */
-export function renderPage(theme: MarkdownThemeContext, api: Api, page: Page): string {
-  const context = { theme, api };
+export function renderPage(context: Context, page: Page): string {
+  const { theme, api } = context;
   const blocks: string[] = [];
   if ("task" in page) {
     const { title, guide } = page.task;
@@ -76,7 +78,10 @@ function signature(context: Context, model: SignatureReflection, docstring?: Com
 /** A docstring: the summary, the parameters, the result, the errors and the examples, in this order. */
 function comment(context: Context, docstring?: Comment, called?: SignatureReflection): string[] {
   const text = (parts: Comment["summary"] = []): string =>
-    parts.map((part) => (part.kind === "inline-tag" ? link(context, part) : part.text)).join("").trim();
+    parts
+      .map((part) => (part.kind === "inline-tag" ? link(context, part) : part.text))
+      .join("")
+      .trim();
   const tags = (name: `@${string}`): string[] =>
     (docstring?.getTags(name) ?? []).map(({ content }) => text(content));
   const parameters = (called?.parameters ?? [])
@@ -95,13 +100,15 @@ function comment(context: Context, docstring?: Comment, called?: SignatureReflec
  * A link tag. A docstring may name any declaration of the reference, even if its file does not import that name.
  * A name that exists but is not in the reference is shown as code.
  */
-function link({ theme, api }: Context, { target, text }: InlineTagDisplayPart): string {
+function link({ theme, api, knownNames }: Context, { target, text }: InlineTagDisplayPart): string {
   const isShown = target instanceof Reflection && api.urls.has(target);
   const found = isShown ? target : api.byName.get(text);
   const label = /^[\w.]+$/.test(text) ? `\`${text}\`` : text;
   if (found !== undefined) return `[${label}](${theme.urlTo(found)})`;
   if (typeof target === "string") return `[${label}](${target})`;
-  if (target === undefined) console.warn(`${theme.page.url}: unknown name in {@link ${text}}`);
+  if (target === undefined && !knownNames.has(text)) {
+    console.warn(`${theme.page.url}: unknown name in {@link ${text}}`);
+  }
   return label;
 }
 

@@ -31,6 +31,7 @@ export const searchOptions = {
     const isBackground = /^\/(api|benchmarks|decisions|project)\/|defaults|protocols/.test(id);
     const parents = stored?.["titles"] as readonly string[];
     const isPageTitle = parents.length === 0 && `${stored?.["title"]}`.toLowerCase().includes(term);
-    return (isGuide ? 2 : isBackground ? 0.4 : 1) * (isPageTitle ? 3 : 1);
+    if (isBackground) return 0.4;
+    return (isGuide ? 2 : 1) * (isPageTitle ? 3 : 1);
   },
 } satisfies SearchOptions;

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Application, type PageDefinition, PageKind, type ProjectReflection } from "typedoc";
 import { MarkdownTheme, ModuleRouter } from "typedoc-plugin-markdown";
+import type ts from "typescript";
 import { type Api, arrange } from "./api-model.ts";
 import { renderPage } from "./api-pages.ts";
 import { entryPoints } from "./api-tasks.ts";
@@ -38,14 +39,15 @@ export async function writeApi(root: string, folder: string): Promise<void> {
   const app = await Application.bootstrapWithPlugins(options);
   const compilerOptions = app.options.getCompilerOptions(app.logger);
   app.options.setCompilerOptions([...files.keys()], compilerOptions, undefined);
-  const project = await app.convert();
-  if (project === undefined) throw new Error("TypeDoc could not read the packages");
-  defineLayout(app, arrange(project, files));
+  const modules = app.getEntryPoints();
+  if (modules?.[0] === undefined) throw new Error("TypeDoc could not read the packages");
+  const project = app.converter.convert(modules);
+  defineLayout(app, arrange(project, files), exportsOfPackages(modules[0].program));
   await app.generateOutputs(project);
   if (app.logger.hasErrors()) throw new Error("TypeDoc could not write the API reference");
 }
 
-function defineLayout(app: Application, api: Api): void {
+function defineLayout(app: Application, api: Api, knownNames: ReadonlySet<string>): void {
   class Router extends ModuleRouter {
     override buildPages(_project: ProjectReflection): PageDefinition[] {
       for (const [reflection, url] of api.urls) this.fullUrls.set(reflection, url);
@@ -56,11 +58,25 @@ function defineLayout(app: Application, api: Api): void {
     override getNavigation = () => [];
     override render(event: Parameters<MarkdownTheme["getRenderContext"]>[0]): string {
       const page = api.pages.find(({ url }) => url === event.url);
-      return page === undefined ? "" : renderPage(this.getRenderContext(event), api, page);
+      return page === undefined
+        ? ""
+        : renderPage({ theme: this.getRenderContext(event), api, knownNames }, page);
     }
   }
   app.renderer.defineRouter("tasks", Router);
   app.renderer.defineTheme("tasks", Theme);
+}
+
+/** The names that the packages export, including those that only other packages of mosaik use. */
+function exportsOfPackages(program: ts.Program): Set<string> {
+  const checker = program.getTypeChecker();
+  const modules = program
+    .getSourceFiles()
+    .filter(({ fileName }) => /\/packages\/\w+\/src\/index\.ts$/.test(fileName))
+    .flatMap((file) => checker.getSymbolAtLocation(file) ?? []);
+  return new Set(
+    modules.flatMap((each) => checker.getExportsOfModule(each)).map(({ name }) => name),
+  );
 }
 
 /** The source file of an entry point such as `mosaik/testing`, with forward slashes as TypeDoc writes it. */
