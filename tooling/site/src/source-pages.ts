@@ -54,6 +54,7 @@ function pageOf(file: string, lines: readonly string[], base: string): string {
 <title>${escaped(file)} | mosaik</title>
 <style>
 body { margin: 1rem; font: 13px/1.5 ui-monospace, Menlo, Consolas, monospace; overflow-wrap: anywhere; }
+html { background: Canvas; color: CanvasText; }
 h1 { font-size: 1rem; }
 ol { padding-left: 4em; }
 li { white-space: pre-wrap; }
