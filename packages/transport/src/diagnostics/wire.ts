@@ -16,7 +16,7 @@ const listed = v.pipe(
   v.array(v.object({ name, version })),
   v.maxLength(diagnosticsLimits.sectionsMax),
 );
-const delta: v.GenericSchema<Delta> = v.union([
+const delta: v.GenericSchema<unknown, Delta> = v.union([
   v.object({ to: plain }),
   v.object({
     gone: v.optional(v.array(v.string())),
