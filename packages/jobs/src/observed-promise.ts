@@ -52,6 +52,21 @@ export class ObservedPromise<Value> extends Promise<Value> {
     return promise;
   }
 
+  /**
+   * Lets `mosaik/testing` follow this promise without counting as somebody who awaits it. Calls `listener` whenever
+   * somebody begins to await it, and returns a plain promise of the same outcome.
+   */
+  [Symbol.for("mosaik.follow")](listener: () => void): Promise<Value> {
+    const changed = this.#changed;
+    this.#changed = undefined;
+    const outcome = this.#then<Value>(undefined, undefined);
+    this.#changed = () => {
+      changed?.();
+      listener();
+    };
+    return outcome;
+  }
+
   get interest(): WaitUse {
     if (this.#awaits > 0) return "awaited";
     if (this.#reactions.length === 0) return "none";

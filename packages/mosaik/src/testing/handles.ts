@@ -11,6 +11,9 @@ const kinds: Readonly<Record<string, CallKind>> = {
 };
 /** The steps and waits of a job. Their promises notice when they are awaited, and may be rejected before that. */
 const steps = /^run\.(step|sleep|waitForSignal|startChild|waitForChild)$/;
+/** The method by which such a promise can be followed without awaiting it. See `ObservedPromise` in `@mosaik/jobs`. */
+const followStep = Symbol.for("mosaik.follow");
+type FollowStep = (onAwait: () => void) => Promise<unknown>;
 /** The methods that end something. After a crash there is nothing left for them to end. */
 const closers: readonly PropertyKey[] = ["close", "release", Symbol.asyncDispose, Symbol.dispose];
 /** The properties that hold data of the application. */
@@ -115,15 +118,17 @@ export class Handles {
 
   /** Follows the promise of a step or a wait without awaiting it, which would put its job to sleep too early. */
   #step(what: string, result: Promise<unknown>): Promise<unknown> {
-    const settled = Promise.prototype.then.call(result);
-    const promise = new AwaitablePromise((resolve) => resolve(settled));
-    promise.catch(() => {});
+    const follow = Reflect.get(result, followStep) as FollowStep | undefined;
+    if (follow === undefined) {
+      const promise = this.awaitable(what, "call", result);
+      promise.catch(() => {});
+      return promise;
+    }
+    // The handler gets the original promise, because a wrapper would hide from a wait that it has lost a race.
+    const settled = follow.call(result, () => awaited());
+    settled.catch(() => {});
     const awaited = this.#driver.call(what, "call", this.#life, settled);
-    promise.onAwait = () => {
-      awaited();
-      result.catch(() => {});
-    };
-    return promise;
+    return result;
   }
 
   #argument(arg: unknown, key: PropertyKey, what: string): unknown {

@@ -7,6 +7,7 @@ import {
   defineFunction,
   defineMap,
   defineQueue,
+  defineSignal,
   defineStream,
   itemsOf,
   type Node,
@@ -55,6 +56,30 @@ describe("time", () => {
     });
     expect(await reports.waitFor(await reports.add("sales"))).toEqual([0, 30 * 24 * 60]);
     expect(told).toEqual([]);
+  });
+
+  test("a wait that loses a race keeps its signal for the next round, as in production", async () => {
+    const Add = defineSignal("add", { schema: z.string() });
+    const Done = defineSignal("done", { schema: z.string() });
+    await using node = await createTestNode();
+    const reports = await node.open(Reports);
+    reports.work(async (_, run) => {
+      for (let round = 0; ; round++) {
+        const winner = await Promise.race([
+          run.waitForSignal(Add, { name: `add ${round}` }).then(() => "add"),
+          run.waitForSignal(Done, { name: `done ${round}` }).then(() => "done"),
+        ]);
+        if (winner === "done") return round;
+        await run.sleep(`pause ${round}`, minute);
+      }
+    });
+    const job = await reports.add("sales");
+    await node.advance(0);
+    await reports.signal(job.id, Add, "row");
+    await node.advance(0);
+    await reports.signal(job.id, Done, "now");
+    await node.advance(2 * minute);
+    expect(await reports.get(job.id)).toMatchObject({ state: "completed", result: 1 });
   });
 
   test("advances through a sleep of the test, but not through one of a handler or an endless one", async () => {
