@@ -94,6 +94,7 @@ class Story {
   #servers: Server[] = [];
   #started = 0;
   #isLeaderAway = false;
+  #hasSoleDataNodeRestarted = false;
   #isDeployed = false;
   #isOver = false;
 
@@ -186,7 +187,10 @@ class Story {
     const journal = this.#journal;
     const serials = new Map<string, number>();
     for await (const event of queue.watch()) {
-      if (event.kind === "resync") journal.violations.push("the watch has missed changes");
+      // A data node that has restarted knows the changes since its last checkpoint only. If there is no other, a watch
+      // with an older position must get a resync. Any change that it really misses still fails the other checks.
+      if (event.kind === "resync" && !this.#hasSoleDataNodeRestarted)
+        journal.violations.push("the watch has missed changes");
       for (const change of event.kind === "changed" && !this.#isOver ? event.changes : []) {
         if (change.kind !== "set" && change.kind !== "removed") continue;
         const job = change.kind === "set" ? change.job : undefined;
@@ -360,6 +364,7 @@ class Story {
     this.#isLeaderAway = true;
     if (fault === "kill-leader") {
       cluster.kill(leader);
+      this.#hasSoleDataNodeRestarted = this.#servers.length === 1;
       await cluster.sleep(ms / 2);
       const at = this.#servers.indexOf(leader);
       this.#servers[at] = await cluster.restart(leader, { address: `/memory/${at + 1}` });
