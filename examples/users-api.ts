@@ -1,7 +1,7 @@
 // The guides to Express, Fastify, Hono, NestJS and Next.js all build the same API. This file checks it.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { request } from "node:http";
+import { get, request } from "node:http";
 import { expect, onTestFinished } from "vitest";
 
 const patience = { timeout: 120_000 };
@@ -19,10 +19,13 @@ export function startProgram(args: readonly string[], env: NodeJS.ProcessEnv, cw
 
 type Program = ReturnType<typeof startProgram>;
 
-/** Resolves with the status of a GET request, or with 0 if the server does not accept it. */
+/**
+ * Resolves with the status of a GET request, or with 0 if the server does not accept it. Each request has a connection
+ * of its own, because a closing server may keep serving a keep-alive connection that is in constant use.
+ */
 const statusOf = (url: string): Promise<number> =>
-  fetch(url).then(
-    ({ status }) => status,
+  once(get(url, { agent: false }), "response").then(
+    ([response]) => response.resume().statusCode,
     () => 0,
   );
 
