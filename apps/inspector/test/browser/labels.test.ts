@@ -1,6 +1,6 @@
 import type { Page } from "playwright";
 import { expect, it } from "vitest";
-import { useNetwork } from "./rig.ts";
+import { nodeShape, useNetwork } from "./rig.ts";
 
 const network = useNetwork();
 
@@ -46,7 +46,7 @@ it.each([
   await expect.poll(() => overlapped(page), { timeout: 10_000 }).toEqual([]);
 
   // Edges keep clear of a label that is dragged across them, too.
-  await page.locator("g.node", { hasText: "recorder" }).locator(".letter").hover();
+  await nodeShape(page, "recorder").hover();
   await page.mouse.down();
   await page.mouse.move(740, 420, { steps: 5 });
   const crossed = (await overlapped(page)).filter((name) => !name.includes(" and "));

@@ -1,7 +1,7 @@
 import type { Page } from "playwright";
 import { describe, expect, it } from "vitest";
 import { beginsAt, largeRecording } from "./large.ts";
-import { useRig } from "./rig.ts";
+import { nodeShape, useRig } from "./rig.ts";
 
 const rig = useRig();
 
@@ -79,7 +79,7 @@ describe("a network of 500 nodes and 2,000 edges, with ten updates a second", ()
     const { page, faults } = await rig.open();
     await openTopology(page);
     const nodes = page.locator("g.node");
-    await nodes.filter({ hasText: "sensor × 100" }).click();
+    await nodeShape(page, "sensor × 100").click();
     await nodes.filter({ hasText: "node-495" }).waitFor();
     expect(await nodes.count()).toBe(100);
     expect(faults).toEqual([]);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { useNetwork } from "./rig.ts";
+import { nodeShape, useNetwork } from "./rig.ts";
 
 const network = useNetwork();
 
@@ -118,9 +118,9 @@ describe("what happens in the network", () => {
 
   it("what was chosen to be drawn stays chosen when a node is selected", async () => {
     const { page, faults } = await network.join("?s=topology");
-    await page.locator("g.node").filter({ hasText: "sensor-1" }).waitFor();
+    await nodeShape(page, "sensor-1").waitFor();
     await page.getByLabel("Gossip").check();
-    await page.locator("g.node").filter({ hasText: "sensor-1" }).click();
+    await nodeShape(page, "sensor-1").click();
     await page.getByRole("complementary", { name: "About sensor-1" }).waitFor();
     expect(await page.getByLabel("Gossip").isChecked()).toBe(true);
     expect(faults).toEqual([]);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import { encodeHex } from "@mosaik/primitives";
-import { chromium, type Page } from "playwright";
+import { chromium, type Locator, type Page } from "playwright";
 import { beforeAll, onTestFailed } from "vitest";
 import { chromiumFlags, findChromium } from "../../../../scripts/browser/chromium.ts";
 import { builtPage } from "../../server/build.ts";
@@ -182,6 +182,14 @@ function keep<Made>(make: () => Promise<Made>): () => Promise<Made> {
     made ??= make();
     return made;
   };
+}
+
+/**
+ * Finds the shape of a node in the topology graph, which is where a user points. The node's whole element is no use
+ * for that, because its centre lies in empty space if the label has moved to a corner.
+ */
+export function nodeShape(page: Page, name: string): Locator {
+  return page.locator("g.node", { hasText: name }).locator('path[class^="role-"]');
 }
 
 /** True if screenshots for the docs are enabled: `MOSAIK_PICTURES=1`. */
