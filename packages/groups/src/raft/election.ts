@@ -202,7 +202,8 @@ function answer(core: Core, to: MemberId, request: VoteRequest, granted: boolean
 /** Handles a vote reply. A grant or refusal counts only in the ballot that it answers (R15). */
 export function onVoteReply(core: Core, from: MemberId, message: VoteReply): void {
   const { role } = core;
-  // The voter is in a later term, so this ballot is out of date. Catch up, so that our next is not.
+  // The voter is in a later term, so we cannot win this ballot. Adopt that term, or our next ballot
+  // would be refused too.
   if (!message.granted && message.term > core.term) return core.follow(message.term, undefined);
   if (role.state !== "candidate") return;
   // A learner's or stranger's vote would make a majority that need not overlap with others (R1,

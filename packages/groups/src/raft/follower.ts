@@ -71,7 +71,9 @@ export function onApplyBacklog(core: Core, isFull: boolean): void {
   if (isFull) return;
   const { withheld } = core;
   core.withheld = undefined;
-  // A new leader may have other entries at these positions, so it must not get this reply (R15).
+  // We may have stopped following that leader within its term, for example because our data has
+  // become suspect. We must then confirm nothing (R19). A later term has cleared `withheld`
+  // already.
   if (withheld && withheld.to === core.leader) confirm(core, withheld.to, withheld.index);
   core.observer?.resume(core);
 }
@@ -168,7 +170,8 @@ export function onHeartbeat(core: Core, from: MemberId, message: Heartbeat): voi
 /** Installs a staged snapshot, unless everything that it covers is already committed here. */
 export function onSnapshot(core: Core, from: MemberId, message: InstallSnapshot): void {
   const { meta } = message;
-  // The sender moved to a later term while the chunks were in transit.
+  // If the offered snapshot is gone, the sender substitutes a later snapshot, which may be from a
+  // later term than its offer. Installing that would put our log ahead of our term.
   if (meta.term > message.term) return;
   if (!acceptsLeader(core, from, message.term)) return refuse(core, from, meta.index, 0);
   // A late or repeated snapshot must not take the state machine back in time.
@@ -198,9 +201,10 @@ export function onCheckpoint(core: Core, from: MemberId, message: LogCheckpoint)
 /** Adopts fetched entries that lead up to a checkpoint. */
 function onLogFetched(core: Core, from: MemberId, entries: readonly RaftEntry[]): void {
   const last = entries.at(-1);
+  // We may have stopped following that leader during the download, for example because our data has
+  // become suspect. We must then confirm nothing (R19).
   if (!last || core.leader !== from) return;
-  // The leader's digests vouch for these entries. If it was replaced meanwhile, adopting them could
-  // truncate what its successor has sent us (R13).
+  // The leader's digests show that these are its committed entries (R13).
   adopt(core, entries);
   confirm(core, from, last.index);
   core.commitTo(last.index);

@@ -138,7 +138,8 @@ export function onAppendReply(core: Core, from: MemberId, message: AppendReply):
   // date, or each of them would rewind the member and resend the same entries (R6).
   if (progress.state === "replicate" ? index <= progress.match : index !== progress.next - 1)
     return;
-  // The member refuses appends until its snapshot is installed. Probing would abort the transfer.
+  // The member refuses appends until it has installed the snapshot or fetched the log. Probing
+  // would only send it again what it is downloading already.
   if (progress.state === "snapshot") return;
   // The reply is out of date, or the member has lost entries that it confirmed. Probing at once
   // could loop forever, so leave it to the next heartbeat.
@@ -368,8 +369,8 @@ function rollBackMembers(core: Core, leader: Leader): void {
 }
 
 /**
- * Starts a transfer of leadership. No new commands are accepted until the successor has all
- * entries, or the time is up. Without `wanted`, the successor is the voter with the longest log.
+ * Starts a transfer of leadership. No new commands are accepted until the successor has taken over,
+ * or the time is up. Without `wanted`, the successor is the voter with the longest log.
  */
 export function onTransfer(core: Core, wanted: MemberId | undefined): void {
   const { role } = core;

@@ -297,8 +297,7 @@ export function votersOf(config: Configuration): MemberId[] {
 }
 
 /**
- * Number of voters that are in only one of two configurations. It may differ by one voter per
- * change.
+ * The number of voters that are in only one of two configurations. A legal change has at most 1.
  */
 export function votersChanged(a: Configuration, b: Configuration): number {
   const [before, after] = [new Set(votersOf(a)), new Set(votersOf(b))];

@@ -355,7 +355,9 @@ export class RaftNode {
     this.#dispatch(from, message);
   }
 
-  /** Replies to a bootstrap proposal that the group already exists. */
+  /**
+   * Handles a bootstrap message. If the group exists already, the reply is a hello that says so.
+   */
   #bootstrap(from: MemberId, message: BootstrapRequest | BootstrapReply): void {
     const core = this.#core;
     if (core.isFounded) return introduce(core, from);

@@ -31,7 +31,7 @@ export class Progress {
   confirmedMs: number;
   /** True if it has answered this leader. */
   answered = false;
-  /** Start of the time without long silence. */
+  /** When the member began to answer without any long silence. */
   steadySinceMs: number;
   /** In `probe`: an append is in flight. */
   probing = false;
@@ -284,7 +284,7 @@ export function sendHeartbeat(core: Core, leader: Leader, to: MemberId, progress
     instance: core.instance,
     term: core.term,
     // A heartbeat does not check that the logs match. Beyond `match` the member may have an old
-    // leader's entries, and a higher commit index would make it apply them (R6).
+    // leader's entries, and a higher commit index would make it apply them (R15).
     commit: Math.min(progress.match, core.commit),
     round: leader.round,
   });
@@ -303,7 +303,7 @@ function sendSnapshot(core: Core, to: MemberId, progress: Progress): void {
   core.send(to, { kind: "snapshot", instance: core.instance, term: core.term, meta });
 }
 
-/** Lets other members serve one that is far behind, if some of them can (R13). */
+/** Lets a member that is far behind fetch the log from other members, if any can serve it (R13). */
 function offerCheckpoint(core: Core, leader: Leader, to: MemberId, progress: Progress): boolean {
   const { limits, commit } = core;
   const behind = commit - progress.match;

@@ -207,7 +207,10 @@ export class Core {
     return this.#limits;
   }
 
-  /** True if this node belongs to an existing group: its instance never changes afterwards (R8). */
+  /**
+   * True if this node belongs to an existing group. It then accepts no entries from other instances
+   * (R8), and its instance changes only if it continues the group alone.
+   */
   get isFounded(): boolean {
     return this.instance !== noInstance && this.log.lastIndex > 0;
   }
