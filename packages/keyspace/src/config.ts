@@ -24,7 +24,10 @@ export const resultBytesMax: number = 2 * MiB;
 export const pageBytesMax: number = 256 * KiB;
 /** A page of a range also ends after this many entries. */
 export const pageEntriesMax = 1_000;
-/** The most values of a list that one operation walks past to find an index, for the same reason. */
+/**
+ * The maximum number of list values that one operation walks past to find an index, so that it
+ * never blocks a data node for long.
+ */
 export const listStepsMax = 20_000;
 /** A message is sent once it holds this many bytes. Its last item may make it larger, up to `messageBytesMax`. */
 export const messageBytesTarget: number = 64 * KiB;
@@ -40,30 +43,36 @@ export const frameWritesMax = 256;
 /** The most items, and bytes of items, that a client gathers into one write. A larger item travels alone. */
 export const gatheredItemsMax = 256;
 export const gatheredBytesMax: number = 16 * KiB;
-/** The most frames that a session has sent without having their results. */
+/** The maximum number of unanswered frames in one session. */
 export const framesInFlightMax = 32;
 /**
- * A session sends no further frame while this many bytes have no results. Renewals of leases travel behind those
- * bytes, so on a slow uplink a larger window would cost a busy writer its locks.
+ * A session stops sending frames while this many bytes are unanswered. Lease renewals travel behind
+ * those bytes, so on a slow uplink a larger window would cost a busy writer its locks.
  */
 export const bytesInFlightMax: number = 512 * KiB;
-/** The most reads that a client has sent without having their results. */
+/** The maximum number of unanswered reads of one client. */
 export const readsInFlightMax = 1_024;
-/** Bytes of reads, and of writes, that may wait in a client. Further requests fail with `OVERLOADED`. */
+/**
+ * How many bytes of reads, and how many of writes, may wait in a client. Further requests fail with
+ * `OVERLOADED`.
+ */
 export const pendingBytesMax: number = 64 * MiB;
 /** The memory that a pending request or an unsaved row needs beside its own bytes. */
 export const bookkeepingBytes = 200;
 /** The most watches of one client at one data node. */
 export const watchesMax = 65_536;
 
-/** What one peer may take of a data node, over all its links. */
+/** The resources that one peer may use on a data node, summed over all its links. */
 export const peerLimits = {
   /** A node has one link for its client, one for comparing clocks, and one for each action of diagnostics. */
   links: 32,
   watches: watchesMax as number,
   /** The bytes of the names and prefixes of those watches, with their bookkeeping. */
   watchBytes: (32 * MiB) as number,
-  /** The watches of the same keys that get a change at once. Further ones catch up, in turns with other peers. */
+  /**
+   * How many of the peer's watches on the same keys get a change immediately. Any further watches
+   * have to catch up, and take turns with other peers.
+   */
   sameWatches: 64,
   /** Twice a client's window, because the reads of a link that has just closed may still wait for a majority. */
   reads: (2 * readsInFlightMax) as number,
@@ -73,8 +82,8 @@ export const peerLimits = {
    */
   frameBytes: (8 * bytesInFlightMax) as number,
   /**
-   * Frames with nothing but refused writes, checks of reads and releases of leases pass through the log too. A peer
-   * that may change nothing must not fill the log with them.
+   * Frames that contain only refused writes, read checks and lease releases pass through the log
+   * too. A peer without write access must not be able to fill the log with them.
    */
   idleBytes: { burst: (4 * MiB) as number, perSecond: (256 * KiB) as number },
 };
@@ -103,7 +112,10 @@ export const conflictPauseAttemptsMax = 32;
 export const transactionReadBytesMax: number = 64 * MiB;
 /** The most entries in the ranges of one collection that a commit checks, so that it never stalls the log. */
 export const checkedEntriesMax = 20_000;
-/** The entries that a transaction fetches when it begins to read a range, and the most bytes when it reads on. */
+/**
+ * How many entries a transaction fetches when it begins to read a range, and the maximum bytes of
+ * each later fetch.
+ */
 export const firstFetchEntries = 32;
 export const transactionFetchBytesMax: number = 4 * MiB;
 /** The most waiting calls of a transaction whose entries are fetched together. */
@@ -123,7 +135,10 @@ export const changeLogLimits: { readonly bytes: number; readonly changes: number
  * log. A unit of their work is one record, or this many bytes of records.
  */
 export const choreUnitBytes: number = 2 * KiB;
-/** The units of chores that come before the writes of a client's frame, and that a tick of the leader does. */
+/**
+ * How many units of chores are done before the writes of a client's frame, and in each tick of the
+ * leader.
+ */
 export const choreWorkPerFrame = 256;
 export const choreWorkPerTick = 1_024;
 /** The most units that one write spends on making room for itself. That is enough to replace a page of a cache. */
@@ -140,7 +155,10 @@ export const expiredStepsMax = 4_096;
  */
 export const readSliceMs = 0.15;
 
-/** The capacity of a data node that is given none, in bytes. `createNode` derives one from the machine instead. */
+/**
+ * The default capacity of a data node, in bytes. `createNode` derives the capacity from the machine
+ * instead.
+ */
 export const quotaBytesDefault: { readonly memory: number; readonly disk: number } = {
   memory: 256 * MiB,
   disk: 8_192 * MiB,
@@ -155,7 +173,7 @@ export const recordOverheadBytes: { readonly memory: number; readonly disk: numb
   memory: 352,
   disk: 64,
 };
-/** The share of the quota from which data nodes warn. */
+/** Data nodes start to warn when this share of the quota is used. */
 export const quotaWarningShare = 0.8;
 /** The shares of the quota below which the warnings end. */
 export const quotaCalmShare = { "nearly-full": 0.75, full: 0.95 } as const;
@@ -165,8 +183,9 @@ export const quotaReserveBytesMin: number = 256 * KiB;
 /** How often a queue whose jobs cannot start in a full key space looks for room again, in milliseconds. */
 export const reserveRetryMs = 1_000;
 /**
- * How much of its log a data node on disk keeps in memory, in bytes. The entries should die in the young generation of
- * the heap: the buffers of older ones are freed only by a full collection, and V8 waits for 64 MB of them.
+ * How much of its log a data node on disk keeps in memory, in bytes. The entries should die in the
+ * young generation of the heap, because the buffers of older entries are freed only by a full
+ * collection, and V8 waits for 64 MB of them.
  */
 export const logMemoryBytes: number = 2 * MiB;
 /** A chunk of a snapshot is complete once it holds this many bytes. */
@@ -199,7 +218,10 @@ export const lookAroundMs = 3_000;
  * ten seconds for which a group remembers a contact, or a single contact would be reported.
  */
 export const splitReportMs = 12_000;
-/** How often a data node asks those of the other kind (memory or disk) whether they have started, in milliseconds. */
+/**
+ * How often a data node asks the data nodes of the other kind (memory or disk) whether they have
+ * started, in milliseconds.
+ */
 export const otherKindIntervalMs = 2_000;
 
 /** How often data nodes compare their clocks, in milliseconds. */
@@ -219,7 +241,7 @@ export const leaseMsDefault = 4_000;
 export const leaseMsMin = 500;
 /** The longest lease, in milliseconds: 24 hours. */
 export const leaseMsMax = 86_400_000;
-/** How often a holder renews its lease during one duration of it. */
+/** How many times a holder renews its lease within the duration of the lease. */
 export const renewalsPerLease = 8;
 /** The part of its lease that a holder relies on. The rest covers clocks that drift and timers that fire late. */
 export const leaseSafeShare = 0.95;
@@ -244,8 +266,8 @@ export const electedStopMs = 5_000;
 /** The longest cron expression, in characters. */
 export const cronLengthMax = 1_024;
 /**
- * A time of a schedule that is at most this late still runs as usual, in milliseconds. Later ones count as missed. It
- * covers the crash of the elected node or of the leading data node.
+ * A scheduled run that is at most this late still starts as usual, in milliseconds. Later runs
+ * count as missed. The margin covers a crash of the elected node or of the leading data node.
  */
 export const scheduleLateMs = 10_000;
 /**
@@ -261,5 +283,8 @@ export const schedulesPerTickMax = 32;
 /** How often a data node updates its metrics, in milliseconds. Counting for each write would be too costly. */
 export const metricsIntervalMs = 5_000;
 
-/** A job queue without a worker counts as troubled once a job has waited for this long, in milliseconds. */
+/**
+ * A job queue without a worker is reported as a problem once a job has waited for this long, in
+ * milliseconds.
+ */
 export const queueUnservedMs = 300_000;

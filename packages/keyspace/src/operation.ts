@@ -24,11 +24,14 @@ export interface CollectionRef {
   readonly kind: string;
   /** The id of the codec of its values. Data nodes only compare it. */
   readonly codec: string;
-  /** The limit that a write stores with the collection. Without it, the collection keeps the limit that it has. */
+  /**
+   * The limit that a write stores with the collection. If it is absent, the collection keeps its
+   * current limit.
+   */
   readonly limit?: CollectionLimit | undefined;
 }
 
-/** The limit of one collection. With neither `entries` nor `bytes` it stands for no limit. */
+/** The size limit of one collection. If neither `entries` nor `bytes` is set, there is no limit. */
 export interface CollectionLimit {
   readonly entries?: number | undefined;
   /** The most bytes of keys and values. */
@@ -55,7 +58,7 @@ export interface CollectionInfo extends CollectionRef {
   readonly bytes: number;
 }
 
-/** What a read knows beside its table. */
+/** What a read operation can see in addition to its table. */
 export interface ReadContext {
   /** The time of the key space, in milliseconds since 1970. It never falls. */
   readonly now: number;
@@ -67,7 +70,10 @@ export interface ReadContext {
   has(collection: CollectionRef): boolean;
 }
 
-/** What a write knows and can do beside changing its table. All of it is the same on every data node. */
+/**
+ * What a write operation can see and do in addition to changing its table. It is identical on every
+ * data node.
+ */
 export interface WriteContext extends ReadContext {
   /** The version of this write, which every entry that it stores gets. */
   readonly version: number;
@@ -87,11 +93,11 @@ export interface WriteContext extends ReadContext {
   readonly mayRead: boolean;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
-  /** A number that is higher than every version and token so far. */
+  /** Returns a number that is higher than every version and token so far. */
   nextToken(): number;
   /** The table of another collection. */
   table(collection: CollectionRef): Table;
-  /** Enters a collection into the catalog, if it is not there yet. Storing an entry does that too. */
+  /** Adds a collection to the catalog, if it is not there yet. Storing an entry does that too. */
   create(collection: CollectionRef): void;
   /** Removes a collection with its entries, so that its name is free again. */
   drop(collection: CollectionRef): void;
@@ -217,13 +223,21 @@ export interface Kind {
   readonly name: string;
   /** Its operations, beside the common operations that every kind has. */
   readonly operations: readonly AnyOperation[];
-  /** For a kind that belongs to mosaik itself: all its collections. Only those have names that begin with `mosaik/`. */
+  /**
+   * The collections of a kind that is internal to mosaik. Only internal collections have names that
+   * begin with `mosaik/`.
+   */
   readonly ownCollections?: readonly CollectionRef[];
-  /** The need to read a range of its entries, if less than the right to read the whole collection is enough. */
+  /**
+   * The grant required to read a range of entries, if a client does not need the right to read the
+   * whole collection.
+   */
   needToRead?(range: Range, collection: CollectionRef): Requirement | undefined;
-  /** The need to hold a lease for a key. Default: the right to work on the collection. */
+  /** The grant required to hold a lease on a key. Default: the right to work on the collection. */
   needToLease?(key: Key, collection: CollectionRef): Requirement;
-  /** Whether each entry stands alone, so that a limit may evict it. */
+  /**
+   * True if the entries are independent of each other, so that a size limit may evict any of them.
+   */
   readonly mayEvict?: boolean;
   /**
    * Called in the write that removes an expired entry, so that expiry can serve as a timer. It is not called for an

@@ -94,12 +94,12 @@ export function keyAfter(key: Key): Key {
   return `${key}\0`;
 }
 
-/** The range that has only one key. */
+/** Returns the range that contains only this key. */
 export function keyRange(key: Key): Range {
   return { start: key, end: keyAfter(key) };
 }
 
-/** Whether a range has no key outside another range. */
+/** True if a range lies completely inside another range. */
 export function isWithin({ start = "", end }: Range, outer: Range): boolean {
   if (start < (outer.start ?? "")) return false;
   return outer.end === undefined || (end !== undefined && end <= outer.end);
@@ -146,7 +146,10 @@ export function readCounter(key: Key, offset = 0): number {
   return value;
 }
 
-/** The first entries of a range. Unlike `scan`, it lets the caller change the table while it goes through them. */
+/**
+ * Returns the first entries of a range. Unlike `scan`, it lets the caller change the table while
+ * iterating over them.
+ */
 export function take(table: ReadonlyTable, range: Range, limit: number): (readonly [Key, Entry])[] {
   const taken: (readonly [Key, Entry])[] = [];
   if (limit <= 0) return taken;

@@ -57,8 +57,9 @@ class LentBytes extends Uint8Array<ArrayBufferLike> {
 }
 
 /**
- * Prepares bytes for a decoding whose byte strings may be views of them. A batch of a thousand values then needs no
- * thousand buffers outside the heap. For a small input the copies are cheaper.
+ * Wraps bytes so that decoded byte strings are views of them instead of copies. A batch of a
+ * thousand values then does not need a thousand buffers outside the heap. For a small input,
+ * copying is cheaper.
  */
 export function lent(bytes: Uint8Array): Uint8Array {
   if (bytes.byteLength < lentBytesMin) return bytes;
@@ -103,8 +104,9 @@ export function encodeWrite(calls: readonly Call[]): Uint8Array {
 }
 
 /**
- * The bytes with which every write begins that consists of one call like this one, whatever its input and its limit
- * are. They include the lengths of both lists, so a write with further calls begins differently.
+ * Returns the prefix of every encoded write that consists of a single call like this call, whatever
+ * its input and its limit are. The prefix includes the lengths of both lists, so a write with more
+ * calls begins differently.
  */
 export function headOfWrite({ collection, operation }: NamedCall): Uint8Array {
   const { name, kind, codec, limit } = collection;
@@ -248,7 +250,7 @@ export interface WriteFrame {
  */
 export type FrameFailure = "refused" | "uncertain" | "forgotten";
 
-/** What a data node says about itself. */
+/** The status that a data node reports to its clients. */
 export interface DataNodeStatus {
   /** Why it cannot serve requests, with the remedy. It is absent if the data node is ready. */
   readonly problem?: string | undefined;
@@ -298,7 +300,10 @@ export type Reply =
     }
   | { readonly kind: "answers"; readonly answers: readonly Numbered[] }
   | { readonly kind: "not-read"; readonly ids: readonly number[] }
-  /** Changes of a watch. It now has all changes up to `version`; those of a later version are incomplete. */
+  /**
+   * Changes for a watch. The watch now has all changes up to `version`; the changes of any later
+   * version are incomplete.
+   */
   | {
       readonly kind: "changes";
       readonly id: number;
@@ -390,7 +395,10 @@ export const KeyspaceProtocol: Protocol<KeyspaceMessage, Record<never, number>> 
 /** A link between a client and a data node. */
 export type KeyspaceLink = Link<KeyspaceMessage, Record<never, number>>;
 
-/** Cuts items into consecutive parts that each fit into a message. There is always at least one part. */
+/**
+ * Splits items into consecutive parts that each fit into a message. There is always at least one
+ * part.
+ */
 export function inParts<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Item[][] {
   let part: Item[] = [];
   const parts = [part];

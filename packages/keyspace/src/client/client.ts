@@ -58,14 +58,16 @@ export interface Written {
   readonly outputs: readonly unknown[];
 }
 
-/** What the client knows of the key space, as a data node that was ready last told it. */
+/**
+ * What the client knows about the key space, from the last status of a data node that was ready.
+ */
 interface Known extends Pick<DataNodeStatus, "origin" | "epoch" | "now" | "wallMs"> {
   version: number;
-  /** When it was told, on the monotonic clock. */
+  /** When that status arrived, on the monotonic clock. */
   readonly monotonicMs: number;
 }
 
-/** The key space that a client has lost, and the one that it found instead. */
+/** The key space that a client has lost, and the key space that it found instead. */
 interface Loss {
   readonly lostOrigin: string;
   foundOrigin: string;
@@ -102,12 +104,18 @@ export class KeyspaceClient implements Executor {
   /** The leader that was last named over the present link. */
   #leader: string | undefined;
   #firstVersion: number | undefined;
-  /** Set once a data node has shown another key space than the one that this client has used. */
+  /**
+   * Set once a data node has reported a different key space from the key space that this client was
+   * using.
+   */
   #loss: Loss | undefined;
-  /** The origin of another key space that the client is willing to change over to. */
+  /** The origin of another key space that the client is willing to switch to. */
   #nextOrigin: string | undefined;
   #stopPinging: (() => void) | undefined;
-  /** The clock of deadlines. It counts pings, so time in which this process stood still is not blamed on data nodes. */
+  /**
+   * The clock that deadlines use. It counts pings, so that data nodes are not blamed for time in
+   * which this process was paused.
+   */
   #waitedMs = 0;
   #closing: Promise<void> | undefined;
   #isClosed = false;
@@ -177,7 +185,7 @@ export class KeyspaceClient implements Executor {
     return { now: known.now + elapsedMs, wallMs: known.wallMs + elapsedMs };
   }
 
-  /** How this client fares, for the diagnostics of its node. */
+  /** The state of this client, for the diagnostics of its node. */
   report(): ClientReport {
     if (this.#loss !== undefined) return { state: "data-lost" };
     if (this.#connection.isSearching)
@@ -192,9 +200,9 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
-   * Carries out a write that takes a list, for one item of about this many bytes, and resolves with the output for that
-   * item. Successive calls in one turn of the event loop share a write, so they succeed or fail together. Use it only
-   * for an item that cannot be refused for a reason of its own.
+   * Adds one item of about this many bytes to a write that takes a list, and resolves with the
+   * output for that item. Successive calls in one turn of the event loop share a write, so they
+   * succeed or fail together. Use it only for items that cannot be refused individually.
    */
   runGathered<Item, Output>(
     collection: CollectionRef,
@@ -206,8 +214,9 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
-   * Carries out writes one after the other, and passes each output to `take`. The first error ends the series, so the
-   * writes that were applied are always the first ones. Later writes of this client wait until the series has ended.
+   * Carries out writes one after the other, and passes each output to `take`. The first error ends
+   * the series, so no write is applied after a failed write. Later writes of this client wait until
+   * the series has ended.
    */
   async runSeries<Output>(
     calls: readonly Call<Output>[],
@@ -227,9 +236,10 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
-   * Makes a linearizable read, or a read at the `point` of an earlier one.
+   * Makes a linearizable read, or a read at the `point` of an earlier read.
    *
-   * @throws as the class describes; `CONFLICT` if the data node can no longer read at that point.
+   * @throws the errors that the class describes, and `CONFLICT` if the data node can no longer read
+   * at that point.
    */
   async read<Output>(
     call: Call<Output>,
@@ -389,7 +399,10 @@ export class KeyspaceClient implements Executor {
     return origin === this.#nextOrigin || origin === this.#loss?.lostOrigin;
   }
 
-  /** No data node with the key space of this client is ready, but one with another key space is. */
+  /**
+   * Called if no data node with this client's key space is ready, but a data node with another key
+   * space is.
+   */
   #metOther({ origin, isDurable }: DataNodeStatus): void {
     if (this.#known === undefined || origin === this.#known.origin) return;
     // A fleet without disks must keep its locks and elections after a restart of all its data nodes.

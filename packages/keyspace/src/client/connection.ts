@@ -29,9 +29,15 @@ interface Candidate {
 
 /** What a connection tells its client. */
 export interface ConnectionListener {
-  /** Whether the client can use a data node that is ready. One with an outdated or foreign key space it cannot. */
+  /**
+   * True if the client can use this ready data node. It cannot if the key space there is outdated
+   * or foreign.
+   */
   accepts(status: DataNodeStatus): boolean;
-  /** No usable data node has turned up for a while, but one is ready that the client does not accept. */
+  /**
+   * Called if no usable data node has turned up for a while, but a data node that the client does
+   * not accept is ready.
+   */
   metOther(status: DataNodeStatus): void;
   /** The link in use has ended or was given up. No further answers arrive over it. */
   detached(): void;
@@ -43,17 +49,22 @@ export interface ConnectionListener {
 }
 
 /**
- * Keeps a client linked to one data node that is ready, and to the leader if that can be reached.
+ * Keeps a client linked to one data node that is ready, and to the leader if the leader is
+ * reachable.
  *
- * Any data node can serve any request, and requests are safe to repeat. So the client changes over freely, and keeps
- * the link that it has until a better one is ready. A client with nothing to do sends nothing and dials nobody.
+ * Any data node can serve any request, and requests are safe to repeat. So the client switches
+ * freely, and keeps its current link until a better link is ready. An idle client sends nothing and
+ * dials nobody.
  */
 export class DataNodeConnection {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #listener: ConnectionListener;
   readonly #candidates = new Map<PeerId, Candidate>();
-  /** Data nodes whose last dial or link failed, and the moment of the monotonic clock before which they are left alone. */
+  /**
+   * Data nodes whose last dial or link failed, and the monotonic time until which they are not
+   * dialled again.
+   */
   readonly #failed = new Map<PeerId, { readonly count: number; readonly untilMs: number }>();
   readonly #closing = new AbortController();
   #current: Candidate | undefined;
@@ -61,7 +72,7 @@ export class DataNodeConnection {
   #pingsWithoutLink = 0;
   #lastDialError: unknown;
   #hasBeenServed = false;
-  /** Whether a data node has refused to admit this node since one last served it. */
+  /** True if a data node has refused to admit this node since it was last served. */
   #isRefused = false;
   readonly #disconnects: Disposable;
 
@@ -110,7 +121,7 @@ export class DataNodeConnection {
     this.review();
   }
 
-  /** Chooses the best link that there is, and dials data nodes if a better one may exist. */
+  /** Chooses the best available link, and dials data nodes if a better link may exist. */
   review(): void {
     if (this.#closing.signal.aborted) return;
     const usable = [...this.#candidates.values()].filter((candidate) => this.#isUsable(candidate));
@@ -231,7 +242,7 @@ export class DataNodeConnection {
     return catalog.me.offers.get(kind)?.has(id) ? [catalog.me, ...others] : others;
   }
 
-  /** Dials data nodes, because none of those that the client has links to is usable. */
+  /** Dials more data nodes, because none of the linked data nodes is usable. */
   #search(): void {
     const { peer: me, connections, random, clock } = this.#context;
     const known = this.#dataNodes();
@@ -241,7 +252,8 @@ export class DataNodeConnection {
       (peer) => !this.#candidates.has(peer) && (this.#failed.get(peer)?.untilMs ?? nowMs) <= nowMs,
     );
     const connected = untried.filter((peer) => peer === me || connections.value.has(peer));
-    // A new connection costs far more than a link over one that exists, so a script tries those that it has first.
+    // A new connection costs far more than a link over an existing connection, so connected data
+    // nodes are tried first.
     const hasNearby = connected.length > 0 || this.#candidates.size > 0;
     const choice = hasNearby && this.#pingsWithoutLink === 0 ? connected : untried;
     if (

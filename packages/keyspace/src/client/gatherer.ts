@@ -57,7 +57,7 @@ export class Gatherer {
     return (await outputs.promise)[at] as Output; // an output of this operation
   }
 
-  /** Makes the write now. */
+  /** Sends the gathered write now. */
   flush(): void {
     if (this.#gathering === undefined) return;
     const { collection, operation, items, outputs } = this.#gathering;

@@ -31,7 +31,10 @@ export interface Lease {
    * the process is paused, that is before the data nodes end an exclusive lease.
    */
   readonly signal: AbortSignal;
-  /** Whether the lease can be relied on. Unlike `signal`, this is right at once after a pause of the process. */
+  /**
+   * True while the lease can be relied on. Unlike `signal`, this is correct immediately after a
+   * pause of the process.
+   */
   readonly isHeld: boolean;
   /** A call that fails a write with `LEASE_LOST`, unless the lease is held when the write is applied. */
   readonly check: Call<void>;
@@ -219,7 +222,10 @@ class HeldLease implements Lease {
     );
   }
 
-  /** Renewals do not wait for each other: one that was held up by an election says little about the time after it. */
+  /**
+   * Renewals do not wait for each other. A renewal that was delayed by an election says little
+   * about the time after the election.
+   */
   async #renew(): Promise<void> {
     if (!this.isHeld) return;
     const safeUntilMs = this.#safeEnd();
@@ -228,7 +234,8 @@ class HeldLease implements Lease {
       if (outputs[0] !== true) this.lose("the data nodes have ended it");
       else this.#safeUntilMs = Math.max(this.#safeUntilMs, safeUntilMs);
     } catch (error) {
-      // Any other failure is no evidence that the lease has ended. It is then lost when its time is over.
+      // Any other failure does not show that the lease has ended, so the lease is lost only when
+      // its time runs out.
       if (isMosaikError(error, "NOT_ALLOWED"))
         this.lose(`its renewal was refused: ${error.message}`);
     }

@@ -3,13 +3,19 @@ import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
 import { inParts, type Numbered, numberedBytes } from "../wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
 
-/** A client's reads. Those of one turn of the event loop share a message, and so one round of the data nodes. */
+/**
+ * A client's pending reads. The reads of one turn of the event loop share a message, and therefore
+ * one confirmation round among the data nodes.
+ */
 export class ReadQueue {
   readonly #host: QueueHost;
   readonly #budget = new ByteBudget();
   readonly #sending: OncePerTurn;
   #waiting: PendingRequest[] = [];
-  /** The reads that the data node has not answered. One that has failed meanwhile still takes its place in the window. */
+  /**
+   * The reads that the data node has not answered. A read that has failed meanwhile still occupies
+   * its place in the window.
+   */
   readonly #sent = new Map<number, PendingRequest | undefined>();
   #lastId = 0;
   #pending = 0;
@@ -34,7 +40,7 @@ export class ReadQueue {
     this.#sending.schedule();
   }
 
-  /** Sends what waits, now that a data node is ready. */
+  /** Sends the waiting reads, now that a data node is ready. */
   resume(): void {
     if (this.#waiting.length > 0) this.#sending.schedule();
   }
@@ -66,7 +72,10 @@ export class ReadQueue {
     });
   }
 
-  /** Fails the reads whose deadline has passed. A long queue that moves, as on a slow link, is no failure. */
+  /**
+   * Fails the reads whose deadline has passed. Reads do not time out while the queue is moving, as
+   * it does on a slow link.
+   */
   expire(): void {
     const nowMs = this.#host.waitedMs();
     if (nowMs < this.#answeredAtMs + requestTimeoutMs) return;

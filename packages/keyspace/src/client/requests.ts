@@ -6,20 +6,25 @@ import type { KeyspaceLink } from "../wire.ts";
 export interface QueueHost {
   readonly clock: Clock;
   readonly random: Random;
-  /** The link to a data node that is ready, if there is one. */
+  /** The link to a ready data node, if there is any. */
   link(): KeyspaceLink | undefined;
   /** The epoch and the latest version that the client has heard of. */
   position(): { readonly epoch: number; readonly version: number };
   /** The error for a request that was certainly not carried out. */
   explain(): MosaikError;
-  /** The clock of deadlines: how long the client has been awake and waiting, in milliseconds. */
+  /**
+   * The clock that deadlines use: how long the client has been awake and waiting, in milliseconds.
+   */
   waitedMs(): number;
 }
 
 /** An encoded read or write that waits for its outcome. */
 export interface PendingRequest {
   readonly bytes: Uint8Array;
-  /** When it fails, by {@link QueueHost.waitedMs}, unless other requests of its queue are being answered. */
+  /**
+   * When the request times out, in terms of {@link QueueHost.waitedMs}, unless other requests of
+   * its queue are being answered.
+   */
   readonly deadlineMs: number;
   /** If this has aborted before the request is sent, it is not sent. */
   readonly signal: AbortSignal | undefined;

@@ -12,15 +12,15 @@ export interface ChangeListener {
    */
   changes(changes: readonly Change[], version: number): void;
   /**
-   * Changes were missed, or the key space was restored: whatever was derived from earlier changes is void. Changes after
-   * `version` follow. It may also be the first call.
+   * Changes were missed, or the key space was restored, so anything derived from earlier changes is
+   * invalid. The changes after `version` follow. This may also be the first call.
    */
   resync(version: number): void;
   /** The data node has confirmed that nothing has changed since the last call, up to `version`. It does so regularly. */
   current?(version: number): void;
   /**
-   * The subscription has ended, with `CLOSED`, `DATA_LOST`, `NOT_ALLOWED` or `OVERLOADED`. While no data node is ready,
-   * it only waits.
+   * The subscription has ended, with `CLOSED`, `DATA_LOST`, `NOT_ALLOWED` or `OVERLOADED`. A
+   * subscription does not fail just because no data node is ready.
    */
   failed(error: MosaikError): void;
 }
@@ -44,11 +44,11 @@ interface Subscription {
   hasStarted: boolean;
   /** Whether the epoch has changed since the listener last heard anything. */
   needsResync: boolean;
-  /** Changes of a version whose other changes are still to come. */
+  /** The changes of a version that has not arrived completely yet. */
   incomplete: Change[];
 }
 
-/** A client's subscriptions to changes. They continue over each new link from where they were. */
+/** A client's subscriptions to changes. They resume where they left off on each new link. */
 export class Subscriptions {
   readonly #all = new Set<Subscription>();
   readonly #unsent = new Set<Subscription>();
@@ -116,7 +116,10 @@ export class Subscriptions {
     for (const subscription of this.#all) this.#reset(subscription);
   }
 
-  /** Versions of the former epoch mean nothing now, so every subscription that had begun starts afresh. */
+  /**
+   * Versions of the former epoch mean nothing now, so every subscription that had begun starts
+   * again.
+   */
   epochChanged(): void {
     for (const subscription of this.#all) {
       if (subscription.cursor === undefined) continue;
@@ -126,7 +129,7 @@ export class Subscriptions {
     }
   }
 
-  /** The data node has said that no subscription lacks a change up to a version. */
+  /** The data node has confirmed that all subscriptions are complete up to a version. */
   advance(version: number): void {
     for (const subscription of this.#byId.values()) {
       if (!subscription.hasStarted) continue;

@@ -76,7 +76,7 @@ export class WriteSession {
     this.resume();
   }
 
-  /** Sends what waits, now that a data node is ready. */
+  /** Sends the waiting writes, now that a data node is ready. */
   resume(): void {
     if (this.isBusy) return this.#sending.schedule();
     this.#idle?.resolve();
@@ -129,7 +129,10 @@ export class WriteSession {
     }
   }
 
-  /** Fails the writes whose deadline has passed. A long queue that moves, as on a slow link, is no failure. */
+  /**
+   * Fails the writes whose deadline has passed. Writes do not time out while the queue is moving,
+   * as it does on a slow link.
+   */
   expire(): void {
     const nowMs = this.#host.waitedMs();
     if (nowMs < this.#answeredAtMs + requestTimeoutMs) return;
@@ -152,7 +155,7 @@ export class WriteSession {
       const cause = explain();
       this.#fail(frame, frame.uncertain > 0 ? unknownOutcome(cause.message, cause) : cause);
     }
-    // Deadlines rise along the queue, so the writes that are over are the first ones.
+    // Deadlines increase along the queue, so the expired writes are at its front.
     const kept = this.#waiting.findIndex((write) => !isOver(write));
     const over = this.#waiting.splice(0, kept < 0 ? this.#waiting.length : kept);
     if (over.length === 0) return;
@@ -229,8 +232,9 @@ export class WriteSession {
     const { epoch, version } = this.#host.position();
     if (frame.uncertain++ === 0) frame.givenAt = version;
     frame.id = this.#nextId();
-    // If the key space has forgotten this session, no later frame may open it again while an earlier one is in doubt:
-    // the earlier one would then look new, and be applied twice. So every frame carries the oldest `givenAt`.
+    // If the key space has forgotten this session, a later frame must not reopen it while an
+    // earlier frame is in doubt. The earlier frame would then look new, and be applied twice. So
+    // every frame carries the oldest `givenAt`.
     let { givenAt } = frame;
     for (const other of this.#frames)
       if (other.uncertain > 0) givenAt = Math.min(givenAt, other.givenAt);

@@ -7,7 +7,7 @@ import { claimKey, claimLock, readClaim } from "../kinds/locks.ts";
 import { type CollectionRef, call } from "../operation.ts";
 import type { Entry, Key } from "../table.ts";
 
-/** Which lock to ask for, and for how long each renewal holds it. */
+/** Which lock to request, and how long each renewal holds it. */
 export interface LockRequest {
   readonly collection: CollectionRef;
   readonly key: Key;
@@ -33,10 +33,10 @@ export function checkLeaseMs(leaseMs: number = leaseMsDefault): number {
 }
 
 /**
- * Joins the queue of a lock under a new lease, with one commit.
+ * Joins the queue of a lock under a new lease, in one commit.
  *
- * @throws as every write; `TIMEOUT` if the lock is taken and `mayWait` is false; the signal's reason. It then leaves
- * neither a lease nor a place behind.
+ * @throws the errors of any write, `TIMEOUT` if the lock is taken and `mayWait` is false, or the
+ * signal's reason. After an error, neither a lease nor a place in the queue is left behind.
  */
 export async function queueForLock(
   client: KeyspaceClient,
@@ -48,7 +48,7 @@ export async function queueForLock(
   const granting = client.leases.grant({ ...request, isExclusive: true }, (lease) =>
     call(collection, claimLock, { name, lease, mayWait }),
   );
-  // A write cannot be called back, so a lease that arrives after the caller has left is given back.
+  // A write cannot be cancelled, so a lease that arrives after the caller has left is released.
   const giveBack = (): void =>
     void granting.then(
       ({ lease }) => lease.release(),
@@ -59,9 +59,11 @@ export async function queueForLock(
 }
 
 /**
- * Waits until a place has the lock, and returns the fencing token. It returns `undefined` if the lease was lost first.
+ * Waits until a queued claim gets the lock, and returns the fencing token. Returns `undefined` if
+ * the lease was lost first.
  *
- * @throws the signal's reason; `NOT_ALLOWED`, `CLOSED` or `DATA_LOST`. Unless it returns a token, it releases the lease.
+ * @throws the signal's reason, `NOT_ALLOWED`, `CLOSED` or `DATA_LOST`. The lease is released unless
+ * a token is returned.
  */
 export async function waitForTurn(
   client: KeyspaceClient,

@@ -39,7 +39,7 @@ export class Campaigns {
   readonly #running = new Map<string, { stop: AbortController; done: Promise<unknown> }>();
   #closed: MosaikError | undefined;
 
-  /** @param noun - what messages call an election. */
+  /** @param noun - the word for an election in error and log messages. */
   constructor(client: KeyspaceClient, collection: CollectionRef, noun: "election" | "schedule") {
     this.#client = client;
     this.#collection = collection;
@@ -158,7 +158,7 @@ export class Campaigns {
         } catch (error) {
           stopped.throwIfAborted();
           if (!isMosaikError(error) || error.code === "CLOSED") throw error;
-          // A request fails only after ten seconds of trying, except where a restore has interrupted it.
+          // A request fails only after ten seconds of trying, unless a restore has interrupted it.
           const cause = error.code === "UNKNOWN_OUTCOME" ? error.cause : error;
           if (problem === undefined && isMosaikError(cause)) {
             const message = `this node cannot take part in the ${this.#noun} "${name}", and keeps trying: ${cause.message}`;

@@ -5,14 +5,18 @@ import type { ScheduleProgress, StoredSchedule } from "../kinds/schedules.ts";
 
 /** The next change of a schedule's record. */
 export interface ScheduleStep {
-  /** The time to run for, if the step is a run. Otherwise it only passes over missed times, or follows the clock back. */
+  /**
+   * The scheduled time, if the step is a run. Other steps only skip missed times, or adjust to a
+   * clock that was set back.
+   */
   readonly atMs: number | undefined;
   readonly progress: ScheduleProgress;
 }
 
 /**
- * Decides what follows from one version of a schedule's record. Elected nodes and the leading data node both use it,
- * so `node.schedule` and `queue.schedule` agree on times, on missed runs and on clocks that jump.
+ * Decides what to do next for one version of a schedule's record. Elected nodes and the leading
+ * data node both use it, so `node.schedule` and `queue.schedule` treat scheduled times, missed runs
+ * and clock jumps alike.
  */
 export class SchedulePlan {
   readonly record: StoredSchedule;

@@ -65,7 +65,10 @@ export interface ActionSchedule extends CronOptions {
   readonly action: Call;
 }
 
-/** @throws `TypeError` or `RangeError` for a name, an expression, a time zone or a policy that cannot work. */
+/**
+ * @throws `TypeError` or `RangeError` if the name, the expression, the time zone or the policy is
+ * invalid.
+ */
 export function checkTerms(
   client: KeyspaceClient,
   name: string,
@@ -89,7 +92,7 @@ export function checkTerms(
   return { name, cron, timeZone, missed };
 }
 
-/** Reads the record of a schedule, and returns the call that gives it new terms. */
+/** Reads the record of a schedule, and returns the call that updates its expression and options. */
 export async function prepareUpdate(
   client: KeyspaceClient,
   update: Omit<ScheduleUpdate, "pending">,
@@ -115,10 +118,12 @@ export async function prepareUpdate(
 }
 
 /**
- * Stores a schedule whose action the data nodes carry out exactly once at each time, even while no client runs. It
- * replaces a schedule with the same name and collection, and no time runs twice because of that.
+ * Stores a schedule whose action the data nodes carry out exactly once at each scheduled time, even
+ * while no client runs. It replaces any schedule with the same name and collection, without running
+ * a scheduled time twice.
  *
- * @throws `RangeError` for a name, an expression or a time zone that cannot work; otherwise as every write.
+ * @throws `RangeError` if the name, the expression or the time zone is invalid, and the errors of
+ * any write.
  */
 export async function putSchedule(
   client: KeyspaceClient,
@@ -135,7 +140,10 @@ export async function putSchedule(
   await client.run(await prepareUpdate(client, { terms, action, known: null }, options), options);
 }
 
-/** Removes a schedule of a queue, or without a queue one of `node.schedule`. It returns whether there was one. */
+/**
+ * Removes a schedule of a queue or, if no queue is given, a schedule of `node.schedule`. Returns
+ * true if it existed.
+ */
 export async function removeSchedule(
   client: KeyspaceClient,
   queue: CollectionRef | undefined,
@@ -147,7 +155,10 @@ export async function removeSchedule(
   return client.run(removal, options);
 }
 
-/** Lists the schedules of a queue, or without a queue all schedules, sorted by queue and name. */
+/**
+ * Lists the schedules of a queue, or all schedules if no queue is given. They are sorted by queue
+ * and name.
+ */
 export async function listSchedules(
   client: KeyspaceClient,
   queue: CollectionRef | undefined,
@@ -168,7 +179,7 @@ export async function listSchedules(
     .map(toInfo);
 }
 
-/** What users are told about a schedule. */
+/** Converts the record of a schedule to its public form. */
 export function toInfo(record: ScheduleRecord): ScheduleInfo {
   const { name, queue, cron, timeZone, missed, lastMs } = record;
   const nextMs = nextTime(record);
@@ -188,7 +199,8 @@ function nextTime({ cron, timeZone, doneMs }: ScheduleRecord): number | undefine
     const nextMs = new CronTimes(cron, timeZone).next(doneMs);
     return Number.isFinite(nextMs) ? nextMs : undefined;
   } catch {
-    // The node that stored it may know a time zone that this one does not. It can still be listed and replaced.
+    // The node that stored the schedule may know a time zone that this node does not. The schedule
+    // can still be listed and replaced.
     return undefined;
   }
 }

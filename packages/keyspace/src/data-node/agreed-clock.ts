@@ -5,7 +5,7 @@ import { keepData } from "../rights.ts";
 import type { Stamp } from "../state/machine.ts";
 import { type KeyspaceLink, KeyspaceProtocol } from "../wire.ts";
 
-/** A time, and the moment of the monotonic clock at which it was right. */
+/** A clock reading, and the monotonic time at which it was taken. */
 interface Reading {
   readonly ms: number;
   readonly monotonicMs: number;
@@ -23,7 +23,7 @@ export class AgreedClock {
   readonly #context: ServiceContext;
   readonly #clock: Clock;
   readonly #agreed: () => void;
-  /** The links to the other voters. A voter that is being dialled has none yet. */
+  /** The links to the other voters. A voter that is still being dialled has no link yet. */
   readonly #links = new Map<PeerId, KeyspaceLink | undefined>();
   readonly #closing = new AbortController();
   readonly #stopRounds: () => void;
@@ -118,7 +118,8 @@ export class AgreedClock {
   }
 
   #answer(peer: PeerId, wallMs: number): void {
-    // The answer has aged on its way, so it is a lower bound of that clock. Entries may expire late, but never early.
+    // The answer has aged in transit, so it is a lower bound for that clock. Entries may expire
+    // late, but never early.
     this.#answers.set(peer, { ms: wallMs, monotonicMs: this.#clock.monotonic() });
     const latestFirst = [...this.#answers.values()]
       .map((one) => this.#project(one))

@@ -59,7 +59,7 @@ export class ClientLink {
   /** Watches that wait for a barrier or for the gate before they start. */
   readonly #starting = new Set<ServedWatch>();
   #readyReads: ReadyRead[] = [];
-  /** Watches that have started, but are in no feed. */
+  /** Watches that have started, but are behind and not in a feed. */
   readonly #behind = new Set<ServedWatch>();
   readonly #nextCatchUp: OncePerTurn;
   readonly #fellBehind = (watch: ServedWatch): void => {
@@ -108,7 +108,8 @@ export class ClientLink {
   }
 
   sendStatus(): void {
-    // A full link carries enough to show that this node is alive, and gets the status when it has drained.
+    // The traffic on a full link already shows that this node is alive. The status is sent once the
+    // link has drained.
     if (!this.#wantsStatus || this.#link.full) return;
     this.#server.watches.flush();
     const areWatchesCurrent = this.#starting.size + this.#behind.size === 0;
@@ -117,7 +118,7 @@ export class ClientLink {
 
   /** Ends the watches for which the peer no longer has the right. */
   reviewRights(): void {
-    // A peer may have thousands of watches, but they rest on few grants.
+    // A peer may have thousands of watches, but they depend on only a few grants.
     const verdicts = new Map<string, boolean>();
     for (const watch of this.#watches.values()) {
       const { requirement } = watch;
@@ -163,14 +164,16 @@ export class ClientLink {
     this.#work();
   }
 
-  /** Whether this peer may have time now. If not, its work continues in a later slice. */
+  /**
+   * True if this peer may use processor time now. If not, its work continues in a later time slice.
+   */
   #admit(): boolean {
     if (this.#server.readSlices.admit(this.#load.resume)) return true;
     this.#load.waiting.add(this.#work);
     return false;
   }
 
-  /** Lets the watches that are behind catch up, while the link takes their changes. */
+  /** Lets lagging watches catch up for as long as the link has room for their changes. */
   #catchUp(): void {
     const { readSlices, watches } = this.#server;
     for (const watch of this.#behind) {
@@ -271,7 +274,10 @@ export class ClientLink {
     }
   }
 
-  /** Answers reads while the link takes them, so that large answers for a slow client are never all in memory. */
+  /**
+   * Answers reads while the link has room, so that the large answers for a slow client are never
+   * all in memory.
+   */
   #answerReads(): void {
     const link = this.#link;
     const { readSlices, member } = this.#server;
@@ -364,7 +370,8 @@ export class ClientLink {
     this.#starting.add(watch);
     try {
       if (cursor > version) {
-        // The client may come from a data node that is ahead of this one. Only the barrier tells that from a bad version.
+        // The client may come from a data node that is ahead of this node. Only the barrier
+        // distinguishes that from an invalid version.
         if (!(await this.#barrier())) return this.close();
       }
       // The client may have shown a new ticket just before this request.

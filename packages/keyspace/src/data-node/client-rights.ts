@@ -13,13 +13,13 @@ import {
   type WriteFrame,
 } from "../wire.ts";
 
-/** The most heads of allowed writes that the check of one frame remembers. */
+/** How many prefixes of allowed writes are remembered while one frame is checked. */
 const headsMax = 8;
 
 /** What the check of a frame has found. */
 export interface FrameVerdict {
   readonly checked: CheckedFrame;
-  /** Whether any of its writes rests on a grant to change something. */
+  /** True if any of its writes is authorized by a grant to change something. */
   readonly isOfWriter: boolean;
 }
 
@@ -53,7 +53,10 @@ export class ClientRights {
     }
   }
 
-  /** What the peer needs for a watch. @throws for a collection that cannot exist. */
+  /**
+   * Returns the requirement that the peer must meet for a watch. @throws if the collection cannot
+   * exist.
+   */
   needToWatch(collection: CollectionRef, prefix: Key): Requirement {
     return needToRead(prefixRange(prefix), collection, this.#registry.kindOf(collection));
   }
@@ -69,7 +72,8 @@ export class ClientRights {
     const allowedHeads: Uint8Array[] = [];
     let isOfWriter = false;
     const writes = frame.writes.map((write, at) => {
-      // Most writes of a frame repeat one operation on one collection, and decoding them all would cost their rate.
+      // Most writes of a frame repeat one operation on one collection, and decoding them all would
+      // lower the throughput.
       if (allowedHeads.some((head) => startsWith(write, head))) return write;
       let named: NamedCall | undefined;
       try {

@@ -7,14 +7,20 @@ import type { LeaseTimers, TimedLease } from "./lease-timers.ts";
 
 /** The holder of non-exclusive leases, to which the leader has no connection. */
 interface Suspect {
-  /** Its leases when the connection went. A renewal of one of them shows that it is alive. */
+  /**
+   * The leases that it held when the connection was lost. A renewal of any of them shows that it is
+   * alive.
+   */
   readonly leases: readonly TimedLease[];
   /**
    * `closed`: the other end has closed the connection. `silent`: it stopped answering. `former-leader`: its connection
    * was to the former leader.
    */
   readonly cause: "closed" | "silent" | "former-leader";
-  /** What the dials have shown. `occupied`: one was not refused, so something may be listening there. */
+  /**
+   * What the dials have shown. `occupied` means that a dial was not refused, so something may be
+   * listening there.
+   */
   address: "unknown" | "none" | "occupied" | "refusing";
   isDialling: boolean;
   /** Rounds are counted rather than time, so that a leader which was blocked itself first reads what has arrived. */
@@ -52,7 +58,7 @@ export class CrashedHolders implements Disposable {
     });
   }
 
-  /** Says whether this data node is a leader that serves clients. */
+  /** Records whether this data node is a leader that serves clients. */
   setLeading(isLeading: boolean): void {
     if (isLeading === this.#isLeading) return;
     this.#isLeading = isLeading;

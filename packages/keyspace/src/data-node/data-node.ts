@@ -76,7 +76,10 @@ export interface DataNodeOptions {
    * at any time; with a third, all three vote.
    */
   readonly founders: number | readonly string[] | "this-node" | "another-node";
-  /** What the errors of clients advise while the key space has not started. Default: to start the other founders. */
+  /**
+   * The advice in the errors that clients get while the key space has not started. Default: to
+   * start the other founders.
+   */
   readonly remedy?: string | undefined;
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
@@ -181,7 +184,7 @@ export function dataNode(
         timings: { ...keyspaceTimings, ...options.timings },
         tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
       };
-      // The group reads the tags when it is joined, and nobody else has any use for this one.
+      // The group reads the tags when it is joined, and nobody else needs this tag.
       if (founders === "this-node") discovery.addTags(loneFounderTag);
       const group = await groups.join(joining);
       if (founders === "this-node") discovery.removeTags(loneFounderTag);
@@ -189,8 +192,9 @@ export function dataNode(
         ({ value }) => value,
         (error: unknown) => {
           if (!isEngineFailure(error)) throw error;
-          // The engine has failed while the log was replayed. The group repairs that only if this node keeps running,
-          // so an empty machine, which serves nothing, stands in until the group has a new one.
+          // The engine has failed while the log was replayed. The group repairs that only if this
+          // node keeps running, so an empty machine, which serves nothing, stands in until the
+          // group has a new machine.
           return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
         },
       );
@@ -222,8 +226,9 @@ async function checkMayKeepData({ gate, peer }: ServiceContext): Promise<void> {
 }
 
 /**
- * The key of the group of a network's key space. It is no secret: the grant `keep:data` is what protects it. Data
- * nodes in memory have another key than those on disk, so that neither kind ever takes over the other's log.
+ * The key of the group that replicates a network's key space. It is not a secret, because the grant
+ * `keep:data` protects the group. In-memory data nodes use a different key from data nodes on disk,
+ * so that neither kind ever takes over the other's log.
  */
 export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupKey {
   const storage = isDurable ? "disk" : "memory";
@@ -282,7 +287,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly #resources: Disposable[];
   /** The members at the last review. The group keeps the same array while nothing in it changes. */
   #members: GroupStatus["members"] | undefined;
-  /** The part of the status whose changes clients are told of, as they were last told. */
+  /** The part of the status that clients are notified about, as it was last sent. */
   #announced = "";
   #closing: Promise<void> | undefined;
 
@@ -388,7 +393,10 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     return this.#closing;
   }
 
-  /** Continues with a machine that was loaded from a snapshot, which may be a backup with an earlier state. */
+  /**
+   * Switches to a machine that was loaded from a snapshot, which may be a backup with an earlier
+   * state.
+   */
   #replace(machine: KeyspaceMachine): void {
     // The files of the old machine may be closed or damaged, so this uses only what is in memory.
     const { head } = this.machine;
@@ -432,7 +440,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     for (const link of this.#links) link.sendStatus();
   }
 
-  /** Why this data node cannot serve requests, if it cannot. */
+  /** The reason why this data node cannot serve requests, or `undefined` if it can. */
   #problem(): string | undefined {
     const status = this.group.status.value;
     if (status.state !== "running")

@@ -12,17 +12,21 @@ export interface TimedLease {
 
 interface LeaseTimer {
   readonly renewedAt: number;
-  /** The holder of a non-exclusive lease; `undefined` for an exclusive one, which always lasts its time. */
+  /**
+   * The holder of a non-exclusive lease. It is `undefined` for an exclusive lease, which always
+   * lasts its full duration.
+   */
   readonly holder: PeerId | undefined;
   readonly leaseMs: number;
   dueMs: number;
 }
 
 /**
- * Times each lease on the monotonic clock, from when this data node applied its last renewal.
+ * Times each lease on the monotonic clock, starting when this data node applied its last renewal.
  *
- * Followers do this too, so a new leader continues where it is and does not renew anything. Only a data node that has
- * just loaded its state starts all timers again, which lengthens a lease by at most its own duration.
+ * Followers do this too, so a new leader keeps its running timers and does not renew anything. Only
+ * a data node that has just loaded its state restarts all timers, which extends a lease by at most
+ * its own duration.
  */
 export class LeaseTimers {
   readonly #clock: Clock;
@@ -33,7 +37,10 @@ export class LeaseTimers {
     this.#clock = clock;
   }
 
-  /** No lease runs out before this moment of the monotonic clock. After a renewal it may be too early. */
+  /**
+   * No lease expires before this monotonic time. After a renewal, the value may be earlier than
+   * necessary.
+   */
   get earliestMs(): number {
     return this.#earliestMs;
   }

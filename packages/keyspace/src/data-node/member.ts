@@ -16,7 +16,7 @@ export type KeyspaceGroup = Group<KeyspaceCommand, CommandResult, null, Keyspace
 /** What the parts of a data node share: its membership of the group, and what it derives from that. */
 export interface KeyspaceMember {
   readonly group: KeyspaceGroup;
-  /** The present machine. Another one takes its place when a snapshot is loaded. */
+  /** The current state machine. It is replaced when a snapshot is loaded. */
   readonly machine: KeyspaceMachine;
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;

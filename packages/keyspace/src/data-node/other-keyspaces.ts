@@ -99,12 +99,12 @@ export class OtherKeyspaces implements Disposable {
     catalogChanged();
   }
 
-  /** Why this data node is refused, if it is. */
+  /** The reason why this data node is refused, or `undefined` if it is not. */
   get refusal(): string | undefined {
     return this.#refusal?.message;
   }
 
-  /** Why this data node must not serve requests, if it must not. */
+  /** The reason why this data node must not serve requests, or `undefined` if it may. */
   get problem(): string | undefined {
     if (this.#refusal !== undefined) return this.#refusal.message;
     return this.#hasLookedAround
@@ -112,7 +112,9 @@ export class OtherKeyspaces implements Disposable {
       : "the data node is still looking for other data nodes";
   }
 
-  /** Notes that the data node is ready for requests. From now on it is no newcomer. */
+  /**
+   * Records that the data node is ready for requests. From now on it does not count as a newcomer.
+   */
   serving(): void {
     this.#hasServed = true;
   }
@@ -139,7 +141,7 @@ export class OtherKeyspaces implements Disposable {
     );
     this.#hasLookedAround ||= hasOtherVoter || this.#knowsAllDataNodes(status);
     this.#timeConflict(status);
-    // An operator has chosen the other instance, or further data nodes vouch for this one.
+    // An operator has chosen the other instance, or further data nodes vouch for this instance.
     if (hasOtherVoter || this.#refusal?.instance !== status.instance) this.#refusal = undefined;
     // After a recovery, a former member meets the new instance and follows it within seconds. It has no leader
     // meanwhile, so only a data node that could serve on its own has to be refused at once.
@@ -212,7 +214,7 @@ export class OtherKeyspaces implements Disposable {
     if (this.#closing.signal.aborted || !this.#otherKind.has(peer)) return;
     const hasStarted = other !== undefined && other.origin !== "";
     this.#otherKind.set(peer, hasStarted ? "started" : "blank");
-    // If neither key space has started, the one in memory gives way.
+    // If neither key space has started, the in-memory key space gives way.
     const givesWay = hasStarted || (other !== undefined && !isDurable);
     if (!givesWay || group.status.value.instance !== "") return this.#review();
     const message = isDurable ? messages.diskMeetsMemory : messages.memoryMeetsDisk;

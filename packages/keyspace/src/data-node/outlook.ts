@@ -5,7 +5,7 @@ import { prefixRange } from "../table.ts";
 import type { DataNode } from "./data-node.ts";
 import type { KeyspaceMember } from "./member.ts";
 
-/** What lies ahead of a key space if no client does anything. */
+/** What will happen next in a key space if no client does anything. */
 export interface Outlook {
   /**
    * When something is due next, in milliseconds since 1970: the end of a TTL or a retention, a delayed job, or a time of

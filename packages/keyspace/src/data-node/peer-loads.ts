@@ -1,7 +1,10 @@
 import { type Clock, type PeerId, TokenBucket } from "@mosaik/primitives";
 import { peerLimits } from "../config.ts";
 
-/** What one peer takes of a data node, over all its links. `peerLimits` bounds each number. */
+/**
+ * The resources that one peer uses on a data node, summed over all its links. `peerLimits` bounds
+ * each number.
+ */
 export interface PeerLoad {
   links: number;
   watches: number;
@@ -10,14 +13,23 @@ export interface PeerLoad {
   reads: number;
   /** The bytes of frames that are on their way into the log. */
   frameBytes: number;
-  /** The bytes of the log that it may still use for frames that rest on no grant to change anything. */
+  /**
+   * How many bytes of the log the peer may still use for frames that have no grant to change
+   * anything.
+   */
   readonly idleBytes: TokenBucket;
-  /** The work of its links that waits for a slice of time. `resume` runs it all, so the peer gets one turn, not one per link. */
+  /**
+   * The work of its links that is waiting for a time slice. `resume` runs all of it, so the peer
+   * gets one turn in total, not one turn per link.
+   */
   readonly waiting: Set<() => void>;
   readonly resume: () => void;
 }
 
-/** The loads of a data node's clients. A peer gains nothing by opening more links, or by opening them anew. */
+/**
+ * The loads of a data node's clients. A peer gains nothing by opening more links, or by reopening
+ * them.
+ */
 export class PeerLoads {
   readonly #clock: Clock;
   readonly #loads = new Map<PeerId, PeerLoad>();

@@ -2,13 +2,14 @@ import { type Clock, OncePerTurn } from "@mosaik/primitives";
 import { readSliceMs } from "../config.ts";
 
 /**
- * Limits how long a data node answers reads and lets watches catch up without letting its event loop turn. All links share it, because the reads
- * of a hundred clients become ready together, when their barrier has passed.
+ * Limits how long a data node spends on reads and on lagging watches before it yields to the event
+ * loop. All links share the limit, because the reads of a hundred clients become ready together
+ * when their barrier has passed.
  */
 export class ReadSlices {
   readonly #clock: Pick<Clock, "monotonic" | "soon">;
   readonly #next: OncePerTurn;
-  /** The time of the reads in this turn of the event loop. */
+  /** The time spent on reads in this turn of the event loop. */
   #spentMs = 0;
   #waiting = new Set<() => void>();
 
@@ -17,7 +18,10 @@ export class ReadSlices {
     this.#next = new OncePerTurn(clock, () => this.#nextSlice());
   }
 
-  /** Whether a read may run now. If not, `resume` is called in a later turn, after those who have waited longer. */
+  /**
+   * True if a read may run now. If not, `resume` is called in a later turn, after the callers that
+   * have waited longer.
+   */
   admit(resume: () => void): boolean {
     if (this.#spentMs < readSliceMs) return true;
     this.#waiting.add(resume);
@@ -41,7 +45,7 @@ export class ReadSlices {
     for (let resume = waiting.shift(); resume !== undefined; resume = waiting.shift()) {
       resume();
       if (this.#spentMs < readSliceMs || waiting.length === 0) continue;
-      // Those who have had no time go before the one who has just used it up.
+      // Callers that have had no time go before the caller that has just used up the slice.
       this.#waiting = new Set([...waiting, ...this.#waiting]);
       return;
     }

@@ -18,7 +18,7 @@ import { encodeWrite } from "../wire.ts";
 /** A write that the leader makes for a schedule. */
 export interface ScheduleWrite {
   readonly write: Uint8Array;
-  /** The warning for the case that it is refused. */
+  /** The warning to log if the write is refused. */
   readonly ifRefused: string;
 }
 
@@ -31,7 +31,7 @@ export class ScheduleTimers {
   /** Records that have changed since their next time was worked out. */
   readonly #unplanned = new Map<Key, StoredSchedule>();
   readonly #plans = new Map<Key, SchedulePlan>();
-  /** No plan has a time before this agreed wall-clock time. */
+  /** No schedule is due before this agreed wall-clock time. */
   #earliestMs = Number.POSITIVE_INFINITY;
 
   constructor(log: Logger) {
@@ -81,8 +81,9 @@ export class ScheduleTimers {
           ifRefused: `${subject} skips ${new Date(atMs).toISOString()}`,
         });
       }
-      // After a run this write finds a newer version and does nothing. If the queue has refused the run, it passes over
-      // that time, which would otherwise be tried again without end.
+      // After a successful run, this write finds a newer version and does nothing. If the queue has
+      // refused the run, the write skips that scheduled time, which would otherwise be retried
+      // forever.
       const progress = atMs === undefined ? step.progress : { ...step.progress, lastMs };
       writes.push({
         write: encodeWrite([

@@ -13,7 +13,10 @@ export interface ServedWatch {
   readonly id: number;
   readonly collection: CollectionRef;
   readonly prefix: Key;
-  /** What its client needs for as long as it runs; `undefined` if every peer has every right. */
+  /**
+   * The requirement that its client must meet for as long as the watch runs, or `undefined` if
+   * every peer has every right.
+   */
   readonly requirement: Requirement | undefined;
   /** The version up to which it has been sent all changes. It is kept only while the watch is not in a feed. */
   cursor: number;
@@ -98,7 +101,10 @@ export class Watches {
     }
   }
 
-  /** Sends a watch the changes after its cursor, as far as its link takes them, and then adds it to its feed. */
+  /**
+   * Sends a watch the changes after its cursor while its link has room, and then adds the watch to
+   * its feed.
+   */
   catchUp(watch: ServedWatch): void {
     this.flush();
     const { link, id, cursor } = watch;
@@ -112,7 +118,8 @@ export class Watches {
       )) {
         link.send({ kind: "changes", id, ...part });
         watch.cursor = part.version;
-        // A version must not be sent in part and then again, so the watch pauses only where one is complete.
+        // A version must not be sent in part and then again, so the watch pauses only at the end of
+        // a version.
         if (isWhole && link.full && part.version < this.#sentVersion) return;
       }
     }
@@ -177,7 +184,10 @@ function* changesFor(watch: ServedWatch, logged: Iterable<LoggedChange>): Genera
   }
 }
 
-/** Cuts the changes after the version `from`, which are complete up to the version `upTo`, into messages. */
+/**
+ * Splits the changes after the version `from`, which are complete up to the version `upTo`, into
+ * messages.
+ */
 function* inMessages(changes: Iterable<Change>, from: number, upTo: number): Generator<Part> {
   let version = from;
   let part: Change[] = [];

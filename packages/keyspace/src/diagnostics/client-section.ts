@@ -1,7 +1,7 @@
 import { defineSection, type Section } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 
-/** How a node fares as a client of the key space. */
+/** The state of a node as a client of the key space. */
 export interface ClientReport {
   /**
    * - `unused`: it has never needed the shared data.

@@ -120,7 +120,7 @@ export function queueStatuses(machine: KeyspaceMachine, now: number): Map<string
   return new Map(queues.map((queue) => [queue.name, readQueueStatus(machine.view(queue), now)]));
 }
 
-/** The queues that need attention, for the health verdict. */
+/** Returns the queues that need attention, for the health check. */
 export function troubledQueues(
   machine: KeyspaceMachine,
   now: number,

@@ -22,7 +22,7 @@ import {
 import type { EntryEdit } from "./sections.ts";
 import { valueBytes } from "./values.ts";
 
-/** An entry as people think of it, whatever its kind stores for it. */
+/** An entry as users see it, regardless of how its kind stores it. */
 interface Row {
   /** The `start` of a page that begins with this row. */
   readonly cursor: string;
@@ -39,7 +39,10 @@ interface Selection {
   readonly start?: string | undefined;
 }
 
-/** How tools read and edit one kind of collection. The methods throw a `RangeError` for what the kind does not have. */
+/**
+ * How tools read and edit one kind of collection. The methods throw a `RangeError` for anything
+ * that the kind does not support.
+ */
 export interface Layout {
   size(table: ReadonlyTable): number;
   rows(table: ReadonlyTable, selection: Selection): Iterable<Row>;
@@ -192,7 +195,7 @@ function put(collection: CollectionRef, key: Key, value: Uint8Array, { ttlMs }: 
   return call(collection, putEntry, { key, value, ...(ttlMs !== undefined && { ttlMs }) });
 }
 
-/** Refuses the parts of an edit that a kind has no use for, instead of dropping them in silence. */
+/** Refuses the parts of an edit that a kind has no use for, instead of silently dropping them. */
 function refuse(
   { name, kind }: CollectionRef,
   edit: EntryEdit,

@@ -4,7 +4,7 @@ const KiB = 1_024;
 export const browseLimits = {
   /** The most entries, jobs, locks or schedules in one answer or one edit. */
   rows: 256,
-  /** The number of entries in a page, unless the query names another. */
+  /** The default number of entries in a page. */
   rowsDefault: 64,
   /** The most collections in one answer. */
   collections: 1_000,
@@ -16,9 +16,9 @@ export const browseLimits = {
   textLength: 2_048,
   /** The longest text of a key, in characters. JSON needs up to six characters for one byte. */
   keyLength: 12 * KiB,
-  /** A value among others is shortened to this many characters. */
+  /** In a list of entries, each value is shortened to this many characters. */
   valueLength: 4 * KiB,
-  /** A value that was asked for as a whole is shortened only if its text has more bytes than this. */
+  /** A value that was requested in full is shortened only if its text has more bytes than this. */
   valueBytes: 900 * KiB,
   /** A page ends before its texts exceed this many characters, each of which takes up to three bytes. */
   pageLength: 256 * KiB,

@@ -4,7 +4,10 @@ import type { JobState } from "../kinds/queue/layout.ts";
 const gauge = (name: string, unit: string, help: string) =>
   defineMetric(`mosaik_keyspace_${name}`, { kind: "gauge", unit, help });
 
-/** The metrics of a data node. Those of its group, such as the time of a commit, are among `groupsMetrics`. */
+/**
+ * The metrics of a data node. The metrics of its group, such as commit latency, are in
+ * `groupsMetrics`.
+ */
 export const keyspaceMetrics = {
   collections: gauge("collections", "collections", "Collections and queues in the key space."),
   entries: gauge("entries", "entries", "Stored entries, including indexes, locks and schedules."),

@@ -174,7 +174,7 @@ export class Reporter implements Disposable {
     }
 
     const statuses = queueStatuses(this.#node.machine, report.now);
-    // A gauge cannot be removed, so those of a dropped queue go to zero.
+    // A gauge cannot be removed, so the gauges of a dropped queue are set to zero.
     for (const name of new Set([...this.#queues, ...statuses.keys()])) {
       const status = statuses.get(name);
       for (const state of jobStates)

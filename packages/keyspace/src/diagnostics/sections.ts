@@ -55,9 +55,15 @@ const dataNode = v.object({
       v.object({
         name: text,
         deadLetters: count,
-        /** Handlers that have not returned since their signal aborted, if there have been some for a minute. */
+        /**
+         * The number of handlers that have not returned since their signal aborted. It is reported
+         * once there have been such handlers for a minute.
+         */
         stuck: count,
-        /** Waiting jobs, if the queue has no worker and one of them has waited for five minutes. */
+        /**
+         * The number of waiting jobs. It is reported if the queue has no worker and a job has
+         * waited for five minutes.
+         */
         unserved: count,
       }),
     ),
@@ -67,7 +73,7 @@ const dataNode = v.object({
 /** A data node as {@link DataNodeSection} reports it. */
 export type DataNodeReport = v.InferOutput<typeof dataNode>;
 
-/** The state of a data node. Only data nodes have this section, and all the others of this file. */
+/** The state of a data node. Like all sections in this file, it exists only on data nodes. */
 export const DataNodeSection = defineSection("keyspace", { version: 1, value: dataNode });
 
 const collection = v.object({
@@ -244,9 +250,12 @@ export const JobsSection = defineSection("keyspace.jobs", {
 const step = v.object({
   name: v.string(),
   kind: v.picklist(stepKinds),
-  /** A step that is `waiting` has not ended for good. `abandoned`: the job ended while this was waiting, or it lost a race. */
+  /**
+   * A `waiting` step has not finished yet. `abandoned` means that the job ended while the step was
+   * waiting, or that the step lost a race.
+   */
   state: v.picklist(["waiting", "completed", "failed", "timed-out", "abandoned"]),
-  /** In milliseconds since 1970. There is no end while it is waiting. */
+  /** When the step started and ended, in milliseconds since 1970. A waiting step has no end. */
   startedAtMs: count,
   endedAtMs: v.optional(count),
   /** While it is waiting: when the sleep ends, the wait times out, or the next attempt is due. */
@@ -277,7 +286,7 @@ export const StepsSection = defineSection("keyspace.steps", {
     steps: v.array(step),
     /** The number of steps on all pages. */
     total: count,
-    /** The signal that the job has begun to wait for last, if it is still waiting. */
+    /** The signal that the job most recently began to wait for, if it is still waiting. */
     awaitedSignal: v.optional(v.string()),
     /** The number of signals that the job has received and not waited for. */
     keptSignals: count,
@@ -336,7 +345,7 @@ export const ChangeQueueAction = defineAction("keyspace.change-queue", {
     queue: text,
     change: v.picklist(["retry", "promote", "cancel", "remove", "pause", "drain", "resume"]),
     ids: v.optional(v.pipe(v.array(text), v.maxLength(browseLimits.rows))),
-    /** For `retry` without ids: how many of the oldest dead letters are meant at most. */
+    /** For `retry` without `ids`: the maximum number of dead letters to retry, oldest first. */
     limit: v.optional(count),
   }),
   output: v.object({ changed: count }),
@@ -344,9 +353,9 @@ export const ChangeQueueAction = defineAction("keyspace.change-queue", {
 
 const lock = v.object({
   name: text,
-  /** Whether it is of `node.lock`, of `node.elect`, or decides which node runs a `node.schedule`. */
+  /** Whether the lock belongs to `node.lock`, to `node.elect`, or to a `node.schedule` schedule. */
   kind: v.picklist(["lock", "election", "schedule"]),
-  /** It has no holder for some seconds after a restore. */
+  /** The current holder. For a few seconds after a restore, there is no holder. */
   holder: v.optional(v.object({ peer: text, token: count, leaseMs: count })),
   /** The number of waiters, and the peer ids of the first eight in the order of their turn. */
   waiting: count,

@@ -39,7 +39,7 @@ export function describeSteps(
     steps.push(step);
     length += JSON.stringify(step).length;
   }
-  // A signal goes to the newest wait, because an older one may have lost a race.
+  // A signal goes to the newest wait, because an older wait may have lost a race.
   const awaited = records.findLast(
     ([, { kind, state }]) => kind === "signal" && state === "waiting",
   );
@@ -79,7 +79,7 @@ function reportOf(
     ...(child !== undefined && {
       child: { queue: child.queue.name, id: String(decodeKey(child.id)) },
     }),
-    // The result of a child has the codec of its own queue, and all others have superjson.
+    // The result of a child uses the codec of the child's queue. All other results use superjson.
     ...resultOf(child?.queue ?? { ...queue, codec: superjsonCodec.id }, record),
     ...(error !== "" && { error }),
   };

@@ -32,7 +32,7 @@ export class EntryBlock {
   readonly start: Key;
   /** The checksum with which it was last read or sealed; `undefined` if it has changed since. */
   checksum: number | undefined;
-  /** Whether the cache has seen a use of it since it last looked for a block to evict. */
+  /** True if the block was used since the cache last looked for a block to evict. */
   wasUsed = false;
   /** The offset after the record that was inserted last. It tells whether keys arrive in ascending order. */
   afterLastInsert = 0;
@@ -43,7 +43,10 @@ export class EntryBlock {
   #bytes: Uint8Array;
   #view: DataView;
   #recordsEnd = headerBytes;
-  /** The offset of the record before the one that was sought last, or of the first. The next search may begin here. */
+  /**
+   * The offset of the record before the record that was sought last, or of the first record. The
+   * next search may begin here.
+   */
   #finger = headerBytes;
   /** True while a checkpoint reads the buffer. A change then works on a copy. */
   #isLent = false;
@@ -150,7 +153,9 @@ export class EntryBlock {
     return this.#view.getFloat64(at + 12);
   }
 
-  /** Where the value of a record is, unless it is in the block. */
+  /**
+   * Returns the pointer to a record's value, or `undefined` if the value is in the block itself.
+   */
   pointer(at: number): Pointer | undefined {
     if (this.#view.getUint16(at + 2) !== special) return undefined;
     const from = this.#payloadOffset(at);
@@ -167,7 +172,10 @@ export class EntryBlock {
     return this.#bytes.subarray(this.#payloadOffset(at), this.next(at));
   }
 
-  /** Writes a record in place of the bytes from `at` to `to`, which are one record or none. */
+  /**
+   * Writes a record in place of the bytes from `at` to `to`. That span is either one record or
+   * empty.
+   */
   write(
     at: number,
     to: number,

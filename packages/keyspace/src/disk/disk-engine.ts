@@ -37,7 +37,10 @@ interface Saving {
 
 const format = 1;
 const rootId = 0;
-/** The fewest unchanged blocks that stay in the cache, however many changed ones there are. */
+/**
+ * The minimum number of unchanged blocks that stay in the cache, however many changed blocks there
+ * are.
+ */
 const cleanBlocksMin = 4;
 /**
  * The cache admits one of this many blocks that are only read. A block that is needed often soon gets in, while scans
@@ -72,13 +75,13 @@ export class DiskEngine implements Engine {
   /** The block of the last lookup. A write looks up the key that was just read. */
   #recent: EntryBlock | undefined;
   readonly #unusedSlabs: Uint8Array[] = [];
-  /** Large values: those for the next checkpoint, and those of the present one. */
+  /** The large values of the next checkpoint, and of the checkpoint that is being written. */
   #newValues = new UnsavedValues(this.#unusedSlabs);
   #savingValues = new UnsavedValues(this.#unusedSlabs);
   /** What the removed large values count towards `unsavedBytes`. */
   #removedValueBytes = 0;
   #removedRows: number[] = [];
-  /** Rows with this id or a higher one are in no checkpoint yet. */
+  /** Rows with this id or a higher id are not in any checkpoint yet. */
   #firstNewId: number;
   #nextId: number;
   /** The sum of the checksums of all blocks that are neither changed nor waiting to be sealed. */
@@ -302,7 +305,10 @@ export class DiskEngine implements Engine {
     return entryOf(block, at, value ?? block.value(at).slice());
   }
 
-  /** The block that covers a key, or with `orEqual` false, the one that covers the keys just below it. */
+  /**
+   * Returns the block that covers a key. If `orEqual` is false, returns the block that covers the
+   * keys just below it.
+   */
   #find(bound: Key, orEqual: boolean): EntryBlock {
     this.#check();
     const recent = this.#recent;
@@ -324,7 +330,7 @@ export class DiskEngine implements Engine {
     return block !== undefined && covers(block, bound, orEqual) ? block : undefined;
   }
 
-  /** Takes the visitor into the cache. */
+  /** Adds the block that was last read from disk to the cache. */
   #admit(block: EntryBlock): void {
     this.#visitor = undefined;
     this.#evict();
@@ -366,7 +372,10 @@ export class DiskEngine implements Engine {
     this.#changed.add(block);
   }
 
-  /** Adds to the sum of the checksums, and to that of each verification that has passed the block. */
+  /**
+   * Adds to the sum of the checksums, and to the sum of each verification that has already passed
+   * the block.
+   */
   #count({ start }: EntryBlock, difference: number): void {
     this.#sum = (this.#sum + difference) >>> 0;
     for (const verification of this.#verifications) {
@@ -406,7 +415,10 @@ export class DiskEngine implements Engine {
     if (right.id < this.#firstNewId) this.#removedRows.push(right.id);
   }
 
-  /** Returns what the block must hold for a value. A large value takes over the row of the one that it replaces. */
+  /**
+   * Returns what the block must hold for a value. A large value takes over the row of the value
+   * that it replaces.
+   */
   #replaceValue(former: Pointer | undefined, value: Uint8Array): Uint8Array | Pointer {
     const bytes = value.byteLength;
     if (bytes * 4 <= this.#limits.blockBytes) {
@@ -507,7 +519,8 @@ export class DiskEngine implements Engine {
     const cached = this.#cached(cursor, true);
     const isOnDisk = cached === undefined || cached === this.#visitor || this.#clean.has(cached);
     const block = isOnDisk ? this.#readBlock(this.#rows, cursor, true, this.#buffers) : cached;
-    // A block that starts earlier has absorbed the one at the cursor since the last slice, and `#count` has covered it.
+    // A block that starts earlier has absorbed the block at the cursor since the last slice, and
+    // `#count` has covered it.
     if (block.start === cursor) verification.sum = (verification.sum + (block.checksum ?? 0)) >>> 0;
     verification.cursor = block.end;
     const large = block.offsets().filter((at) => block.pointer(at) !== undefined);

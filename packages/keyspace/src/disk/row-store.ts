@@ -17,8 +17,9 @@ export interface RowReader {
 }
 
 /**
- * The port to the database under the disk engine: numbered rows of bytes, which change in atomic and durable
- * transactions. Every method throws `STORAGE_FAILED` with the detail `corrupt`, `full` or `io`.
+ * The port to the database under the disk engine: numbered rows of bytes, which change in atomic
+ * and durable transactions. Any method may throw `STORAGE_FAILED` with the detail `corrupt`, `full`
+ * or `io`.
  */
 export interface RowStore extends RowReader {
   /** Where the rows are, for error messages. */

@@ -1,6 +1,6 @@
 /** The size of a slab, which has room for the largest value twice. */
 const slabBytes = 1_024 * 1_024;
-/** The most slabs that are kept for later use: those of one checkpoint. */
+/** The maximum number of slabs that are kept for reuse, which is enough for one checkpoint. */
 const unusedSlabsMax = 9;
 
 /**

@@ -5,7 +5,7 @@ import { formatKey } from "./text.ts";
 /** Where a key or a value belongs. It becomes the `data` of an error. */
 export interface ValuePlace {
   readonly collection: string;
-  /** What it is to the caller, such as `key`, `value` or `result`. */
+  /** The role of the data for the caller, such as `key`, `value` or `result`. */
   readonly field: string;
   readonly key?: CollectionKey | undefined;
 }
@@ -31,7 +31,7 @@ export function invalid(place: ValuePlace, problem: unknown): MosaikError {
   });
 }
 
-/** The error for something stored that the definition of this node cannot read. */
+/** The error for stored data that this node's definition cannot read. */
 export function unreadable(place: ValuePlace, cause: Error): MosaikError {
   const message =
     `this node cannot read ${describePlace(place)}: ${cause.message}. It is still stored, and was probably ` +

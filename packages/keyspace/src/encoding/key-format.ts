@@ -158,7 +158,10 @@ function decodeText(bytes: Key): string {
   return text;
 }
 
-/** The bits of a float sort like the number once the sign is flipped, and all the others too if it is negative. */
+/**
+ * The bits of a float sort like the number once the sign bit is flipped. For a negative number, all
+ * other bits are flipped too.
+ */
 function encodeNumber(value: number): Key {
   scratch.setFloat64(0, value === 0 ? 0 : value);
   let bytes = "";

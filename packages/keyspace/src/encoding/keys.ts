@@ -84,7 +84,10 @@ export class Keys<K extends CollectionKey> {
     throw unreadable({ ...this.#place(), key }, problem);
   }
 
-  /** The bytes that the keys with a prefix begin with, which are none without a prefix. @throws `INVALID_VALUE`. */
+  /**
+   * Returns the encoded prefix that the matching keys begin with, which is empty if there is no
+   * prefix. @throws `INVALID_VALUE`.
+   */
   prefix(prefix: KeyPrefix<K> | undefined): Key {
     if (prefix === undefined) return "";
     const given: unknown = prefix;
@@ -113,7 +116,10 @@ export class Keys<K extends CollectionKey> {
     throw invalid(this.#place(field), keyTypes);
   }
 
-  /** A bound that the schema accepts means the same key as it does in `get`. Any other is only a position. */
+  /**
+   * A bound that the schema accepts means the same key as it does in `get`. Any other bound is only
+   * a position.
+   */
   #normalizeBound(bound: CollectionKey): CollectionKey {
     if (this.#schema === undefined) return bound;
     const validated = validate(this.#schema, copyValue(bound));

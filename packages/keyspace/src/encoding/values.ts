@@ -14,7 +14,7 @@ import { decodeValue, encodeValue, wrapCodecBytes } from "./value-format.ts";
 
 /** The value that a comparison expects. Created by {@link Values.expect}. */
 export interface Expected {
-  /** The bytes that this release would store for it, if they follow from the value. */
+  /** The bytes that this release would store for the value, if they can be derived from it. */
   readonly bytes: Uint8Array | undefined;
   /**
    * Whether this node reads stored bytes as the expected value. They may differ from `bytes` in the order of fields,
@@ -63,7 +63,7 @@ export class Values<Value> {
     return bytes;
   }
 
-  /** Like `encode`, but returns `undefined` if that is what the schema makes of the input. */
+  /** Like `encode`, but returns `undefined` if the schema's output is `undefined`. */
   encodeOptional(input: unknown, key?: CollectionKey): Uint8Array | undefined {
     try {
       const { value, encodedInput } = prepareValue(this.#schema, this.#codec, input);
@@ -103,7 +103,8 @@ export class Values<Value> {
       try {
         return isSameValue(this.decode(stored), copy);
       } catch {
-        // This node cannot read the stored value, so the caller must be expecting another one.
+        // This node cannot read the stored value, so the caller must be expecting a different
+        // value.
         return false;
       }
     };

@@ -44,7 +44,7 @@ export const pageRequestSchema: v.GenericSchema<unknown, PageRequest> = v.object
   limit: v.optional(v.pipe(counterSchema, v.minValue(1))),
 });
 
-/** The first of some entries: at most `limit`, and no more than fit into a page. */
+/** Returns a page with the first entries: at most `limit`, and no more than fit into a page. */
 export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number): Page {
   const entries: (readonly [Key, Entry])[] = [];
   let bytes = 0;
@@ -85,7 +85,7 @@ export const exists: ReadOperation<null, boolean> = defineRead(
   (_table, _input, context, collection) => context.has(collection),
 );
 
-/** Enters a collection into the catalog, which fixes its kind and its codec, and stores its limit. */
+/** Adds a collection to the catalog, which fixes its kind and its codec, and stores its limit. */
 export const createCollection: WriteOperation<null, void> = defineWrite(
   "create",
   (_input, { collection }) => [

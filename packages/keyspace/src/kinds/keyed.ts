@@ -18,7 +18,10 @@ import { plainWrites } from "./plain.ts";
 
 // Maps, sets, cells and write-once values keep one entry for each item and no index, so they share their operations.
 
-/** What a write does to the TTL of an entry: start one of so many milliseconds, keep the present one, or remove it. */
+/**
+ * What a write does to the TTL of an entry. A number starts a new TTL of that many milliseconds,
+ * `keep` keeps the current TTL, and `forever` removes it.
+ */
 export type Lifetime = number | "keep" | "forever";
 
 /** The schema of a {@link Lifetime}. */
@@ -148,7 +151,10 @@ export const expireEntry: WriteOperation<
   "always",
 );
 
-/** An expected value. A large one is named by its hash, because it might not fit into one write with its successor. */
+/**
+ * An expected value. A large value is given as its hash, because it might not fit into one write
+ * together with the new value.
+ */
 export type Comparison = Uint8Array | { readonly sha256: Uint8Array };
 
 /** The schema of a {@link Comparison}. */
@@ -165,7 +171,7 @@ interface Swap {
   readonly lifetime: Lifetime;
 }
 
-/** Replaces or removes an entry if it has the expected bytes, and returns whether it had. */
+/** Replaces or removes an entry if it has the expected bytes, and returns true if it did. */
 export const swapEntry: WriteOperation<Swap, boolean> = defineWrite(
   "swap",
   "write",

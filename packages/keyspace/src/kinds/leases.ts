@@ -35,7 +35,7 @@ import { decodeData, encodeData } from "../wire.ts";
  */
 export const leasesCollection: CollectionRef = { name: "mosaik/leases", kind: "lease", codec: "" };
 
-/** What a lease is for. */
+/** The duration and the purpose of a lease. */
 export interface LeaseTerms {
   /** How long the lease lasts after each renewal, in milliseconds. */
   readonly leaseMs: number;
@@ -43,8 +43,9 @@ export interface LeaseTerms {
   readonly collection: CollectionRef;
   readonly key: Key;
   /**
-   * Whether the holder relies on the lease alone. Such a lease always lasts its time, and a restored key space waits
-   * until it has run out. Any other lease also ends when the leader has evidence that its holder has crashed.
+   * True if the holder relies on the lease alone. Such a lease always lasts its full duration, and
+   * a restored key space waits until it has expired. Any other lease also ends when the leader has
+   * evidence that its holder has crashed.
    */
   readonly isExclusive: boolean;
 }
@@ -92,7 +93,10 @@ function onlyOwnLeases(): Requirement[] {
   return [];
 }
 
-/** The entry of a lease, if the lease is held and guards what the client says. @throws `NOT_ALLOWED` for another's lease. */
+/**
+ * Returns the entry of a lease, if the lease is held and guards what the client says. @throws
+ * `NOT_ALLOWED` if the lease belongs to another peer.
+ */
 export function findOwnLease(
   leases: ReadonlyTable,
   { id, collection, key }: LeaseRef,
@@ -178,8 +182,9 @@ export const checkLease: ReadOperation<LeaseRef, void> = defineRead(
 );
 
 /**
- * Ends the leases of the client's earlier runs. `seen` is a version from the start of the present run: only leases
- * from before it end, so a delayed request of an earlier run cannot end the leases of a later one.
+ * Ends the leases of the client's earlier runs. `seen` is a version from the start of the current
+ * run. Only leases from before it end, so a delayed request from an earlier run cannot end the
+ * leases of a later run.
  */
 export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = defineWrite(
   "lease.end-earlier-runs",

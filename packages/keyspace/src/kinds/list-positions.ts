@@ -20,7 +20,8 @@ export function makeRoom(table: Table, next: Key | undefined, count: number): (a
   for (let reach = 0; ; reach = Math.max(1, 2 * reach)) {
     const before = take(table, { end: next, reverse: true }, reach + 1);
     const after = next === undefined ? [] : take(table, { start: next }, reach + 1);
-    // The outermost neighbours stay where they are. At an end of the list there is none, and room without limit.
+    // The outermost neighbours stay where they are. At an end of the list there is no neighbour,
+    // and the room is unlimited.
     const [low] = before.splice(reach).map(([key]) => positionOf(key));
     const [high] = after.splice(reach).map(([key]) => positionOf(key));
     const gaps = BigInt(before.length + count + after.length + 1);

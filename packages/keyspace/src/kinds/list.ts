@@ -128,7 +128,10 @@ export const setListItem: WriteOperation<
   },
 );
 
-/** Changes the value or only the TTL at an index, and returns false if it has no value or not the expected one. */
+/**
+ * Changes the value at an index, or only its TTL. Returns false if there is no value, or if it is
+ * not the expected value.
+ */
 export const changeListItem: WriteOperation<
   {
     readonly index: number;
@@ -182,7 +185,10 @@ export const removeListItem: WriteOperation<number, Uint8Array | undefined> = de
   },
 );
 
-/** Removes values beyond a length from the end, a page of them at most, and returns their number. */
+/**
+ * Shortens the list towards a length by removing at most one page of values from its end, and
+ * returns their number.
+ */
 export const truncateList: WriteOperation<number, number> = defineWrite(
   "list.truncate",
   "write",

@@ -65,7 +65,7 @@ function queuePrefix(name: Key): Key {
   return `q${withLength(name)}`;
 }
 
-/** A name after its length in two bytes, so that it is no prefix of another name. */
+/** Prefixes a name with its length in two bytes, so that no name is a prefix of another. */
 function withLength(name: Key): Key {
   return counterKey(name.length).slice(counterKeyBytes - 2) + name;
 }

@@ -48,7 +48,7 @@ export const clearEntries: WriteOperation<null, void> = defineWrite(
 );
 
 /**
- * The writes of entries as they are. A transaction runs operations on the client and commits their effects with these,
- * so every kind that can be changed in a transaction has them.
+ * The writes of raw entries. A transaction runs operations on the client and commits their effects
+ * with these writes, so every kind that can be changed in a transaction has them.
  */
 export const plainWrites: readonly AnyOperation[] = [putEntry, deleteEntry, clearEntries];

@@ -72,11 +72,11 @@ export function countItems(entries: number): number {
 export interface PriorityRange {
   /** The lowest priority, which is included. */
   readonly atLeast?: number | undefined;
-  /** The priority below the range, which is excluded. */
+  /** The lower bound, which is excluded. */
   readonly above?: number | undefined;
   /** The highest priority, which is included. */
   readonly atMost?: number | undefined;
-  /** The priority above the range, which is excluded. */
+  /** The upper bound, which is excluded. */
   readonly below?: number | undefined;
 }
 
@@ -150,11 +150,17 @@ export interface RankedInsertion {
   readonly lifetime: Lifetime;
   /** Whether a key that has an item is left alone. */
   readonly ifAbsent: boolean;
-  /** It comes with each write, because it belongs to the definition, which may differ between releases. */
+  /**
+   * The capacity comes with each write, because it belongs to the definition, which may differ
+   * between releases.
+   */
   readonly capacity: number | null;
 }
 
-/** Stores items, and evicts the lowest ones beyond the capacity. It returns how many were stored and not evicted at once. */
+/**
+ * Stores items, and evicts the lowest items beyond the capacity. Returns how many were stored and
+ * not evicted at once.
+ */
 export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWrite(
   "priority-queue.put",
   "write",
@@ -185,7 +191,7 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
   },
 );
 
-/** The input of {@link changeRankedItem}. What is not given stays as it is. */
+/** The input of {@link changeRankedItem}. Fields that are absent stay unchanged. */
 interface RankedChange {
   readonly key: Key;
   readonly expected?: Comparison | undefined;
@@ -195,7 +201,7 @@ interface RankedChange {
   readonly lifetime: Lifetime;
 }
 
-/** Changes an item, and returns false if there is none or its value is not the expected one. */
+/** Changes an item. Returns false if the item is missing or does not have the expected value. */
 export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWrite(
   "priority-queue.change",
   "write",

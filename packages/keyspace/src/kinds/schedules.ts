@@ -36,7 +36,7 @@ export const schedulesCollection: CollectionRef = {
   codec: "",
 };
 
-/** What a schedule is, as its user has stated it. */
+/** The definition of a schedule, as the user gave it. */
 export interface ScheduleTerms {
   readonly name: string;
   readonly cron: string;
@@ -44,7 +44,9 @@ export interface ScheduleTerms {
   readonly missed: "once" | "skip";
 }
 
-/** How far a schedule has come. Its times are agreed wall-clock times, in milliseconds since 1970. */
+/**
+ * The progress of a schedule. Its times are agreed wall-clock times, in milliseconds since 1970.
+ */
 export interface ScheduleProgress {
   /** Every time up to this one has been started or skipped. */
   readonly doneMs: number;
@@ -83,13 +85,18 @@ function actionKey(record: Key): Key {
   return `a${record.slice(recordPrefix.length)}`;
 }
 
-/** The need to store or delete a schedule of a queue, or without a queue a schedule of `node.schedule`. */
+/**
+ * The requirement for storing or deleting a schedule of a queue or, if `queue` is empty, a schedule
+ * of `node.schedule`.
+ */
 export function needToChange(queue: string, name: string): Requirement {
   if (queue === "") return { anyOf: [`hold:schedule:${name}`] };
   return need({ kind: "queue", name: queue }, "manage");
 }
 
-/** The need for the record under a key, if that is the key of a schedule of `node.schedule`. */
+/**
+ * The requirement for the record under a key, if the key belongs to a schedule of `node.schedule`.
+ */
 function needToRun(key: Key): Requirement | undefined {
   const prefix = scheduleKey("");
   return key.startsWith(prefix) ? needToHold("schedule", key.slice(prefix.length)) : undefined;
@@ -104,7 +111,10 @@ export function readSchedule({ value, version }: Entry): StoredSchedule {
 export interface ScheduleUpdate {
   readonly terms: ScheduleTerms;
   readonly action: Action | null;
-  /** The next time by the expression that is stored now, as worked out for the record with this version. */
+  /**
+   * The next time according to the currently stored expression, as computed for the record with
+   * this version.
+   */
   readonly pending: { readonly version: number; readonly atMs: number } | null;
   /** What this node knows from its own runs. The record is behind if it was restored, or a write has failed. */
   readonly known: { readonly doneMs: number; readonly finishedMs: number } | null;
@@ -169,7 +179,8 @@ function continuedProgress(
   { terms, pending, known }: ScheduleUpdate,
   wallMs: number,
 ): ScheduleProgress {
-  // What a node remembers from a clock that was ahead must not silence the schedule.
+  // A time that a node remembers from a clock that was ahead must not keep the schedule from
+  // running.
   const knownMs = known !== null && known.doneMs <= wallMs ? known.doneMs : undefined;
   if (stored === undefined) return { doneMs: knownMs ?? wallMs, lastMs: null, attempts: 0 };
   let doneMs = Math.max(stored.doneMs, knownMs ?? 0);
@@ -183,7 +194,10 @@ function continuedProgress(
   return { doneMs, lastMs, attempts: isFinished ? 0 : stored.attempts };
 }
 
-/** Sets the progress of a schedule if its record still has a version. It returns the new record, or `null`. */
+/**
+ * Sets the progress of a schedule if its record still has the given version. Returns the new
+ * record, or `null`.
+ */
 export const advanceSchedule: WriteOperation<
   { readonly key: Key; readonly version: number; readonly progress: ScheduleProgress },
   StoredSchedule | null
@@ -224,7 +238,10 @@ export const finishRun: WriteOperation<
   "always",
 );
 
-/** Runs the action of a schedule for a time and records that, if its record still has a version. */
+/**
+ * Runs the action of a schedule for a scheduled time and records the run, if the record still has
+ * the given version.
+ */
 export const fireSchedule: WriteOperation<
   { readonly key: Key; readonly version: number; readonly atMs: number },
   void
@@ -240,7 +257,8 @@ export const fireSchedule: WriteOperation<
     const entry = table.get(actionKey(key));
     invariant(entry !== undefined, "a schedule of a queue has an action");
     const { peer, ...action } = decodeData<Action & { readonly peer: string }>(entry.value);
-    // As the peer that stored it, the action can do nothing that this peer could not do itself.
+    // The action runs in the name of the peer that stored it, so it can do nothing that this peer
+    // could not do itself.
     context.actingAs(peer).call(context.resolve({ ...action, input: { ...action.input, atMs } }));
   },
   "reserve",

@@ -31,7 +31,10 @@ export class ChangeLog {
   #view = new DataView(this.#bytes.buffer);
   /** The offset after the newest record. */
   #end = 0;
-  /** Changes are numbered from 0. The log has those from `#first` up to, but not including, `#next`. */
+  /**
+   * Changes are numbered from 0. The log holds the changes from `#first` up to, but not including,
+   * `#next`.
+   */
   #first = 0;
   #next = 0;
   /** The offset and the collection of each change, at its number modulo the limit of changes. */
@@ -78,8 +81,9 @@ export class ChangeLog {
   }
 
   /**
-   * The changes after a version that the log {@link covers}, oldest first: all of them, or those of the collections with
-   * a name that concern keys with a prefix. Their values are views of the ring, so they are valid only until the next change is appended.
+   * Yields the changes after a version that the log {@link covers}, oldest first. `name` and
+   * `prefix` limit them to one collection and to the keys with that prefix. The values are views of
+   * the ring, so they are valid only until the next change is appended.
    */
   *after(version: number, name?: string, prefix: Key = ""): Generator<LoggedChange> {
     // Most reads are at the present version, and need no search.

@@ -24,8 +24,9 @@ export interface Engine {
 export type EngineSnapshot = Iterable<readonly [Key, Entry]> & Disposable;
 
 /**
- * Whether an error comes from the engine. It then says nothing about the request that met it, and must never become its
- * outcome: the other data nodes have not failed. The engine has already stopped the member.
+ * True if an error comes from the engine. Such an error says nothing about the request that ran
+ * into it, and must never become that request's outcome, because the other data nodes have not
+ * failed. The engine has already stopped the member.
  */
 export function isEngineFailure(error: unknown): boolean {
   return isMosaikError(error, "STORAGE_FAILED");
@@ -44,7 +45,10 @@ export function unlessEngineFails<Result>(read: () => Result): Result | undefine
   }
 }
 
-/** Copies a view. It would keep its whole buffer alive, which may be a command of 500 KB, and no limit would count that. */
+/**
+ * Copies a view. The view would keep its whole buffer alive, which may be a command of 500 KB, and
+ * no limit would count that memory.
+ */
 function ownBytes(value: Uint8Array): Uint8Array {
   return value.byteLength === value.buffer.byteLength ? value : new Uint8Array(value);
 }

@@ -46,7 +46,7 @@ export interface ReplacedState {
 /** A command of the log. */
 export type KeyspaceCommand =
   | TimedCommand
-  /** Stores the capacity of a data node, and removes those of the peers that are `gone`. */
+  /** Stores the capacity of a data node, and removes the capacities of the peers in `gone`. */
   | { readonly kind: "capacity"; readonly capacity: Capacity; readonly gone: readonly string[] };
 
 type TimedCommand = Stamp &
@@ -73,23 +73,29 @@ type TimedCommand = Stamp &
  */
 export interface CheckedFrame {
   readonly frame: WriteFrame;
-  /** The places of the writes that were refused, each with its outcome. Those writes are empty in the frame. */
+  /**
+   * The indexes of the writes that were refused, each with its outcome. Those writes are empty in
+   * the frame.
+   */
   readonly refused?: readonly Numbered[];
-  /** The places of the writes whose output must reveal no data. */
+  /** The indexes of the writes whose output must reveal no data. */
   readonly blind?: readonly number[];
 }
 
 /** The client of a read. */
 export interface Reader {
   readonly peer: string;
-  /** Throws `NOT_ALLOWED` unless the client meets the needs. It is absent if the client has every right. */
+  /**
+   * Throws `NOT_ALLOWED` unless the client meets the requirements. It is absent if the client has
+   * every right.
+   */
   readonly check: ((needs: readonly Requirement[]) => void) | undefined;
 }
 
 /** The outcomes of the writes of a command, or the reason why a frame has none. */
 export type CommandResult = readonly Uint8Array[] | FrameFailure;
 
-/** The state of the key space beside its collections and sessions. */
+/** The state of the key space, apart from its collections and sessions. */
 export interface Head {
   /** The instance of the group in which the key space first began. It is empty until then. */
   origin: string;
@@ -320,8 +326,8 @@ export class KeyspaceMachine
     head.graceUntil = isFirst ? 0 : Math.max(head.graceUntil, head.now + graceMs);
     const known = Math.max(head.version, predecessor.version);
     const byTime = head.now * 1_000;
-    // The gap must not be taken without need. It puts versions 71 minutes ahead of the time, and new data nodes that
-    // restore an older backup within that time would hand out lower tokens.
+    // Use the gap only if necessary. It puts versions 71 minutes ahead of the time, and new data
+    // nodes that restore an older backup within that time would hand out lower tokens.
     const isTimeReliable = known < byTime && head.now - this.#wallMs <= clockLeadMsMax;
     head.version = isTimeReliable ? byTime : Math.max(known + epochVersionGap, byTime);
     head.epoch = head.version;
@@ -444,8 +450,9 @@ export class KeyspaceMachine
   }
 
   /**
-   * Removes as much garbage as a write has added to a footprint. Garbage does not count against the quota, so that a
-   * write may follow a `clear` at once. Without this, clearing and filling in turn could outrun the chores.
+   * Removes as much garbage as a write has added in new records. Garbage does not count against the
+   * quota, so that a write may follow a `clear` at once. Without this, clearing and filling in turn
+   * could outrun the chores.
    */
   #payWithGarbage(records: number, recordBytes: number): void {
     const { footprint } = this.store;
@@ -482,7 +489,8 @@ export class KeyspaceMachine
         store.drop(collection, version);
       },
       leaseEnded: (lease) => {
-        // The collection may have been dropped while the lease was held, and its name may be in other use now.
+        // The collection may have been dropped while the lease was held, and its name may have been
+        // reused since.
         if (!store.has(lease.collection)) return;
         const table = context.table(lease.collection);
         this.#registry.kindOf(lease.collection).leaseEnded?.(table, lease, context);

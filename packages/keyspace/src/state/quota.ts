@@ -13,9 +13,9 @@ export interface Capacity {
 
 /** The replicated part of the quota. It decides the outcome of writes, so no local setting may take its place. */
 export interface QuotaState {
-  /** The capacities of the data nodes, the smallest first. That one is the quota. */
+  /** The capacities of the data nodes in ascending order. The smallest capacity is the quota. */
   readonly capacities: readonly Capacity[];
-  /** What each stored record counts beside its key and its value, in bytes. */
+  /** How many bytes each stored record counts in addition to its key and its value. */
   readonly overheadBytes: number;
   /** If the quota was lowered below the data, the smallest size that the data has had since; otherwise 0. */
   readonly inheritedBytes: number;
@@ -108,7 +108,7 @@ export class Quota {
     this.followData();
   }
 
-  /** Lets the start of the reserve follow the data down to the quota. */
+  /** Moves the start of the reserve down towards the quota as the data shrinks. */
   followData(): void {
     const state = this.#head.quota;
     if (state.inheritedBytes === 0) return;

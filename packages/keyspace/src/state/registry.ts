@@ -44,7 +44,10 @@ export class Registry {
     return kind;
   }
 
-  /** @throws as `kindOf`; `UNSUPPORTED` for an unknown operation; `INVALID_VALUE` for input that it does not take. */
+  /**
+   * @throws the errors of `kindOf`, `UNSUPPORTED` for an unknown operation, and `INVALID_VALUE` for
+   * invalid input.
+   */
   resolve({ collection, operation: name, input }: NamedCall): Call {
     const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
     if (operation === undefined)
@@ -52,7 +55,9 @@ export class Registry {
     return { collection, operation, input: checkInput(operation, input) };
   }
 
-  /** What the client of a call needs. @throws as `resolve`. */
+  /**
+   * Returns the requirements that the client of a call must meet. @throws the errors of `resolve`.
+   */
   needsOf(named: NamedCall): readonly Requirement[] {
     return needsOfCall(this.resolve(named), this);
   }

@@ -89,7 +89,10 @@ export class SizeCheck {
   }
 }
 
-/** A collection that is larger than its limit, because that was lowered, may still keep its size or shrink. */
+/**
+ * A collection that exceeds its limit because the limit was lowered may still keep its size or
+ * shrink.
+ */
 function checkLimit(collection: StoredCollection, before: Size): void {
   for (const measure of ["entries", "bytes"] as const) {
     const limit = collection.limit?.[measure];

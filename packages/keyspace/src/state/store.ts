@@ -17,7 +17,10 @@ import {
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
 
-/** A collection in the catalog of the store. Clearing a collection replaces this record by one with a new `id`. */
+/**
+ * A collection in the catalog of the store. Clearing a collection replaces this record with a
+ * record that has a new `id`.
+ */
 export interface StoredCollection extends CollectionRef {
   /** The number with which the keys of its entries begin in the engine. */
   readonly id: number;
@@ -38,7 +41,10 @@ export interface StoredCollection extends CollectionRef {
 interface AgeIndex {
   /** The number with which its keys begin in the engine. */
   readonly id: number;
-  /** The entries from this key on are not in it yet, because the collection is older than its index. Chores add them. */
+  /**
+   * The entries from this key on are not indexed yet, because the collection is older than its
+   * index. Chores add them.
+   */
   readonly missingFrom?: Key | undefined;
 }
 
@@ -57,7 +63,10 @@ export interface CollectionCatalog {
   readonly garbage: readonly number[];
 }
 
-/** An entry that has expired. It has no collection if that was cleared or dropped meanwhile. */
+/**
+ * An entry that has expired. It has no collection if its collection was cleared or dropped
+ * meanwhile.
+ */
 export interface DueEntry {
   readonly collection: StoredCollection | undefined;
   readonly key: Key;
@@ -270,9 +279,13 @@ export class Store {
     return true;
   }
 
-  /** Completes the index of a cache, or evicts entries of one that is too large, until `work` reaches `workMax`. */
+  /**
+   * Completes the index of a cache, or evicts entries from an oversized cache, until `work` reaches
+   * `workMax`.
+   */
   tidyCache(version: number, now: number, workMax: number): void {
-    // The order of the set depends on rollbacks and restores, so the choice must not.
+    // The order of the set depends on rollbacks and restores, so the choice must not depend on that
+    // order.
     const cache = [...this.#untidyCaches].reduce((a, b) => (a.id < b.id ? a : b));
     if (cache.ages?.missingFrom !== undefined)
       return this.#completeAges(cache, cache.ages, workMax);
@@ -396,7 +409,8 @@ export class Store {
     if (isSame) return;
     const lastId = this.#lastId;
     collection.limit = limit;
-    // A collection that stops evicting keeps its index until it is cleared, which spares a second kind of garbage.
+    // A collection that stops evicting keeps its index until it is cleared, which avoids a second
+    // kind of garbage.
     if (limit?.evicts && formerAges === undefined) {
       const missingFrom = collection.entries > 0 ? "" : undefined;
       collection.ages = { id: ++this.#lastId, missingFrom };
@@ -418,7 +432,10 @@ export class Store {
     else this.#untidyCaches.delete(collection);
   }
 
-  /** Adds a slice of the entries that are older than the index of their cache. Nobody can see this. */
+  /**
+   * Indexes some of the entries that are older than the index of their cache. This has no visible
+   * effect.
+   */
   #completeAges(cache: StoredCollection, { id, missingFrom }: AgeIndex, workMax: number): void {
     const found: (readonly [Key, Entry])[] = [];
     let next: Key | undefined;

@@ -47,7 +47,10 @@ export class Attempt implements TransactionExecutor {
     this.#snapshot = new Snapshot(client, signal);
   }
 
-  /** Set once the version of this attempt can no longer be read. It has to start again, whatever its callback does. */
+  /**
+   * Set once the version that this attempt reads is no longer available. The transaction must then
+   * start again, whatever its callback does.
+   */
   get conflict(): MosaikError | undefined {
     return this.#conflict;
   }
@@ -144,7 +147,10 @@ export class Attempt implements TransactionExecutor {
     this.#working = undefined;
   }
 
-  /** Carries out a call or fails it. It returns false, and changes nothing, if the call needs a fetch first. */
+  /**
+   * Resolves or rejects a call. Returns false, and changes nothing, if the call needs a fetch
+   * first.
+   */
   #settle({ call, signal, failure, resolve, reject }: PendingCall): boolean {
     if (this.#conflict !== undefined) {
       // After the callback has returned, nothing awaits the call. Rejecting it would end the process with an unhandled
@@ -171,7 +177,10 @@ export class Attempt implements TransactionExecutor {
     return true;
   }
 
-  /** Runs the pending calls on trial to learn what they need, and fetches all of it together. */
+  /**
+   * Does a dry run of the pending calls to learn which entries they need, and fetches all of them
+   * together.
+   */
   async #fetch(): Promise<void> {
     const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
     const journal = new DraftJournal();

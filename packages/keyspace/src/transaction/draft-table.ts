@@ -18,11 +18,14 @@ import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
 
 /** What one run of an operation has done to the tables of an attempt. */
 export class DraftJournal {
-  /** What it would have needed. If there is anything, the run is void. */
+  /**
+   * The entries that the run needed but that were not fetched yet. If there are any, the run is
+   * discarded.
+   */
   readonly needs: (readonly [DraftTable, Need])[] = [];
   /** The steps that undo its writes. */
   readonly undo: (() => void)[] = [];
-  /** The steps that enter its reads into the conditions of the commit. */
+  /** The steps that add its reads to the conditions of the commit. */
   readonly reads: (() => void)[] = [];
 
   rollback(): void {
@@ -30,7 +33,7 @@ export class DraftJournal {
   }
 }
 
-/** Ends a run that cannot go on without a fetch. It never leaves the attempt. */
+/** Thrown to stop a run that cannot continue without a fetch. It never escapes from the attempt. */
 const notFetched = new Error("the entries have not been fetched yet");
 
 /** A buffered write. It has `ttlMs` if it sets a new TTL, which counts from the commit. */
@@ -52,8 +55,9 @@ interface Draft {
 }
 
 /**
- * A collection as an attempt of a transaction sees it: the entries that it has fetched, under the writes that it has
- * buffered. Operations run against it as they would on a data node, and it notes in the journal what they read.
+ * A collection as one attempt of a transaction sees it: the fetched entries, overlaid with the
+ * buffered writes. Operations run against it as they would on a data node, and it records their
+ * reads in the journal.
  */
 export class DraftTable implements Table {
   readonly collection: CollectionRef;
@@ -84,7 +88,7 @@ export class DraftTable implements Table {
   }
 
   *scan(range: Range): Generator<readonly [Key, Entry]> {
-    // No stored key is longer than this, so a longer limit selects the same entries when it is cut.
+    // No stored key is longer than this, so truncating a longer bound selects the same entries.
     const start = range.start?.slice(0, encodedKeyBytesMax + 1) ?? "";
     const end = range.end?.slice(0, encodedKeyBytesMax + 1) ?? afterAllKeys;
     const reverse = range.reverse === true;
@@ -97,7 +101,7 @@ export class DraftTable implements Table {
       start: known === undefined ? from : compareKeys(known.start, start) > 0 ? known.start : start,
       end: known === undefined ? from : compareKeys(known.end, end) < 0 ? known.end : end,
     };
-    // Only the part that the operation takes can cause a conflict.
+    // Only the part of the range that the operation consumes can cause a conflict.
     let taken: KeySpan = { start: from, end: from };
     if (!isCleared) journal.reads.push(() => this.#read.add(taken));
     for (const [key, found] of visible.scan({ ...ready, reverse })) {
@@ -156,7 +160,10 @@ export class DraftTable implements Table {
     });
   }
 
-  /** The call that refuses the commit if anything that was read has changed; none if nothing was read. */
+  /**
+   * Returns the call that refuses the commit if anything that was read has changed, or no call if
+   * nothing was read.
+   */
   checks(): Call[] {
     const { version } = this.#snapshot;
     const { entries } = this.fetched;

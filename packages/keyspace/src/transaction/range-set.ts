@@ -1,7 +1,7 @@
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { compareKeys, type Key, keyAfter } from "../table.ts";
 
-/** The keys from `start` up to, but without, `end`. */
+/** The keys from `start` (included) to `end` (excluded). */
 export interface KeySpan {
   readonly start: Key;
   readonly end: Key;

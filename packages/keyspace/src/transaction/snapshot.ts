@@ -18,7 +18,10 @@ import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 
 /** The key space at one version, as an attempt of a transaction reads it. The first read chooses the version. */
 export class Snapshot {
-  /** The expiries of all fetched entries. A write with one of them keeps a TTL, and any other write sets a new TTL. */
+  /**
+   * The expiry times of all fetched entries. A write with one of these times keeps a TTL, and any
+   * other write sets a new TTL.
+   */
   readonly expiries: Set<number> = new Set();
   readonly #client: KeyspaceClient;
   readonly #signal: AbortSignal;
@@ -43,10 +46,11 @@ export class Snapshot {
     return this.#point?.readAt ?? this.#startedAt;
   }
 
-  /** @throws as a read of the client; `CONFLICT` if the version can no longer be read. */
+  /** @throws the errors of a client's read, and `CONFLICT` if the version can no longer be read. */
   async read<Output>(request: Call<Output>): Promise<Output> {
-    // If the first read fails, the reads that have waited for it share its error. They belong to the same collection,
-    // because an attempt fetches from only one until it has a version.
+    // If the first read fails, the reads that have waited for it share its error. They belong to
+    // the same collection, because an attempt fetches from a single collection until it has a
+    // version.
     if (this.#point === undefined && this.#firstRead !== undefined) await this.#firstRead;
     this.#signal.throwIfAborted();
     const reading = this.#client.read(request, { point: this.#point });
@@ -85,7 +89,7 @@ export type Need =
 /** The part of one collection that has been fetched from a {@link Snapshot}. */
 export class Fetched {
   readonly entries: SortedTree<Key, Entry> = new SortedTree(compareKeys);
-  /** The keys of which it is known whether they have an entry. */
+  /** The keys that are known to be either present or absent. */
   readonly known: RangeSet = new RangeSet();
   count: number | undefined;
   readonly #collection: CollectionRef;
@@ -174,7 +178,7 @@ export class Fetched {
   }
 }
 
-/** Cuts keys into parts that each fit into a read. */
+/** Splits keys into batches that each fit into one read request. */
 function inRequests(keys: Iterable<Key>): Key[][] {
   const parts: Key[][] = [];
   let part: Key[] = [];
