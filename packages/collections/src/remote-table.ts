@@ -41,7 +41,10 @@ export class RemoteTable {
     return ttlMs === null ? Number.POSITIVE_INFINITY : ttlMs;
   }
 
-  /** Reads at most `limit` entries of a range, a page at a time, and yields what `read` makes of each. */
+  /**
+   * Reads at most `limit` entries of a range, a page at a time, and yields the result of `read` for
+   * each entry.
+   */
   async *scan<Item>(
     range: Range,
     limit: number,

@@ -35,8 +35,9 @@ const noNumbers = {
 const known = new WeakMap<Schema, NumberRules>();
 
 /**
- * Reads the rules of a schema such as `z.number().int().min(0)` from its JSON Schema. Without one there are none. A
- * union, such as a nullable number, has the outermost bounds of its alternatives.
+ * Reads the rules of a schema such as `z.number().int().min(0)` from its JSON Schema. A schema
+ * without a JSON Schema yields no rules. A union, such as a nullable number, has the outermost
+ * bounds of its alternatives.
  */
 export function numberRulesOf(schema: Schema): NumberRules {
   let rules = known.get(schema);

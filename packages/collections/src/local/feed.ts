@@ -17,7 +17,7 @@ import { ReplicaTable } from "./replica-table.ts";
 export interface Commit {
   readonly version: number;
   readonly changes: Change[];
-  /** The memory that they take, roughly. */
+  /** The approximate size of the changes in memory. */
   bytes: number;
 }
 
@@ -72,7 +72,10 @@ export class Feed {
   readonly #waiters = new Set<() => void>();
   #unshare: (() => void) | undefined;
   #load: Load | undefined;
-  /** The version up to which all changes have arrived, and a version after which none has. Both are 0 at first. */
+  /**
+   * The version up to which all changes have arrived, and a version after which no change has
+   * arrived. Both are 0 at first.
+   */
   #version = 0;
   #quietSince = 0;
 

@@ -84,7 +84,7 @@ function* unexpired(entries: Iterable<[Key, Entry]>, now: number): Generator<[Ke
   for (const item of entries) if (!hasExpired(item[1], now)) yield item;
 }
 
-/** Yields what `read` makes of the first `limit` entries. */
+/** Yields the result of `read` for each of the first `limit` entries. */
 export function* firstItems<Item>(
   entries: Iterable<readonly [Key, Entry]>,
   limit: number,

@@ -146,7 +146,7 @@ class FeedSource implements ReplicaSource {
   readonly #client: KeyspaceClient;
   readonly #follower: Follower = { needsCopy: true };
   readonly #feed: Feed;
-  /** One for each running iteration of `changes`. */
+  /** A controller for each running iteration of `changes`. */
   readonly #iterations = new Set<AbortController>();
   #isClosed = false;
 

@@ -152,7 +152,8 @@ class Watcher<View, Event> implements Follower {
         } else if (!this.#needsResync) {
           await feed.until(() => this.#waiting.length > 0 || this.#needsResync, signal);
         } else if (feed.isCurrent && feed.table !== undefined) {
-          // The copy is exactly as far as the feed, so the next commit is the first one that the view lacks.
+          // The copy has the same version as the feed, so the next commit is the first commit that
+          // the view lacks.
           const { version } = feed.table;
           const view = this.#tracking.view(snapshotSource(this.#collection, feed.table));
           this.#needsResync = false;
@@ -183,7 +184,7 @@ class Watcher<View, Event> implements Follower {
       } catch (error) {
         if (!isMosaikError(error, "UNREADABLE_VALUE")) throw error;
         events.push({ kind: "unreadable", error });
-        // A loop that only looks for the kinds that it knows would skip this in silence.
+        // A loop that handles only the kinds that it knows would silently skip this change.
         if (!this.#hasWarned) {
           const facts = { collection: this.#collection.name, error };
           this.#client.context.log.warn("a watcher cannot read a changed entry", facts);
