@@ -36,9 +36,9 @@ export interface RetryTimings {
   readonly longestMs: number;
   /** The largest fraction that is taken off a wait at random, so that consumers do not all retry at once. */
   readonly jitter: number;
-  /** Longest wait before the first retry after an established subscription was lost. */
+  /** The longest delay before the first retry after an established subscription was lost. */
   readonly afterLossMs: number;
-  /** Age at which a subscription counts as stable, which resets the backoff. */
+  /** The age at which a subscription counts as stable, which resets the backoff. */
   readonly settledMs: number;
   /** The delay after a refusal that will stand until the producer or the consumer changes. */
   readonly refusedMs: number;
@@ -76,7 +76,9 @@ export const retryTimings: RetryTimings = {
 /** The default of {@link StreamsTuning.closeDeadlineMs}. */
 export const closeDeadlineMsDefault = 2_000;
 
-/** Timeout of an attempt to subscribe, from the dial to the producer's answer. */
+/**
+ * The timeout of an attempt to subscribe, from the dial to the producer's answer, in milliseconds.
+ */
 export const subscribeTimeoutMs = 10_000;
 
 /**
@@ -141,7 +143,7 @@ export const lightTurnBytes = 16 * 1024;
 /** The default of `queuedBytesMax`, which is enough for 32 full queues. */
 export const queuedBytesMaxDefault = 256 * 1024 * 1024;
 
-/** Measurement of the memory of all queues. */
+/** How the memory of all queues is measured. */
 export const queueMemory = {
   /** The bytes that a queue may always use, so that a consumer that reads keeps making progress. */
   queueBytesMin: 64 * 1024,
@@ -153,13 +155,16 @@ export const queueMemory = {
   measureIntervalMs: 100,
 } as const;
 
-/** The bytes of free send buffers that a node keeps for each size: what a producer fills in one turn, about 4 MiB. */
+/**
+ * How many bytes of free send buffers a node keeps for each buffer size. This is about 4 MiB, which
+ * is what a producer fills in one turn of the event loop.
+ */
 export const freeBufferBytesMax: number = 64 * batchBytes;
 
 /**
- * Items that a producer accepts in one turn of the event loop; then it is full until the next turn.
- * Without this limit, a loop that never yields would make its consumers look slow. Half of the
- * default send queue.
+ * The number of items that a producer accepts in one turn of the event loop. It then counts as full
+ * until the next turn. Without this limit, a loop that never yields would make its consumers look
+ * slow. The value is half of the default send queue.
  */
 export const turnItemsMax = 32_768;
 /** Bytes that a producer accepts in one turn of the event loop. See {@link turnItemsMax}. */
@@ -206,10 +211,15 @@ export const stallWarningMs = 10_000;
  */
 export const flushesBeforePause = 32;
 
-/** Pending `send()` calls per producer; more are rejected with `OVERLOADED`. */
+/**
+ * The maximum number of pending `send()` calls per producer. Further calls fail with `OVERLOADED`.
+ */
 export const pendingSendsMax = 65_536;
 
-/** Bytes of encoded items whose `send()` calls may wait for keepers or for room; more are rejected with `OVERLOADED`. */
+/**
+ * The maximum size of the encoded items whose `send()` calls wait for keepers or for room, in
+ * bytes. Further calls fail with `OVERLOADED`.
+ */
 export const waitingSendBytesMax = 64 * 1024 * 1024;
 
 /**
@@ -219,7 +229,10 @@ export const waitingSendBytesMax = 64 * 1024 * 1024;
  */
 export const keeperWaitMs = 10_000;
 
-/** Time in which keepers must confirm an item that was sent. It lets a keeper restart. */
+/**
+ * How long keepers have to confirm an item that was sent, in milliseconds. It is long enough for a
+ * keeper to restart.
+ */
 export const confirmTimeoutMs = 30_000;
 
 /**
@@ -235,7 +248,10 @@ export const idleGroupMs = 600_000;
  */
 export const idleKeptGroupsMax = 16;
 
-/** Consumer groups of a stream that a producer or a keeper coordinates at a time. Each has a queue of its own. */
+/**
+ * The maximum number of a stream's consumer groups that a producer or a keeper coordinates at a
+ * time. Each group has its own queue.
+ */
 export const groupsMax = 128;
 
 /**
@@ -243,19 +259,28 @@ export const groupsMax = 128;
  */
 export const groupsPerPeerMax = 32;
 
-/** Members of one peer that a keeper accepts for a stream: enough for one in each group that the keeper can have. */
+/**
+ * How many members a keeper accepts from one peer for a stream. This allows one member in each
+ * group that the keeper can have.
+ */
 export const keptMembersPerPeerMax: number = groupsMax;
 
-/** Largest number of keepers of a stream that a node remembers and names to readers. */
+/** The maximum number of a stream's keepers that a node remembers and reports to readers. */
 export const namedKeepersMax = 64;
 
-/** Time after which a keeper that has not been heard of is forgotten, and no longer named to readers. */
+/**
+ * How long a keeper may be silent before it is forgotten and no longer reported to readers, in
+ * milliseconds.
+ */
 export const keeperMemoryMs = 600_000;
 
-/** Items in one `assign` message. With more, the message could exceed its size limit. */
+/**
+ * The maximum number of items in one `assign` message, so that the message stays within its size
+ * limit.
+ */
 export const assignedItemsMax = 2_048;
 
-/** Ranges and parcels in one `settle` message, for the same reason. */
+/** The maximum number of ranges and parcels in one `settle` message, for the same reason. */
 export const settledMax = 512;
 
 /** Largest `concurrency` of a member of a consumer group. */
@@ -276,10 +301,13 @@ export const workDefaults = {
  */
 export const prefetchWaitMs = 1_000;
 
-/** Time on one item after which a member is reported as stuck, in milliseconds. It keeps the item. */
+/**
+ * How long a member may work on one item before it is reported as stuck, in milliseconds. The
+ * member keeps the item.
+ */
 export const stuckMemberMs = 30_000;
 
-/** Interval at which a group with unfinished items looks for what holds it up, in milliseconds. */
+/** How often a group with unfinished items checks what is holding it up, in milliseconds. */
 export const groupReviewMs = 5_000;
 
 /** Shortest time between two equal warnings of a member, in milliseconds. */
@@ -317,49 +345,64 @@ export const itemOverheadBytes = 32;
 
 /**
  * Limits how often a producer starts a new run because a consumer knows a later run than the
- * current one. Each new run makes all consumers resubscribe, so a hostile consumer could otherwise
+ * current run. Each new run makes all consumers resubscribe, so a hostile consumer could otherwise
  * keep them from getting items.
  */
 export const newRunsLimit = { perSecond: 0.1, burst: 4 } as const;
 
-/** Refused consumers that a producer remembers for diagnostics. */
+/** How many refused consumers a producer remembers for diagnostics. */
 export const refusedMax = 64;
 
-/** Concurrent attempts to subscribe per consumer. A dial takes about 14 ms of CPU time. */
+/**
+ * The maximum number of concurrent attempts to subscribe, per consumer. A dial takes about 14 ms of
+ * CPU time.
+ */
 export const attemptsMax = 16;
 
-/** Producers whose round-trip time a consumer measures to find the best ones. */
+/**
+ * For how many producers a consumer measures the round-trip time when it chooses the best
+ * producers.
+ */
 export const measuredProducersMax = 32;
 
-/** Time between two measurements of the producers' load, milliseconds, varied by half at random. */
+/**
+ * The time between two measurements of the producers' load, in milliseconds. It varies by half at
+ * random.
+ */
 export const loadIntervalMs = 20_000;
 
-/** Producers that one consumer subscribes to. The others wait with the reason `no-capacity`. */
+/**
+ * The maximum number of producers that one consumer subscribes to. The others wait with the reason
+ * `no-capacity`.
+ */
 export const producersMax = 1_024;
 
 /**
- * Producers that a consumer remembers, former ones included: a producer that comes back needs its last
- * position to tell how many items were missed.
+ * How many producers a consumer remembers, including former producers. If a producer comes back,
+ * its last position tells how many items were missed.
  */
 export const rememberedMax = 4_096;
 
-/** Inbound links that have not been answered yet; more are refused. One peer may have half of them. */
+/**
+ * The maximum number of inbound links that have not been answered yet. Further links are refused.
+ * One peer may have half of them.
+ */
 export const pendingLinksMax = 2_048;
 
-/** Default of the largest batch that `batches()` yields, items. */
+/** The default for the maximum number of items in a batch of `batches()`. */
 export const batchItemsDefault = 1_024;
 
 /** The limits of the item samples that a node shows in diagnostics. */
 export const sampleLimits = {
-  /** Newest items that are kept. */
+  /** How many of the newest items are kept. */
   itemsMax: 32,
   /** The items sampled per second. People cannot read more. */
   itemsPerSecond: 20,
-  /** Characters of an item's text. */
+  /** The maximum length of an item's text, in characters. */
   textMax: 2_048,
-  /** Bytes of an item as encoded. */
+  /** How many bytes of the encoded item are shown. */
   headBytes: 256,
-  /** Time after the last read until sampling stops, milliseconds. */
+  /** How long sampling continues after the last read, in milliseconds. */
   lapseMs: 10_000,
 } as const;
 
@@ -374,14 +417,14 @@ export const lostFilters = { countMax: 16, keepMs: 60_000 } as const;
 
 /** Limits of a consumer's filter, so that a producer evaluates it quickly. */
 export const filterLimits = {
-  /** Size as encoded. */
+  /** The maximum encoded size, in bytes. */
   bytesMax: 8 * 1024,
-  /** Fields and values. Each costs a comparison of an item. */
+  /** The maximum number of fields and values. Each costs one comparison per item. */
   valuesMax: 256,
   depthMax: 8,
-  /** Fields in a path such as `venue.name`. */
+  /** The maximum number of fields in a path such as `venue.name`. */
   pathFieldsMax: 16,
-  /** Characters in diagnostics. */
+  /** The maximum length of the filter's text in diagnostics, in characters. */
   textMax: 512,
 } as const;
 

@@ -98,8 +98,7 @@ export class ConnectedPeers {
   #closed = false;
 
   /**
-   * `log`: returns the log for errors of predicates.
-   *
+   * @param log - Returns the logger for errors that predicates throw.
    * @throws `RangeError` if `onlineWhen.atLeast` is not an integer of at least 0.
    */
   constructor(onlineWhen: SubscriptionCount, log: () => Logger) {

@@ -11,10 +11,8 @@ import { itemOverheadBytes, windowBytesMin } from "./config.ts";
  *
  * Invariants:
  * 1. The outstanding cost never exceeds the window by more than one item, and that item was sent
- * while
- *    less than a quarter of the window was outstanding. So an item larger than the window can pass,
- * and
- *    credit that has not been returned yet blocks nothing.
+ *    while less than a quarter of the window was outstanding. So an item larger than the window can
+ *    pass, and credit that has not been returned yet blocks nothing.
  * 2. A consumer cannot return more credit than is outstanding.
  */
 export function itemCost(bytes: number): number {
@@ -40,7 +38,7 @@ export function remainingWindow(window: number, held: number): number | undefine
   return held * 2 > window ? undefined : Math.max(windowBytesMin, window - held);
 }
 
-/** Credit that a consumer collects before it returns it. */
+/** How much credit a consumer collects before it returns it. */
 function creditBatch(window: number): number {
   return window >> 2;
 }
@@ -123,7 +121,7 @@ export class ReceiveCredit {
     return this.#held - this.#taken;
   }
 
-  /** Returns credit as often as a smaller window needs it. */
+  /** Returns credit more often from now on, to suit a smaller window. */
   narrow(window: number): void {
     this.#creditBatch = Math.min(this.#creditBatch, creditBatch(window));
   }

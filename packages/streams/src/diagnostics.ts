@@ -56,8 +56,9 @@ const produced = v.object({
   /** The most recently refused consumers by peer, and the reasons. */
   refused: v.record(text, v.object({ at: v.number(), reason: text })),
   /**
-   * Consumer groups. This is a list because peers choose the names, and some, such as `constructor`, cannot be keys.
-   * `members`: the number of unacknowledged items of each, by peer.
+   * The consumer groups. This is a list because peers choose the names, and some names, such as
+   * `constructor`, cannot be keys. `members` holds the number of unacknowledged items of each
+   * member, by peer.
    */
   groups: v.optional(
     v.array(
@@ -75,7 +76,10 @@ const produced = v.object({
 const consumed = v.object({
   ...identity,
   ...choices,
-  /** Totals over all producers, former ones included. `gaps`: items known to be lost. */
+  /**
+   * The totals over all producers, including former producers. `gaps` counts the items that are
+   * known to be lost.
+   */
   items: count,
   bytes: count,
   gaps: count,
@@ -84,7 +88,7 @@ const consumed = v.object({
   group: v.optional(text),
   /** Subscriptions by peer. */
   producers: v.record(text, v.object(figures)),
-  /** Producers in the catalog without a subscription by peer, and the reasons. */
+  /** The producers in the catalog that it is not subscribed to, by peer, each with the reason. */
   refusals: v.record(text, text),
 });
 
@@ -134,7 +138,7 @@ export const StreamSampleSection = defineSection("streams.sample", {
   isContent: true,
   value: v.object({
     sensitive: v.boolean(),
-    /** Items since sampling started. */
+    /** The number of items since sampling started. */
     seen: count,
     items: v.record(text, sampled),
   }),

@@ -20,10 +20,12 @@ export function parsePath(path: string): readonly string[] {
 }
 
 /**
- * Reads a field of an object, or an element of an array. Returns `undefined` if there is none, and never throws.
+ * Reads a field of an object, or an element of an array. Returns `undefined` if it is missing, and
+ * never throws.
  *
- * The name comes from a peer, so only own enumerable properties count, which are the ones that codecs send. An
- * inherited one could run code or throw (`toString.caller`), and a hidden one would reveal what is never sent.
+ * The name comes from a peer, so only own enumerable properties count, because only those are sent
+ * by codecs. An inherited property could run code or throw (`toString.caller`), and a hidden
+ * property would reveal data that is never sent.
  */
 export function readField(value: unknown, name: string): unknown {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return undefined;

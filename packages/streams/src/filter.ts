@@ -279,7 +279,10 @@ function anyValueAt(path: readonly string[], test: Test): Test {
   return (item) => search(item, 0);
 }
 
-/** Compares a value of an item with one of a filter: negative, 0 or positive, or `NaN` if they have no order. */
+/**
+ * Compares a value in an item with a value in a filter. The result is negative, 0 or positive, or
+ * `NaN` if the values cannot be ordered.
+ */
 function compare(value: unknown, wanted: FilterValue): number {
   if (value === wanted) return 0;
   if (wanted === null) return value === undefined ? 0 : Number.NaN;

@@ -1,8 +1,8 @@
 import { type TraceContext, traceBytesMax } from "@mosaik/primitives";
 
 /**
- * Items with trace contexts, as a node with telemetry sends them: two bytes with the length of the context, the
- * context, and the item.
+ * A node with telemetry sends each item with its trace context. The layout is two bytes with the
+ * length of the context, then the context, then the item.
  */
 const lengthBytes = 2;
 
@@ -17,7 +17,7 @@ export function withTrace(item: Uint8Array, trace: TraceContext | undefined): Ui
   return bytes;
 }
 
-/** The encoded item in bytes that {@link withTrace} returned, which may come from a peer. */
+/** Extracts the encoded item from the result of {@link withTrace}, which may come from a peer. */
 export function itemOfTraced(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(
     bytes.buffer,
@@ -26,14 +26,17 @@ export function itemOfTraced(bytes: Uint8Array): Uint8Array {
   );
 }
 
-/** The trace context in bytes that {@link withTrace} returned. It is a copy, or `undefined` if there is none. */
+/**
+ * Extracts a copy of the trace context from the result of {@link withTrace}. Returns `undefined` if
+ * it has no context.
+ */
 export function traceOfTraced(bytes: Uint8Array): TraceContext | undefined {
   const length = itemStart(bytes) - lengthBytes;
   if (length <= 0 || length > traceBytesMax) return undefined;
   return new Uint8Array(bytes.subarray(lengthBytes, lengthBytes + length));
 }
 
-/** Offset of the item. Damaged bytes have an empty item. */
+/** Returns the offset of the item. If the bytes are damaged, the item is empty. */
 function itemStart(bytes: Uint8Array): number {
   const [high = 0, low = 0] = bytes;
   return Math.min(bytes.byteLength, lengthBytes + high * 256 + low);

@@ -15,15 +15,15 @@ import { itemOfTraced } from "./item-trace.ts";
 import type { EncodedBatch } from "./producer/outgoing-queue.ts";
 
 /**
- * Sampler of the items that a producer or consumer handles, for diagnostics. It is inactive until
- * someone reads the samples, and again ten seconds after the last read. While inactive, it costs one
- * boolean check per batch.
+ * Samples the items that a producer or consumer handles, for diagnostics. It is inactive until
+ * someone reads the samples, and again ten seconds after the last read. While inactive, it costs
+ * one boolean check per batch.
  */
 export class Sampler {
   /** True while samples are taken. Check it before calling {@link take}. */
   active = false;
   readonly #clock: Clock;
-  /** Only the codec's id is known where items are passed on without decoding them. */
+  /** If items are forwarded without being decoded, only the id of the codec is known. */
   readonly #definition: StreamIdentity & { readonly codec: Partial<Codec> };
   readonly #items = new Map<string, SampledItem>();
   #limit: TokenBucket | undefined;
@@ -36,7 +36,10 @@ export class Sampler {
     this.#definition = definition;
   }
 
-  /** Counts a batch and samples its first item, within the rate limit. `traces`: items have trace contexts. */
+  /**
+   * Counts a batch and samples its first item, within the rate limit. `traces` is true if the items
+   * have trace contexts.
+   */
   take(
     from: PeerId | undefined,
     { frames, items }: EncodedBatch,

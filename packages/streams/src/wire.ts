@@ -37,7 +37,10 @@ const Subscribe = v.object({
   window: v.pipe(v.number(), v.integer(), v.minValue(windowBytesMin), v.maxValue(windowBytesMax)),
   /** The consumer's signed catalog entry, which the producer needs to decide. */
   entry: bytes(1, 32 * 1024),
-  /** Id of the latest run of the producer that the consumer knows. If its own is earlier, it begins a later one. */
+  /**
+   * The id of the producer's latest run that the consumer knows. If the producer's current run is
+   * earlier, it begins a later run.
+   */
   after: v.optional(bytes(8, 8)),
   /** How many consumers of the stream the node has, see `FirstConsumers`. Default: 1. */
   consumers: v.optional(count(1)),
@@ -63,19 +66,24 @@ const Subscribe = v.object({
   keptItemBytesMax: v.optional(count(0)),
   /** Filter of the items that the consumer wants, see `filter.ts`. */
   filter: v.optional(bytes(1, filterLimits.bytesMax)),
-  /** The consumer's choice for when it is slow, see `lag-choice.ts`. */
+  /** The lag policy that the consumer has chosen. See `lag-choice.ts`. */
   lag: v.optional(
     v.object({
       policy: v.pipe(v.string(), v.maxLength(32)),
-      /** Path of the field of which the newest item of each value is wanted. */
+      /**
+       * The path of the field for `latestBy`. The consumer wants the newest item for each value of
+       * that field.
+       */
       key: v.optional(v.pipe(v.string(), v.maxLength(128))),
-      /** Shortest time between two items, milliseconds. */
+      /** The shortest time between two items, in milliseconds. */
       everyMs: v.optional(v.pipe(count(1), v.maxValue(sampleIntervalMaxMs))),
     }),
   ),
 });
 
-/** Credit from consumer to producer: the application took items of that cost. */
+/**
+ * Credit from the consumer to the producer, for items of this cost that the application has taken.
+ */
 const Credit = v.object({
   kind: v.literal("credit"),
   /** From a keeper that was asked to confirm: the sequences that it has synced, or that its storage has failed. */
@@ -89,7 +97,7 @@ export const NamedKeepers = v.pipe(
   v.maxLength(namedKeepersMax),
 );
 
-/** Answer from producer to consumer: subscribed. */
+/** The producer's answer if it accepts the subscription. */
 const Accepted = v.object({
   kind: v.literal("accepted"),
   /** Id of this run of the producer, see `newIncarnation`. */
@@ -101,31 +109,42 @@ const Accepted = v.object({
    * reports these items as a gap. Left out for a member of a group that the producer knew before.
    */
   ageMs: v.optional(count(0)),
-  /** Version of the items, if it is not the one in `version` of `subscribe`. */
+  /** The version of the items, if it differs from `version` in `subscribe`. */
   version: v.optional(version),
-  /** A smaller window than the one in `subscribe`, for a stream of low priority. */
+  /** A smaller window than `subscribe` asked for, if the stream has low priority. */
   window: v.optional(count(windowBytesMin)),
   /** True if the items have trace contexts. */
   traces: v.optional(v.boolean()),
   /**
-   * True if the producer wants confirmations from this keeper. `sequence` is then that of its oldest unconfirmed item,
-   * which an earlier subscription may have had already.
+   * True if the producer wants confirmations from this keeper. `sequence` then refers to the oldest
+   * unconfirmed item, which an earlier subscription may have received already.
    */
   confirms: v.optional(v.boolean()),
-  /** True if the producer sends only while keepers store its items, so that missing ones are probably on a disk. */
+  /**
+   * True if the producer sends only while keepers store its items, so that missing items are
+   * probably on a disk.
+   */
   kept: v.optional(v.boolean()),
   /** The keepers that have subscribed to the producer, and so may have its earlier items. */
   keepers: v.optional(NamedKeepers),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
-  /** The consumer's selection, if it has one: its number at the producer, and the items so far that it selected. */
+  /**
+   * The consumer's selection, if any: its number at the producer, and how many items it has
+   * selected so far.
+   */
   selection: v.optional(v.object({ number: count(0), selected: count(0) })),
 });
 
-/** Sequence of the next item, for a consumer that had items from another consumer. */
+/**
+ * Announces the sequence number of the next item to a consumer that was getting its items from
+ * another consumer.
+ */
 const Items = v.object({ kind: v.literal("items"), sequence: count(0) });
 
-/** A list of counts. One check for the whole list costs far less than one for each element. */
+/**
+ * A list of counts. Checking the whole list at once costs far less than a schema for each element.
+ */
 const counts = (lengthMax: number) =>
   v.custom<number[]>(
     (input) => Array.isArray(input) && input.length <= lengthMax && input.every(isCount),
@@ -156,7 +175,10 @@ const ReturnedParcel = v.object({
   delayMs: v.optional(v.pipe(count(0), v.maxValue(2 ** 31 - 1))),
 });
 
-/** From a member to its coordinator: what became of items. It takes the place of `credit`. */
+/**
+ * A member's report to its coordinator on the outcome of items. Members send it instead of
+ * `credit`.
+ */
 const Settle = v.object({
   kind: v.literal("settle"),
   /** The acknowledged items, as pairs of a first id and a number of items. */
@@ -180,14 +202,15 @@ const Noted = v.object({ ...Missed.entries, kind: v.literal("noted") });
 const Gap = v.object({ kind: v.literal("gap"), count: count(1) });
 
 /**
- * For a consumer with `latestBy`: the next gap includes that many items that were the newest of their keys. The
- * other items of such gaps were replaced by newer ones, which is no loss.
+ * Tells a consumer with `latestBy` that the next gap includes this many items that were the newest
+ * of their keys. The other items in such gaps were replaced by newer items, which is not data loss.
  */
 const LostKeys = v.object({ kind: v.literal("lost-keys"), count: count(1) });
 
 /**
- * Positions of the next items among all items, for consumers with `filter` or `lag` in their `subscribe`. Runs of
- * three numbers each: items that the filter left out, items that were dropped, and items that follow.
+ * The positions of the next items among all items, for consumers with `filter` or `lag` in their
+ * `subscribe`. Each run has three numbers: the items that the filter left out, the items that were
+ * dropped, and the items that follow.
  */
 const Runs = v.object({
   kind: v.literal("runs"),
@@ -207,7 +230,10 @@ function isCount(value: number): boolean {
  */
 const End = v.object({ kind: v.literal("end") });
 
-/** Question of a consumer, also before it subscribes: how many consumers the producer of a stream has. */
+/**
+ * Asks how many consumers the producer of a stream has. A consumer may send this before it
+ * subscribes.
+ */
 const AskLoad = v.object({ kind: v.literal("ask-load"), stream: bytes(32, 32) });
 
 /** Answer to `ask-load`. */
@@ -215,29 +241,46 @@ const Load = v.object({ kind: v.literal("load"), consumers: count(0) });
 
 const peer = bytes(32, 32);
 
-/** From the producer to a consumer: another one may take the items from it, or no longer does. */
+/**
+ * Tells a consumer that another consumer may become its child or, with `gone`, no longer is its
+ * child.
+ */
 const Child = v.object({ kind: v.literal("child"), peer, gone: v.optional(v.boolean()) });
 
-/** The answer: it accepts that consumer now. */
+/** The answer to `child`, which says that the consumer now accepts that child. */
 const Ready = v.object({ kind: v.literal("ready"), peer });
 
-/** From the producer to a consumer: it takes the next items from that consumer, or from the producer again. */
+/**
+ * Tells a consumer to get its next items from this parent or, without `peer`, from the producer
+ * again.
+ */
 const Parent = v.object({ kind: v.literal("parent"), peer: v.optional(peer) });
 
-/** From a consumer: its parent has reached it, so the producer need not send it items. */
+/**
+ * Tells the producer that the consumer's parent has caught up, so the producer can stop sending it
+ * items.
+ */
 const Relayed = v.object({ kind: v.literal("relayed") });
 
-/** From a consumer: it needs the items from the producer again. `isStuck`: its parent passes nothing on. */
+/**
+ * Asks the producer to send items directly again. `isStuck` is true if the parent has stopped
+ * forwarding them.
+ */
 const Resume = v.object({
   kind: v.literal("resume"),
   sequence: count(0),
   isStuck: v.optional(v.boolean()),
 });
 
-/** From the producer to a consumer that has a parent, now and then: the sequence of its next item. */
+/**
+ * Periodically tells a consumer that has a parent the sequence number of the producer's next item.
+ */
 const Position = v.object({ kind: v.literal("position"), sequence: count(0) });
 
-/** First message to a parent: the consumer takes the items of that producer here. Answered by `accepted`. */
+/**
+ * The first message to a parent, which asks it to forward a producer's items. The answer is
+ * `accepted`.
+ */
 const FollowRequest = v.object({
   kind: v.literal("follow"),
   stream: bytes(32, 32),
@@ -284,7 +327,7 @@ export type Settle = v.InferOutput<typeof Settle>;
 export type ReturnedParcel = v.InferOutput<typeof ReturnedParcel>;
 /** The first message of a consumer. */
 export type Subscribe = v.InferOutput<typeof Subscribe>;
-/** The first message of a consumer to another one that passes items on. */
+/** The first message from a consumer to its parent in the tree. */
 export type FollowRequest = v.InferOutput<typeof FollowRequest>;
 /** A message by which a producer tells a consumer its part in the tree. */
 export type TreeMessage = v.InferOutput<
@@ -292,8 +335,8 @@ export type TreeMessage = v.InferOutput<
 >;
 
 /**
- * Largest message: `subscribe` with a catalog entry and a filter, or the runs of a batch, which has 16,640 items at
- * most.
+ * The maximum size of a message. The largest messages are `subscribe` with a catalog entry and a
+ * filter, and the runs of a batch, which has at most 16,640 items.
  */
 const messageBytesMax = 64 * 1024;
 

@@ -6,7 +6,7 @@ import { measuredProducersMax } from "../config.ts";
 export interface ProducerCandidate {
   readonly info: PeerInfo;
   readonly isSubscribed: boolean;
-  /** True if the last attempt to subscribe failed, and the next one is not due. */
+  /** True if the last attempt to subscribe failed, and the next attempt is not due yet. */
   readonly isFailing: boolean;
 }
 
@@ -17,13 +17,13 @@ export interface ProducerCandidate {
  *
  * Invariants:
  * 1. A chosen producer is replaced only if it fails or is gone, or if another producer is clearly
- * better.
+ *    better.
  * 2. A subscription that is being replaced continues until the new subscription is established.
  */
 export class BestProducers {
   readonly #count: number;
   readonly #scores: PreferredPeers;
-  /** True if producers must tell their load. */
+  /** True if the ranking needs the producers to report their load. */
   readonly needsLoads: boolean;
   readonly #rttMs = new Map<PeerId, number>();
   /** The number of consumers that each producer would have, including this consumer. */
@@ -39,7 +39,7 @@ export class BestProducers {
     this.needsLoads = prefer === "least-busy";
   }
 
-  /** Chooses again. */
+  /** Updates the choice of producers. */
   choose(candidates: readonly ProducerCandidate[]): void {
     this.#candidates = candidates;
     const known = new Set(candidates.map(({ info }) => info.peer));
@@ -95,7 +95,10 @@ export class BestProducers {
     this.#chosen = new Set(ranked.slice(0, this.#count).map(({ peer }) => peer));
   }
 
-  /** The score of a producer, lower is better. `undefined` if it needs to be measured. */
+  /**
+   * Returns the score of a producer, where lower is better, or `undefined` if it still has to be
+   * measured.
+   */
   #scoreOf(info: PeerInfo): number | undefined {
     if (this.needsLoads) return this.#loads.get(info.peer);
     return this.#scores.scoreOf({ ...info, rttMs: info.rttMs ?? this.#rttMs.get(info.peer) });

@@ -19,7 +19,7 @@ export class ConsumerSpans {
     this.#process = messagingSpan("process", { destination });
   }
 
-  /** Records in the trace of an item the moment at which the application has taken it. */
+  /** Adds the moment at which the application took an item to the item's trace. */
   received(trace: TraceContext | undefined): void {
     if (trace !== undefined) this.#tracer.resume(this.#receive, trace).end();
   }

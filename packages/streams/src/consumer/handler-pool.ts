@@ -44,7 +44,7 @@ interface Parcel {
   run: Run | undefined;
 }
 
-/** What became of an attempt. */
+/** The outcome of an attempt. */
 type Outcome = "done" | "failed";
 
 /**
@@ -336,7 +336,10 @@ export class HandlerPool<Item> implements MemberListener {
     for (const settlements of this.#sources.values()) settlements.setBusy(isBusy);
   }
 
-  /** Logs a warning unless the same one was logged recently: an outage of a database fails every item. */
+  /**
+   * Logs a warning unless the same warning was logged recently. An outage of a database would
+   * otherwise log it for every item.
+   */
   #warn(text: string, facts: Record<string, unknown>): void {
     const now = this.#context.clock.monotonic();
     if (now < (this.#warnedAtMs.get(text) ?? -Infinity) + workWarningIntervalMs) return;

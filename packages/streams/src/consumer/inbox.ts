@@ -54,7 +54,7 @@ export type Delivery<Item> =
       readonly reason?: unknown;
     };
 
-/** Items of one batch that were not taken yet, or a gap. */
+/** The items of one batch that have not been taken yet, or a gap. */
 interface Entry {
   readonly source: RawSource;
   /** `undefined` if the entry is a gap. */
@@ -63,7 +63,7 @@ interface Entry {
   readonly traces: boolean;
   /** Remaining items, or the length of the gap. */
   items: number | undefined;
-  /** Offset of the next item in the frames, and its sequence. */
+  /** The offset of the next item in the frames, and its sequence number. */
   offset: number;
   sequence: number;
   /** The reason of a gap, if it has one. */
@@ -77,9 +77,8 @@ interface Entry {
  * Invariants:
  * 1. Items are taken once and in order of arrival, whichever method takes them.
  * 2. Every taken item is acknowledged to its source, either immediately or when the application
- * asks for
- *    more and the inbox is empty.
- * 3. An item that cannot be decoded becomes a gap of one, and the next item follows.
+ *    asks for more and the inbox is empty.
+ * 3. An item that cannot be decoded becomes a gap of one item, and the next item follows.
  */
 export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<Item>> {
   /** Reader that waits for items. */
@@ -117,7 +116,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     this.reader.wake();
   }
 
-  /** Adds a gap. Adjacent gaps of one producer become one. */
+  /** Adds a gap. Adjacent gaps from the same producer are merged. */
   onGap(source: RawSource, count: number | undefined, reason?: unknown): void {
     const last = this.#entries[this.#entries.length - 1];
     if (last !== undefined && last.frames === undefined && last.source.peer === source.peer) {
@@ -170,7 +169,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     return isFiltered && !traces && !this.#isConflating;
   }
 
-  /** Takes items of one entry, and acknowledges small ones together. */
+  /** Takes items from one entry, and acknowledges small items together. */
   #takeMany(entry: Entry, frames: Uint8Array, max: number, batch: Item[]): void {
     const { source, items = 0 } = entry;
     const { buffer, byteOffset } = frames;
@@ -318,7 +317,7 @@ type Take<Value> = () => Value | typeof emptyInbox;
 /** Waits for the content of an inbox. Concurrent reads are served in the order in which they started. */
 export class InboxReader<Item, Delivery> {
   readonly #inbox: ReadableInbox<Item, Delivery>;
-  /** Pending reads, each with its result after the end. */
+  /** The pending reads, each with the result that it gets if the inbox ends. */
   readonly #reads = new PendingCalls<{ take: Take<unknown>; whenEnded: unknown }, unknown>();
   readonly #waking = new OncePerTurn(microtasks, () => this.#serve());
   #isEnded = false;

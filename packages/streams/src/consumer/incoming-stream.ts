@@ -60,7 +60,7 @@ export interface RawListener {
   onClose?(): void;
 }
 
-/** Receiver of the items of a consumer group's member. */
+/** Receives the items of a consumer group's member. */
 export interface MemberListener extends RawListener {
   /** Called in place of `onBatch`. */
   onAssignment(source: RawSource, assignment: Assignment): void;
@@ -68,7 +68,9 @@ export interface MemberListener extends RawListener {
   onMissed(producer: PeerId, count: number | undefined): void;
 }
 
-/** Totals of a consumer over all of its subscriptions, former ones included. */
+/**
+ * The totals of a consumer over all of its subscriptions, including subscriptions that have ended.
+ */
 export class ConsumerStats {
   items = 0;
   bytes = 0;
@@ -100,12 +102,13 @@ export class ConsumerStats {
 }
 
 /**
- * Tracker of the sequence of one producer's items, over any number of subscriptions.
+ * Tracks the sequence numbers of one producer's items, across any number of subscriptions.
  *
  * Invariants:
- * 1. Each item of an incarnation is counted once: as received or as lost.
- * 2. The position never decreases within an incarnation. Only keepers, which get unconfirmed items again, are
- *    exempt from both.
+ * 1. Each item of an incarnation is counted once, either as received or as lost.
+ * 2. The position never decreases within an incarnation.
+ *
+ * Keepers are exempt from both, because they get unconfirmed items again.
  */
 export class SequenceTracker {
   #incarnation: string | undefined;
@@ -193,7 +196,7 @@ export interface ConsumerContext {
   readonly request: Omit<Subscribe, "entry" | "kind" | "after">;
   /** True if it asks producers for their load before it subscribes. */
   readonly asksLoad: boolean;
-  /** Id of the latest run of a producer that is known from elsewhere. */
+  /** Returns the id of a producer's latest run, if it is known from elsewhere. */
   latestRun(producer: PeerId): string | undefined;
 }
 
@@ -240,22 +243,22 @@ export class IncomingStream
   #version: number;
   #isOver = false;
   #hasRequested = false;
-  /** Reader of selected items, if the consumer asked for a selection. */
+  /** Reads the runs of selected items, if the consumer asked for a selection. */
   readonly #runs: ItemRuns | undefined;
-  /** Its part in the tree of consumers, if the producer has one. */
+  /** This consumer's role in the fan-out tree, if the producer uses a tree. */
   #tree: TreeMember | undefined;
   #filters = false;
   #traces = false;
   #filtered = 0;
   #hasUnreadable = false;
   #hasLostKeys = false;
-  /** The reason of the next gap, if the producer gave one. */
+  /** The reason for the next gap, if the producer gave a reason. */
   #gapReason: MosaikError | undefined;
   #items = 0;
   #bytes = 0;
   #dropped = 0;
 
-  /** `window`: credit to grant the producer, see `credit.ts`. */
+  /** @param window - The credit to grant the producer. See `credit.ts`. */
   constructor(
     consumer: ConsumerContext,
     peer: PeerId,
@@ -338,7 +341,7 @@ export class IncomingStream
     return this.waiting * 2 < this.window;
   }
 
-  /** Figures of the subscription so far. */
+  /** The statistics of the subscription so far. */
   get figures(): {
     items: number;
     bytes: number;
@@ -535,7 +538,10 @@ export class IncomingStream
     this.#events.onSubscribed(this, sequence);
   }
 
-  /** Items missed before this subscription. `ageMs`: see the message `accepted`. */
+  /**
+   * Returns how many items were missed before this subscription. For `ageMs`, see the message
+   * `accepted`.
+   */
   #missedBefore(
     incarnation: string,
     sequence: number,
@@ -587,7 +593,7 @@ function isTreeMessage(message: StreamMessage): message is TreeMessage {
   return kind === "items" || kind === "position" || kind === "parent" || kind === "child";
 }
 
-/** Reasons that the producer is given when this end closes the link. Default: `done`. */
+/** The reasons that the producer is given when the consumer closes the link. Default: `done`. */
 const closeReasons: Partial<Record<RefusalReason, CommonReason>> = {
   unreachable: "timeout",
 };

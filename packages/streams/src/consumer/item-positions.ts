@@ -2,16 +2,20 @@ import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 
 /** Receives items from a producer that leaves some items out. */
 export interface RunListener {
-  /** Called with the numbers of items that are missing here: left out by the filter, and dropped. */
+  /**
+   * Called with the numbers of items that are missing at this point: the items that the filter left
+   * out, and the items that were dropped.
+   */
   omitted(filtered: number, dropped: number): void;
   /** Called with adjacent items. */
   items(frames: Uint8Array, count: number): void;
 }
 
 /**
- * Reader of the runs in which a producer sends selected items, see the message `runs`.
+ * Reads the runs in which a producer sends selected items. See the message `runs`.
  *
- * Invariant: runs are announced before their items, and begin only after all items of the runs before.
+ * Invariant: runs are announced before their items, and begin only after all items of the earlier
+ * runs have arrived.
  */
 export class ItemRuns {
   readonly #listener: RunListener;
@@ -24,7 +28,7 @@ export class ItemRuns {
     this.#listener = listener;
   }
 
-  /** Begins announced runs. False if items of the runs before are missing. */
+  /** Begins the announced runs. Returns false if items of earlier runs are missing. */
   begin(runs: readonly number[]): boolean {
     if (this.#left > 0) return false;
     this.#runs = runs;
@@ -59,7 +63,7 @@ export class ItemRuns {
   }
 }
 
-/** Offset after a number of frames. */
+/** Returns the offset that follows a number of frames. */
 function endOf(frames: Uint8Array, from: number, count: number): number {
   let end = from;
   for (let index = 0; index < count; index++) end += frameHeaderBytes + frameLength(frames, end);

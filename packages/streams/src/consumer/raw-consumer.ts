@@ -233,9 +233,9 @@ export class RawConsumer {
    */
   readonly #problems = new Map<PeerId, Disposable>();
   #ownEntry: PeerEntry;
-  /** Running attempts. */
+  /** The number of attempts to subscribe that are in progress. */
   #attempts = 0;
-  /** Running attempts and established subscriptions. */
+  /** The number of attempts in progress and of established subscriptions. */
   #links = 0;
   /** True if a subscription needed a slot when none was free. */
   #isSlotNeeded = false;
@@ -321,7 +321,8 @@ export class RawConsumer {
         this.#subscribed(subscription, stream, sequence),
       onEnd: (subscription, stream) => this.#ended(subscription, stream),
     };
-    // New producers wait for the consumers that they know of, and this one would never come.
+    // New producers wait for the consumers that they know of, and a member that subscribes to a
+    // keeper would never come.
     if (this.#keptGroup === undefined) {
       environment.consumerCounts.change(definition.id, own, 1);
       this.#offer = discovery.offer("stream.consumer", definition.id);

@@ -5,7 +5,10 @@ import type { RefusalReason } from "../wire.ts";
 /** State of a consumer's subscription to one producer. */
 export type SubscriptionState =
   | { readonly state: "idle" }
-  /** `isOutdated`: the producer's entry changed since the attempt began, so a refusal may not hold now. */
+  /**
+   * `isOutdated` is true if the producer's entry has changed since the attempt began, so that a
+   * refusal may no longer apply.
+   */
   | { readonly state: "trying"; readonly isOutdated: boolean }
   | { readonly state: "subscribed"; readonly since: number }
   /** Retried at `until` (monotonic milliseconds), or as soon as the producer's entry changes. */
@@ -19,8 +22,7 @@ export type SubscriptionState =
  * 2. The delay grows from attempt to attempt, up to a limit. Only a stable subscription resets it.
  * 3. A refusal that stands until the producer or the consumer changes (`not-allowed`, `not-wanted`,
  *    `incompatible`) is retried as soon as a change is seen. Not every change is visible, so it is
- * also
- *    retried at long intervals.
+ *    also retried at long intervals.
  */
 export class SubscribeRetry {
   readonly #retry: RetryTimings;
@@ -37,7 +39,10 @@ export class SubscribeRetry {
     return this.#state;
   }
 
-  /** True if it is time for an attempt. `isChanged`: the producer's entry changed since the last one. */
+  /**
+   * True if it is time for an attempt. `isChanged` says whether the producer's entry has changed
+   * since the last attempt.
+   */
   isDue(now: number, isChanged: boolean): boolean {
     const state = this.#state;
     return (

@@ -24,7 +24,7 @@ export interface SubscribingConsumer extends ConsumerContext {
    * True if a matching producer is among the `best`, or if the consumer does not use that option.
    */
   isChosen(producer: PeerInfo, isSubscribed: boolean): boolean;
-  /** Called when a producer has told how many consumers it has. */
+  /** Called when a producer has reported how many consumers it has. */
   onLoad(producer: PeerId, consumers: number, isSubscribed: boolean): void;
   /** Called when a producer that was not chosen after a failure can be tried again. */
   onRetryDue(): void;
@@ -87,7 +87,7 @@ export class Subscription implements IncomingStreamEvents {
     return state.state === "waiting" ? state.reason : undefined;
   }
 
-  /** True if the last attempt failed, and the next one is not due. */
+  /** True if the last attempt failed, and the next attempt is not due yet. */
   get isFailing(): boolean {
     const { state } = this.#retry;
     return (
@@ -104,8 +104,8 @@ export class Subscription implements IncomingStreamEvents {
   }
 
   /**
-   * Reviews the subscription with the producer's current catalog entry. `areOwnClaimsNew`: tags, tickets
-   * or the clock of this node changed, so that a producer may now accept it.
+   * Reviews the subscription with the producer's current catalog entry. `areOwnClaimsNew` is true
+   * if this node's tags, tickets or clock have changed, so that a producer may now accept it.
    */
   update(entry: PeerEntry, areOwnClaimsNew: boolean): void {
     const mayAcceptNow = areOwnClaimsNew && this.refusal === "not-allowed";

@@ -36,14 +36,11 @@ export interface TreeSubscription extends RawSource {
  *
  * Invariants:
  * 1. Only the item at `position` is delivered, whichever link it comes from. So each item is
- * delivered once,
- *    and in order.
+ *    delivered once, and in order.
  * 2. The producer stops sending only when the parent has reached `position`. If the parent fails,
- * the producer
- *    continues from there.
+ *    the producer continues from there.
  * 3. Children get every item that is delivered here. Their links are closed after a gap, because
- * the producer may
- *    still have the missing items.
+ *    the producer may still have the missing items.
  */
 export class TreeMember {
   readonly #environment: StreamsEnvironment;
@@ -55,7 +52,7 @@ export class TreeMember {
   #isRelayed = false;
   /** The last position that the producer announced. */
   #announced = 0;
-  /** The consumers that may take items here, with their links. */
+  /** The consumers that may get their items from this consumer, with their links. */
   readonly #children = new Map<PeerId, Set<OutgoingStream>>();
 
   constructor(environment: StreamsEnvironment, subscription: TreeSubscription) {
@@ -188,7 +185,10 @@ export class TreeMember {
     this.#parent = parent;
   }
 
-  /** Leaves a parent that has not reached the last announced position by now, though this consumer reads. */
+  /**
+   * Leaves a parent that has still not reached the last announced position, although this consumer
+   * is reading.
+   */
   #check(sequence: number): void {
     const isLate = this.#isRelayed && this.#subscription.position < this.#announced;
     this.#announced = sequence;
@@ -198,7 +198,10 @@ export class TreeMember {
     parent?.close();
   }
 
-  /** Asks the producer for the next items. `isStuck`: the parent is to blame. */
+  /**
+   * Asks the producer for the next items. `isStuck` is true if the parent has stopped forwarding
+   * them.
+   */
   #resume(isStuck: boolean): void {
     this.#parent = undefined;
     this.#isRelayed = false;
@@ -210,13 +213,15 @@ export class TreeMember {
 /** Callbacks of a {@link ParentLink}. */
 interface ParentLinkEvents {
   accept(source: RawSource, frames: Uint8Array, count: number, at: number): void;
-  /** Called once, when its items follow those that were delivered. */
+  /**
+   * Called once, when the items on this link continue from the items that were already delivered.
+   */
   reached(): void;
   /** Called once, when the link has ended or was not accepted. */
   ended(): void;
 }
 
-/** The link by which a consumer takes the items of a producer from another consumer. */
+/** The link over which a consumer receives a producer's items from another consumer. */
 class ParentLink implements RawSource, LinkListener<StreamMessage> {
   readonly #subscription: TreeSubscription;
   readonly #events: ParentLinkEvents;
@@ -225,7 +230,7 @@ class ParentLink implements RawSource, LinkListener<StreamMessage> {
   #link: StreamLink | undefined;
   /** Sequence of the next item on this link; undefined until it is accepted. */
   #at: number | undefined;
-  /** Items after the next one that the consumer needs. */
+  /** Items that arrived early, because they come after the next item that the consumer needs. */
   #held: { readonly frames: Uint8Array; readonly count: number; readonly at: number }[] = [];
   #hasReached = false;
   #isOver = false;
@@ -309,7 +314,7 @@ class ParentLink implements RawSource, LinkListener<StreamMessage> {
     this.release();
   }
 
-  /** Delivers what was held, once the consumer has all items before it. */
+  /** Delivers the held items, once the consumer has all items before them. */
   release(): void {
     const next = this.#held[0]?.at ?? this.#at;
     if (this.#hasReached || next === undefined || next > this.#subscription.position) return;

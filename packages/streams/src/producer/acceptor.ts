@@ -15,14 +15,14 @@ type SubscribeHandler = (
   message: Subscribe | FollowRequest,
 ) => Accepted | Promise<Accepted>;
 
-/** Acceptor of inbound links. It waits a limited time for each link's `subscribe` message. */
+/** Accepts inbound links, and waits a limited time for each link's `subscribe` message. */
 export class SubscribeAcceptor {
   readonly #clock: Clock;
   readonly #subscribe: SubscribeHandler;
   readonly #countConsumers: (stream: Uint8Array) => number;
   readonly #pending = new SharedPlaces(pendingLinksMax);
 
-  /** `countConsumers`: returns how many consumers the producer of a stream has. */
+  /** @param countConsumers - Returns how many consumers the producer of a stream has. */
   constructor(
     clock: Clock,
     subscribe: SubscribeHandler,
@@ -96,7 +96,7 @@ export function agreedVersion(
   return common.length === 0 ? undefined : Math.max(...common);
 }
 
-/** The rights on which a subscription rests. */
+/** The rights that a subscription depends on. */
 export interface ConsumerRole {
   /** False for a keeper that may only copy the items as they are encoded. */
   readonly consumes: boolean;
@@ -164,7 +164,7 @@ export class ConsumerAdmission {
     return consumers >= consumersMax ? "no-capacity" : role;
   }
 
-  /** Remembers on which rights a subscription rests, for {@link review}. */
+  /** Remembers which rights a subscription depends on, for {@link review}. */
   admit(subscription: Admitted, { keeps, filter, lag, group }: Wishes, role: ConsumerRole): void {
     this.#admitted.set(subscription, { wishes: { keeps, filter, lag, group }, role });
   }

@@ -2,16 +2,16 @@ import { lowPriority } from "../config.ts";
 
 /** Data whose round trip to the consumer is being measured. */
 interface Round {
-  /** Cost of what the consumer has not returned credit for. */
+  /** The cost of the data for which the consumer has not returned credit yet. */
   left: number;
   readonly sinceMs: number;
 }
 
-/** Measurement of the usual time of a round. */
+/** A measurement of how long a round usually takes. */
 interface Measurement {
   readonly times: number[];
   readonly sinceMs: number;
-  /** The window before it. */
+  /** The window before the measurement began. */
   readonly before: number;
 }
 
@@ -23,10 +23,9 @@ interface Measurement {
  *
  * Invariants:
  * 1. The window is never smaller than `windowBytes` of {@link lowPriority}, unless the consumer's
- * own window is.
+ *    own window is.
  * 2. In the long run, bulk data delays other data by at most a quarter of a round trip, or by the
- * time that the
- *    smallest window takes.
+ *    time that the smallest window takes.
  */
 export class BulkWindow {
   readonly #smallest: number;
@@ -38,7 +37,7 @@ export class BulkWindow {
   #measureAtMs = Number.NEGATIVE_INFINITY;
   #measurement: Measurement | undefined;
 
-  /** `largest`: the window that the consumer grants. */
+  /** @param largest - The window that the consumer grants. */
   constructor(largest: number) {
     this.#largest = largest;
     this.#smallest = Math.min(largest, lowPriority.windowBytes);
@@ -49,7 +48,10 @@ export class BulkWindow {
     return this.#bytes;
   }
 
-  /** Records that more could be sent if the window were larger. `outstanding`: cost of what is on its way. */
+  /**
+   * Records that more could be sent if the window were larger. `outstanding` is the cost of the
+   * data in flight.
+   */
   onFull(outstanding: number, nowMs: number): void {
     // The consumer may keep credit for a quarter of the smallest window until it has more to return.
     this.#round ??= { left: outstanding - (this.#smallest >> 2), sinceMs: nowMs };
@@ -69,8 +71,8 @@ export class BulkWindow {
       this.#bytes = this.#smallest;
       return;
     }
-    // The time of a round shows the window of the round before, so a full correction would overshoot and build a
-    // queue. Like FAST TCP, go half of the way.
+    // The duration of a round reflects the window of the previous round, so a full correction would
+    // overshoot and build a queue. Like FAST TCP, apply half of the correction.
     const correction = ((1 + queuedPart) * this.#usualMs) / tookMs;
     const factor = (1 + correction) / 2;
     this.#resize(this.#bytes * Math.min(growthMax, Math.max(1 / growthMax, factor)));
@@ -93,11 +95,11 @@ export class BulkWindow {
   }
 }
 
-/** Part of a round trip that data may wait in a queue. */
+/** The fraction of a round trip that data may spend waiting in a queue. */
 const queuedPart = 0.25;
 /** Largest factor by which one round changes the window. */
 const growthMax = 1.5;
-/** Rounds of a measurement. */
+/** The number of rounds in a measurement. */
 const measuredRounds = 5;
-/** Shorter times than this are not told apart, milliseconds. */
+/** Times below this are treated as equal, in milliseconds. */
 const shortestMs = 0.05;

@@ -58,9 +58,8 @@ export interface ConfirmationsInit extends ConfirmOptions {
  *
  * Invariants:
  * 1. A call resolves only if enough currently subscribed keepers have reported a range that
- * contains its item. Reports
- *    from an earlier subscription do not count, because its disk may have been replaced or moved to
- * another keeper.
+ *    contains its item. Reports from an earlier subscription do not count, because its disk may
+ *    have been replaced or moved to another keeper.
  * 2. Calls are settled in order, unless they are aborted.
  * 3. The batches are consecutive, and contain all distributed items from `#settled` on.
  */

@@ -25,7 +25,7 @@ export interface ConsumerGroupInit {
   readonly name: string;
   /** Called when items may have been finished, or may have left the queue. */
   onProgress(): void;
-  /** Called when a member has left. `returned`: the number of items that go to other members. */
+  /** Called when a member has left. `returned` is the number of items that go to other members. */
   onLeave(member: MemberStream, returned: number): void;
 }
 
@@ -35,8 +35,7 @@ export interface ConsumerGroupInit {
  *
  * Invariants:
  * 1. An item leaves the queue only when a member acknowledges it, or as part of a gap. A gap is
- * reported until a
- *    member has acknowledged it.
+ *    reported until a member has acknowledged it.
  * 2. At most one member has items with the same key.
  */
 export class ConsumerGroup implements MemberOwner {
@@ -53,7 +52,7 @@ export class ConsumerGroup implements MemberOwner {
    * an unknown number of further items is lost too.
    */
   readonly #missed = new Map<PeerId, { count: number; isOpenEnded: boolean }>();
-  /** What the status of the node shows: stuck members, and items that no member can read. */
+  /** The problems in the node's status: stuck members, and items that no member can read. */
   readonly #problems = new Map<MemberStream | "unreadable", Disposable>();
   #review: Timer | undefined;
   #serves = 0;
@@ -65,7 +64,7 @@ export class ConsumerGroup implements MemberOwner {
     this.#init = init;
   }
 
-  /** Number of items that members have. */
+  /** The number of items that members hold and have not acknowledged. */
   get unacknowledged(): number {
     let sum = 0;
     for (const member of this.members) sum += member.unacknowledged;

@@ -17,7 +17,7 @@ export interface ConsumerGroupsInit {
   readonly idleMax?: number;
   /** Called when items of a group may have been finished, or may have left its queue. */
   onProgress(group: ConsumerGroup): void;
-  /** Called when a member has left. `returned`: the number of items that go to other members. */
+  /** Called when a member has left. `returned` is the number of items that go to other members. */
   onLeave(member: MemberStream, returned: number): void;
   /** Called when a group is given up, with the items that it still has. */
   onForget(group: ConsumerGroup): void;
@@ -36,7 +36,7 @@ export class ConsumerGroups {
     this.#init = init;
   }
 
-  /** Number of groups, those without members included. */
+  /** The number of groups, including groups without members. */
   get size(): number {
     return this.#groups.size;
   }
@@ -49,7 +49,7 @@ export class ConsumerGroups {
     return this.all.flatMap(({ members }) => [...members]);
   }
 
-  /** Number of items that members have. */
+  /** The number of items that members hold and have not acknowledged. */
   get unacknowledged(): number {
     return this.all.reduce((sum, group) => sum + group.unacknowledged, 0);
   }

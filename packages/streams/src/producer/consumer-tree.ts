@@ -36,9 +36,9 @@ export interface TreeProducer {
   mayRelay(stream: OutgoingStream): boolean;
   /** Called when consumers have needed parents for a while and none of them may pass items on. */
   onNoRelay(): void;
-  /** The consumer gets its items elsewhere. */
+  /** Stops sending to a consumer, which now gets its items from a parent. */
   stopSending(stream: OutgoingStream): void;
-  /** The consumer gets items here again, from a sequence on. */
+  /** Resumes sending to a consumer, starting at a sequence number. */
   resumeSending(stream: OutgoingStream, sequence: number): void;
 }
 
@@ -48,10 +48,9 @@ export interface TreeProducer {
  *
  * Invariants:
  * 1. A consumer gets its items from the producer until it reports that its parent has caught up,
- * and again as soon
- *    as it asks for them.
+ *    and again as soon as it asks for them.
  * 2. The links to all consumers stay open, so the producer still admits each consumer and can end
- * its subscription.
+ *    its subscription.
  * 3. The tree has no cycles.
  * 4. Only consumers with the `relay` right have children.
  */
@@ -77,7 +76,7 @@ export class ConsumerTree {
     this.#stopTicking = every(producer.clock, treeLimits.reviewMs, () => this.#review());
   }
 
-  /** True without consumers. */
+  /** True if the tree has no consumers. */
   get isEmpty(): boolean {
     return this.#places.size === 0;
   }
@@ -112,7 +111,7 @@ export class ConsumerTree {
     return place.state === "relayed";
   }
 
-  /** Takes the children from consumers that have lost the right to pass items on. */
+  /** Detaches the children of consumers that have lost the right to forward items. */
   dismissRefusedParents(): void {
     for (const place of this.#places.values()) {
       if (place.children.size === 0 || this.#producer.mayRelay(place.stream)) continue;
@@ -156,7 +155,7 @@ export class ConsumerTree {
     this.#recent.clear(0);
   }
 
-  /** Handles a message of a consumer. Returns false if it is not one of the tree. */
+  /** Handles a message from a consumer. Returns false if the message does not concern the tree. */
   #receive(place: Place, message: StreamMessage): boolean {
     if (message.kind === "ready") this.#isReady(place, decodeId<PeerId>(message.peer));
     else if (message.kind === "relayed") {
@@ -189,7 +188,7 @@ export class ConsumerTree {
     if (state === "relayed") this.#producer.resumeSending(place.stream, sequence);
   }
 
-  /** Takes a consumer from its parent, which then passes nothing on to it. */
+  /** Detaches a consumer from its parent, which then stops forwarding items to it. */
   #detach(place: Place): void {
     const { parent } = place;
     if (parent === undefined) return;

@@ -37,7 +37,10 @@ export class SharedEgress {
     this.#budget = byteBudget(bytesPerSecond, clock.monotonic());
   }
 
-  /** Bytes that a sender may send now. If there are none, its `onReady` is called when there are. */
+  /**
+   * Returns how many bytes a sender may send now. If that is 0, its `onReady` is called once it may
+   * send again.
+   */
   allowance(sender: Pace): number {
     if (this.#next === sender) {
       this.#next = undefined;
@@ -127,7 +130,10 @@ export class Pace {
     this.#budget = bytesPerSecond ? byteBudget(bytesPerSecond, clock.monotonic()) : undefined;
   }
 
-  /** Bytes that may be sent now. If there are none, `onReady` is called when there are. */
+  /**
+   * Returns how many bytes may be sent now. If that is 0, `onReady` is called once sending is
+   * possible again.
+   */
   allowance(): number {
     if (this.#timer !== undefined) return 0;
     const now = this.#clock.monotonic();

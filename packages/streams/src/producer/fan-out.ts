@@ -59,7 +59,7 @@ export class FanOut {
   readonly #settings: ProducerSettings;
   /** True if the items have trace contexts, see `item-trace.ts`. */
   readonly traces: boolean;
-  /** Created for the first consumer: a producer without consumers needs few parts. */
+  /** Created when the first consumer arrives, so that a producer without consumers stays cheap. */
   #subscribers: Subscribers | undefined;
   /** The consumers that a new producer waits for. Undefined once that wait is over, or if it needs no consumer. */
   #firstConsumers: FirstConsumers | undefined;
@@ -109,9 +109,8 @@ export class FanOut {
   #outcome: SendOutcome = "offline";
 
   /**
-   * `onClose` is called when closing starts, with the promise of its end. `translation`: for consumers that
-   * read earlier versions only.
-   *
+   * @param onClose - Called when closing starts, with a promise that resolves when it has finished.
+   * @param translation - Converts items for consumers that can read only earlier versions.
    * @throws `RangeError` if an option is out of range.
    */
   constructor(
@@ -240,8 +239,8 @@ export class FanOut {
   }
 
   /**
-   * Adds a copy of an encoded item. Only allowed while {@link outcome} is `sent`. `value`: the item, for filters
-   * and keys.
+   * Adds a copy of an encoded item. This is allowed only while {@link outcome} is `sent`. `value`
+   * is the item itself, for filters and keys.
    */
   append(item: Uint8Array, value: unknown): void {
     if (this.#hasReceivers) {
@@ -269,7 +268,10 @@ export class FanOut {
     if (!isLeft) this.#updateOutcome();
   }
 
-  /** Adds an item to the selections, and its key to those of the batch, if the stream is partitioned. */
+  /**
+   * Adds an item to the selections. If the stream is partitioned, also adds its key to the keys of
+   * the batch.
+   */
   #addChoices(value: unknown, bytes: number): void {
     const selections = this.#subscribers?.selections;
     if (selections?.empty === false) selections.add(value, bytes);
@@ -376,7 +378,8 @@ export class FanOut {
     const { all = [], groups, selections } = this.#subscribers ?? {};
     this.#stats.setConsumers(all.length);
     if (all.length > 0 && !this.#firstConsumers?.keepsWaiting()) this.#stopWaitingForFirst();
-    // The first consumers count all at once, so that no condition lets the application send before the last is there.
+    // The first consumers are counted all at once, so that no condition lets the application send
+    // before the last of them has subscribed.
     if (this.#firstConsumers === undefined) this.connected.set(all.map(({ info }) => info));
     this.#isOnline = this.connected.online;
     const needsNoOthers = this.connected.isOnlineWith(

@@ -26,8 +26,8 @@ export class FirstConsumers {
   }
 
   /**
-   * Records a consumer that was accepted or refused. The catalog only says that a node consumes the stream, so each
-   * consumer tells how many its node has: `consumersOfNode`.
+   * Records a consumer that was accepted or refused. The catalog only says that a node consumes the
+   * stream, so each consumer reports in `consumersOfNode` how many consumers its node has.
    */
   arrive(peer: PeerId, consumersOfNode: number): void {
     // Any number of nodes can be refused before an accepted consumer starts the time limit, so

@@ -7,18 +7,23 @@ export class ItemForms {
   readonly #version: number;
   readonly #translation: Translation;
   readonly #hasTraces: boolean;
-  /** The last batch, and its translations by version: many consumers may need the same one. */
+  /**
+   * The last batch, and its translations by version. Many consumers may need the same translation.
+   */
   #batch: EncodedBatch | undefined;
   readonly #translated = new Map<number, EncodedBatch>();
 
-  /** `version`: that of the producer. `hasTraces`: its items have trace contexts, see `item-trace.ts`. */
+  /**
+   * @param version - The producer's version of the stream.
+   * @param hasTraces - True if the producer's items have trace contexts. See `item-trace.ts`.
+   */
   constructor(version: number, translation: Translation, hasTraces: boolean) {
     this.#version = version;
     this.#translation = translation;
     this.#hasTraces = hasTraces;
   }
 
-  /** A batch in a version, without trace contexts. */
+  /** Converts a batch to a version, and removes its trace contexts. */
   translate(batch: EncodedBatch, version: number): EncodedBatch {
     if (batch !== this.#batch) this.#translated.clear();
     this.#batch = batch;

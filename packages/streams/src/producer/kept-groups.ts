@@ -95,7 +95,8 @@ export class KeptGroups {
     this.#onClose = onClose;
     this.#translation = isDefinition(definition) ? translationOf(definition, () => log) : undefined;
     const { codec, version } = definition;
-    // A history can have items of all earlier versions, even of those that this node cannot write.
+    // A history can have items of all earlier versions, including versions that this node cannot
+    // write.
     const writes = isDefinition(definition) ? [...definition.previous.keys()] : [];
     this.#admission = new ConsumerAdmission({
       offered: { codec: codec.id, version, writes },

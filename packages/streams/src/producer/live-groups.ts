@@ -58,7 +58,10 @@ export class LiveGroups extends ConsumerGroups {
     this.#init = init;
   }
 
-  /** Sequence, over all runs, of the first item that a group with members has not finished. Infinite if there is none. */
+  /**
+   * The sequence number, counted over all runs, of the first item that a group with members has not
+   * finished. It is infinite if there is no such item.
+   */
   get position(): number {
     let position = Number.POSITIVE_INFINITY;
     for (const { members, queue } of this.all) {
@@ -74,7 +77,10 @@ export class LiveGroups extends ConsumerGroups {
     return this.all.reduce((sum, { queue }) => sum + queue.waiting.bytes, 0);
   }
 
-  /** Adds a batch for all groups. `sequence`: over all runs. `keys`: the hash of each item's key. */
+  /**
+   * Adds a batch for all groups. `sequence` is counted over all runs, and `keys` holds the hash of
+   * each item's key.
+   */
   push(batch: EncodedBatch, sequence: number, keys: readonly number[]): void {
     if (this.size === 0) return;
     const { definition, lag, run, stats } = this.#init;

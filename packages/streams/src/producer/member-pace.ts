@@ -12,9 +12,9 @@ const waitingMax = 1 << 20;
  */
 const effect = 1.25;
 
-/** Items that were sent at some point, until the member has settled them. */
+/** A round, which lasts until the member has settled the items that had been sent at its start. */
 interface Round {
-  /** Totals of the items taken: at the start, and at which the round ends. */
+  /** The total of taken items at the start of the round, and the total at which it ends. */
   readonly start: number;
   readonly end: number;
   readonly since: number;
@@ -43,13 +43,13 @@ export class MemberPace {
     return this.#limit;
   }
 
-  /** Records that items were sent. `sent`: their total. */
+  /** Records that items were sent. `sent` is the total so far. */
   onSent(sent: number, now: number): void {
     this.#round ??= { start: this.#taken, end: sent, since: now };
     if (sent - this.#taken >= this.#limit) this.#wasReached = true;
   }
 
-  /** Records that the member finished items or gave them back. `taken`: their total. */
+  /** Records that the member finished items or gave them back. `taken` is the total so far. */
   onTaken(taken: number, now: number): void {
     this.#taken = taken;
     if (this.#round === undefined || taken < this.#round.end) return;

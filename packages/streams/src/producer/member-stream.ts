@@ -10,7 +10,7 @@ import { createPace, type Pace, type PaceLimits } from "./egress.ts";
 import { MemberPace } from "./member-pace.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
 
-/** Average size of adjacent frames from which they are sent without a copy. */
+/** Adjacent frames are sent without copying if their average size is at least this many bytes. */
 const uncopiedBytesMin = 8 * 1024;
 
 /** The group that a {@link MemberStream} belongs to. */
@@ -23,7 +23,10 @@ export interface MemberOwner {
   onUnnoted(producer: PeerId, count: number | undefined): void;
   /** Called when the member can take more items, or has finished some. */
   onProgress(): void;
-  /** Called once, when the subscription has ended. `returned`: the number of items that the member still had. */
+  /**
+   * Called once, when the subscription has ended. `returned` is the number of items that the member
+   * still had.
+   */
   onEnd(member: MemberStream, returned: number): void;
 }
 
@@ -38,7 +41,7 @@ export interface JoiningMember {
   readonly bulk: BulkWindow | undefined;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
-  /** The version in which the member gets the items of a version. */
+  /** Returns the version to which items of the given version are converted for this member. */
   versionFor(version: number): number;
   /**
    * Converts the frame of an item to the form that the member reads. Returns `undefined` if no
@@ -50,7 +53,7 @@ export interface JoiningMember {
 /** An item that a member has. */
 interface Assigned {
   readonly item: GroupItem;
-  /** The item as it was sent. */
+  /** The flow-control cost of the item as it was sent. */
   readonly cost: number;
   /** Since when the member can be working on it, in milliseconds of the monotonic clock. */
   sinceMs: number;
@@ -108,7 +111,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return this.#clock.monotonic() - this.#since;
   }
 
-  /** Figures for diagnostics, like those of a `SendQueue`. */
+  /** Statistics for diagnostics, in the same form as a `SendQueue` has them. */
   get queue(): {
     readonly items: number;
     readonly bytes: number;

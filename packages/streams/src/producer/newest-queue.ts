@@ -11,7 +11,7 @@ import type {
 /** An item that waits, with its position since the queue was created. */
 interface WaitingItem {
   readonly frame: Uint8Array;
-  /** Items before it, and how many of them the consumer's filter left out. */
+  /** The number of items before this item, and how many of them the consumer's filter left out. */
   readonly before: number;
   readonly skipped: number;
 }
@@ -113,7 +113,10 @@ export class NewestQueue implements OutgoingQueue {
     this.#seen += before.length + skipped;
   }
 
-  /** Takes all items that wait, or as many as the window and `bytesMax` allow, once everything sent was read. */
+  /**
+   * Takes the waiting items, as far as the window and `bytesMax` allow. It takes nothing until the
+   * consumer has read everything that was sent.
+   */
   take(bytesMax = Number.POSITIVE_INFINITY): TakenFrames | undefined {
     if (this.#waiting.size === 0 || this.#credit.outstanding > 0) return undefined;
     const frames: Uint8Array[] = [];

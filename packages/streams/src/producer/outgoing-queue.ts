@@ -15,10 +15,15 @@ export interface EncodedBatch {
 
 /** Positions of the selected items of a batch among all items. */
 export interface SelectedItems {
-  /** Numbers of items that a filter left out before each selected item, and after the last. */
+  /**
+   * How many items a filter left out before each selected item, and after the last selected item.
+   */
   readonly before: readonly number[];
   readonly after: number;
-  /** The newest selected item of each key, if only those are wanted. The batch has no frames then. */
+  /**
+   * The newest selected item of each key, if only those items are wanted. The batch then has no
+   * frames.
+   */
   readonly newest?: readonly NewestItem[];
 }
 
@@ -26,12 +31,15 @@ export interface SelectedItems {
 export interface NewestItem {
   readonly key: unknown;
   readonly frame: Uint8Array;
-  /** Selected items before it in the batch, and items before it that the filter left out. */
+  /**
+   * The number of selected items before this item in the batch, and the number of items before it
+   * that the filter left out.
+   */
   readonly index: number;
   readonly skipped: number;
 }
 
-/** Frames that a send queue gave away, and the number of items dropped before them. */
+/** Frames that were taken from a send queue, and the number of items dropped before them. */
 export interface TakenFrames {
   readonly gap: number;
   readonly frames: Uint8Array;
@@ -43,7 +51,7 @@ export interface TakenFrames {
   readonly runs?: readonly number[];
 }
 
-/** Action when a send queue is full. `latest`: see `NewestQueue`. */
+/** What happens when a send queue is full. For `latest`, see `NewestQueue`. */
 export type LagPolicy = "disconnect" | "drop-oldest" | "wait" | "latest";
 
 /** Limits of a send queue, and what happens to a consumer that reaches them. */
@@ -53,9 +61,9 @@ export interface Lag {
   readonly bytesMax: number;
 }
 
-/** The queues of a producer, as far as their memory counts. */
+/** The queues of a producer, for the purpose of measuring their memory. */
 export interface MeasuredQueues {
-  /** Bytes that wait for consumers. What several of them wait for counts once. */
+  /** The bytes that wait for consumers. Bytes that wait for several consumers count only once. */
   readonly queuedBytes: number;
 }
 
@@ -90,7 +98,7 @@ export interface OutgoingQueue extends QueueSpace {
   readonly dropped: number;
   /** Items that the consumer's filter left out. */
   readonly filtered: number;
-  /** Sequence of the oldest waiting item; if the queue is empty, of the next item. */
+  /** The sequence number of the oldest waiting item, or of the next item if the queue is empty. */
   readonly position: number;
   readonly empty: boolean;
   readonly isOverLimit: boolean;
@@ -100,11 +108,13 @@ export interface OutgoingQueue extends QueueSpace {
   readonly outstanding: number;
   /** Adds a batch at the end. */
   push(batch: EncodedBatch): void;
-  /** Takes the next frames to send: at least one item, otherwise at most `bytesMax`. */
+  /**
+   * Takes the next frames to send. It takes at most `bytesMax` bytes, but always at least one item.
+   */
   take(bytesMax?: number): TakenFrames | undefined;
   /** Takes the number of items that the filter left out after the last item, if the queue is empty. */
   takeSkipped(): number;
-  /** Adds credit that the consumer returned. False if it returned more than is outstanding. */
+  /** Adds credit that the consumer returned. Returns false if that is more than is outstanding. */
   addCredit(cost: number): boolean;
   /** Changes the consumer's window. */
   resizeWindow(bytes: number): void;

@@ -21,15 +21,18 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   queue: OutgoingQueue;
   /** Handles messages of the consumer other than credit. Returns false if it is not allowed. */
   onOther: ((message: StreamMessage) => boolean) | undefined;
-  /** Handles the reports of a keeper that was asked to confirm items. Returns false for an impossible one. */
+  /**
+   * Handles the reports of a keeper that was asked to confirm items. Returns false if a report is
+   * impossible.
+   */
   onStored: ((report: StoredReport) => boolean) | undefined;
-  /** Number of times that there was something to send, since the consumer ran out of credit. */
+  /** How many times there was something to send since the consumer ran out of credit. */
   flushesWithoutCredit = 0;
   /** True if the consumer has ever returned credit. */
   hasRead = false;
-  /** The items that the consumer gets. Undefined: all. */
+  /** The items that the consumer gets, or `undefined` if it gets all items. */
   readonly selection: Selection | undefined;
-  /** The consumer's choice for when it is slow. */
+  /** The lag policy that the consumer has chosen. */
   readonly lag: Subscribe["lag"];
   /** True if the consumer gets all items as the producer encodes them. */
   readonly isPlain: boolean;
@@ -56,7 +59,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
    * if it has returned credit since the queue began to fill.
    */
   #stuckAtMs: number | undefined;
-  /** Dropped items that the consumer was told of. */
+  /** The number of dropped items that the consumer has been told about. */
   #toldDropped = 0;
   #state: "open" | "finishing" | "finished" = "open";
 
@@ -182,7 +185,10 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     if (count > 0) this.#link.send({ kind: "gap", count });
   }
 
-  /** Tells a consumer with `latestBy` if its next gap is a loss. `unsent`: waiting items that it will never get. */
+  /**
+   * Tells a consumer with `latestBy` if its next gap is data loss. `unsent` is the number of
+   * waiting items that it will never get.
+   */
   #sendLostKeys(unsent: number): void {
     if (!(this.queue instanceof NewestQueue) || this.lag?.key === undefined) return;
     const count = this.queue.takeLostKeys() + unsent;

@@ -14,7 +14,7 @@ export interface PausableStream {
   queue: OutgoingQueue;
   /** True if the consumer gets all items as the producer encodes them. */
   readonly isPlain: boolean;
-  /** Number of times that there was something to send, since the consumer ran out of credit. */
+  /** How many times there was something to send since the consumer ran out of credit. */
   flushesWithoutCredit: number;
 }
 
@@ -27,8 +27,7 @@ export interface PausableStream {
  * 1. The shared queue has all items that a paused consumer may still get.
  * 2. A paused consumer has the same statistics as if it had its own queue.
  * 3. Consumers with the policy `disconnect` are paused only while the shared queue has room and has
- * dropped nothing,
- *    so none of them is too slow.
+ *    dropped nothing, so none of them is too slow.
  */
 export class PausedConsumers<Stream extends PausableStream> {
   /** Number of consumers. */
@@ -146,7 +145,9 @@ class PausedQueue implements OutgoingQueue {
   readonly #own: SendQueue;
   readonly #shared: SharedItems;
   readonly #onCredit: () => void;
-  /** Bytes that were added to the shared items before those that this consumer lacks. */
+  /**
+   * The bytes that were added to the shared items before the first item that this consumer lacks.
+   */
   readonly #bytesBefore: number;
   #lost: number;
 
@@ -197,7 +198,7 @@ class PausedQueue implements OutgoingQueue {
     return this.#own.bytesLeft - this.waiting.bytes;
   }
 
-  /** Returns a queue of its own with everything that waits. */
+  /** Returns a separate queue for this consumer, with all of its waiting items. */
   resume(): SendQueue {
     this.#own.copy(this.#shared.queue);
     return this.#own;

@@ -52,9 +52,9 @@ export class ProducerRun {
 }
 
 /**
- * Creates the id of a run of a producer: 8 bytes, six with the time in milliseconds and two at random.
- * The ids of one producer sort by time as long as its clock does not go back; if it does, consumers that
- * know a later run tell the producer.
+ * Creates the id of a producer's run. It has six bytes with the time in milliseconds, and two
+ * random bytes. The ids of one producer sort by time as long as its clock does not go back. If it
+ * does, consumers that know a later run tell the producer.
  */
 export function newIncarnation(nowMs: number, random: Random): Uint8Array {
   const bytes = new Uint8Array(8);

@@ -14,7 +14,7 @@ export class ProducerStats {
   readonly items: Counter;
   /** Bytes of the produced items, without framing. */
   readonly bytes: Counter;
-  /** The most recently refused consumers: when (wall clock), and why. */
+  /** The most recently refused consumers, each with the wall-clock time and the reason. */
   readonly #refused = new Map<PeerId, { readonly at: number; readonly reason: string }>();
   #measurement: OncePerTurn | undefined;
   #hasWarned = false;
@@ -93,7 +93,7 @@ export class ProducerStats {
     this.#context.log.child(this.#stream).warn(message);
   }
 
-  /** Says once that the producer waits for a consumer. */
+  /** Warns once that the producer is waiting for a consumer. */
   warnOfStall(consumer: PeerId): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
@@ -102,7 +102,10 @@ export class ProducerStats {
     this.#context.log.child(this.#stream).warn(message, { consumer });
   }
 
-  /** Says once that the newest items of all keys do not fit into the queue of a consumer with `latestBy`. */
+  /**
+   * Warns once that the newest items of all keys do not fit into the queue of a consumer with
+   * `latestBy`.
+   */
   warnOfLostKeys(consumer: PeerId): void {
     if (this.#hasWarnedOfKeys) return;
     this.#hasWarnedOfKeys = true;
@@ -155,7 +158,7 @@ export class ProducerStats {
   }
 }
 
-/** Figures of one subscription of a producer. */
+/** Returns the statistics of one subscription of a producer. */
 export function figuresOf({
   queue,
   uptimeMs,

@@ -15,9 +15,9 @@ import type { EncodedBatch, NewestItem } from "./outgoing-queue.ts";
  * skipped items.
  */
 export class Selection {
-  /** The filter as text for people, if there is one. */
+  /** The filter as readable text, if the selection has a filter. */
   readonly filter: string | undefined;
-  /** What it costs to evaluate for an item, see `selectionCosts`. */
+  /** The cost of evaluating the selection for one item. See `selectionCosts`. */
   readonly cost: number;
   /** Consumers that use it. */
   users = 0;
@@ -29,7 +29,7 @@ export class Selection {
   readonly #keyOf: ((item: unknown) => unknown) | undefined;
   /** Offset and length of the frame of each selected item in the producer's current batch. */
   #frames: number[] = [];
-  /** Numbers of skipped items before each selected one, and after the last. */
+  /** How many items were skipped before each selected item, and after the last selected item. */
   #before: number[] = [];
   #skipped = 0;
   #isNextMatch = false;
@@ -54,7 +54,7 @@ export class Selection {
     return { number: this.#number, selected: this.#selected };
   }
 
-  /** Evaluates the filter for the producer's next item. {@link add} follows. */
+  /** Evaluates the filter for the producer's next item. Call {@link add} afterwards. */
   matches(item: unknown): boolean {
     this.#isNextMatch = this.#matches === undefined || this.#matches(item);
     return this.#isNextMatch && this.users > 0;
@@ -160,7 +160,10 @@ export function readSelectionRequest({
   };
 }
 
-/** The cost that the selections of a peer may have together, if it may have this many consumers. */
+/**
+ * Returns the total cost that the selections of a peer may have, given how many consumers it may
+ * have.
+ */
 export function selectionBudget(consumersMax: number): number {
   const { partsPerConsumer, partsOfLatest } = selectionCosts;
   return Math.max(filterLimits.valuesMax + partsOfLatest, consumersMax * partsPerConsumer);
@@ -168,7 +171,10 @@ export function selectionBudget(consumersMax: number): number {
 
 /** The selections of a producer's consumers. */
 export class Selections {
-  /** True if all consumers get all items. A field: it is read for every item. */
+  /**
+   * True if all consumers get all items. This is a field instead of a getter, because it is read
+   * for every item.
+   */
   empty = true;
   readonly #clock: Clock;
   readonly #onForget: () => void;
@@ -183,15 +189,19 @@ export class Selections {
   /** Bytes of the items in the producer's current batch. */
   #bytes = 0;
 
-  /** `onForget`: called when a selection has ended some time after its last consumer was lost. */
+  /**
+   * @param onForget - Called when a selection has ended, some time after its last consumer was
+   * lost.
+   */
   constructor(clock: Clock, onForget: () => void) {
     this.#clock = clock;
     this.#onForget = onForget;
   }
 
   /**
-   * True if a peer stays within its budget with one more consumer. `used`: the selections of its present consumers.
-   * Selections that are only kept for its lost consumers count too, and are forgotten if that makes room.
+   * True if a peer stays within its budget with one more consumer. `used` lists the selections of
+   * its current consumers. Selections that are kept only for its lost consumers count too, and are
+   * forgotten if that makes room.
    */
   makeRoom(
     request: SelectionRequest,
@@ -226,7 +236,10 @@ export class Selections {
     return selection;
   }
 
-  /** Ends a consumer's use of its selection. `isLost`: the consumer may come back, and ask what it has missed. */
+  /**
+   * Ends a consumer's use of its selection. `isLost` is true if the consumer may come back and ask
+   * what it has missed.
+   */
   leave(selection: Selection, peer: PeerId, isLost: boolean): void {
     if (--selection.users > 0) return;
     if (!isLost) return this.#forget(selection);
@@ -254,21 +267,30 @@ export class Selections {
     this.empty = this.#all.length === 0;
   }
 
-  /** Evaluates all filters for the producer's next item. True if one of them selects it. {@link add} follows. */
+  /**
+   * Evaluates all filters for the producer's next item, and returns true if any of them selects it.
+   * Call {@link add} afterwards.
+   */
   matches(item: unknown): boolean {
     let isSelected = false;
     for (const selection of this.#all) if (selection.matches(item)) isSelected = true;
     return isSelected;
   }
 
-  /** Adds the producer's next item, after {@link matches}. `bytes`: its size, if it is written to the batch. */
+  /**
+   * Adds the producer's next item, after {@link matches}. `bytes` is its size, if it is written to
+   * the batch.
+   */
   add(item: unknown, bytes?: number): void {
     const length = bytes === undefined ? 0 : frameHeaderBytes + bytes;
     for (const selection of this.#all) selection.add(item, this.#bytes, length);
     this.#bytes += length;
   }
 
-  /** Takes what was selected of the producer's current batch, which ends. */
+  /**
+   * Ends the producer's current batch, and takes the items that each selection has selected from
+   * it.
+   */
   takeBatches(all: EncodedBatch | undefined): ReadonlyMap<Selection, EncodedBatch> {
     this.#bytes = 0;
     const batches = new Map<Selection, EncodedBatch>();
@@ -292,7 +314,7 @@ function keyReader(path: string | undefined): (item: unknown) => unknown {
  * and one object that the application changes between items would be a single key.
  */
 function asMapKey(value: unknown): unknown {
-  // The keys of objects begin with a NUL, so strings that do too get a second one.
+  // The keys of objects begin with a NUL, so a string that begins with a NUL gets a second NUL.
   if (typeof value === "string") return value.startsWith("\0") ? `\0${value}` : value;
   if (typeof value !== "object" || value === null) return value;
   try {

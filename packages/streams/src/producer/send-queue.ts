@@ -136,7 +136,7 @@ export class SendQueue implements OutgoingQueue {
   /** Items that the filter left out since the last item that was sent. */
   #skipped = 0;
 
-  /** `sequence`: sequence of the first item that will be pushed. */
+  /** `init.sequence` is the sequence number of the first item that will be pushed. */
   constructor(init: {
     readonly lag: Lag;
     readonly windowBytes: number;
@@ -222,8 +222,9 @@ export class SendQueue implements OutgoingQueue {
   }
 
   /**
-   * Takes the next frames to send and the number of items that were dropped before them. `undefined`
-   * if the queue is empty or out of credit. `sent` must be called when the frames are read no more.
+   * Takes the next frames to send and the number of items that were dropped before them. Returns
+   * `undefined` if the queue is empty or out of credit. Call `sent` once the frames are no longer
+   * needed.
    */
   take(bytesMax: number = Number.POSITIVE_INFINITY): TakenFrames | undefined {
     const batch = this.#batches[this.#head];
@@ -264,7 +265,9 @@ export class SendQueue implements OutgoingQueue {
     }
   }
 
-  /** Removes all waiting items without counting them, and sets the sequence of the next one. */
+  /**
+   * Removes all waiting items without counting them, and sets the sequence number of the next item.
+   */
   clear(position: number): void {
     for (const batch of this.#batches.slice(this.#head)) batch?.buffer?.release();
     this.#batches = [];
@@ -319,7 +322,7 @@ export class SendQueue implements OutgoingQueue {
     return buffer === undefined ? { gap, frames } : { gap, frames, sent: buffer.release };
   }
 
-  /** Adds items that the filter left out, after those that wait. */
+  /** Adds items that the filter left out, behind the waiting items. */
   #pushSkipped(batch: EncodedBatch): void {
     const after = batch.selected?.after ?? 0;
     const last = this.#batches[this.#batches.length - 1];
@@ -356,7 +359,10 @@ export class SendQueue implements OutgoingQueue {
     return runs;
   }
 
-  /** The first frames for which there is credit, at most `bytesMax` or one. */
+  /**
+   * Returns the first frames for which there is credit. They take at most `bytesMax` bytes, unless
+   * there is only one frame.
+   */
   #affordablePart(
     frames: Uint8Array,
     bytesMax: number,
@@ -421,7 +427,7 @@ export class SendBudget {
   #items = 0;
   #bytes = 0;
 
-  /** `turn`: limits for a turn of the event loop. */
+  /** @param turn - The limits for one turn of the event loop. */
   constructor(turn: Space) {
     this.#turn = turn;
     this.#turnItems = turn.itemsLeft;

@@ -12,8 +12,9 @@ export function createSendBuffers(): BufferPool {
 }
 
 /**
- * The memory for the queues of all producers of a node. Each queue may use as much as is free (dynamic thresholds,
- * Choudhury and Hahne, 1998). So the longest queues reach their limit first, and short ones always have room.
+ * The memory for the queues of all producers of a node. Each queue may use as much as is free
+ * (dynamic thresholds, Choudhury and Hahne, 1998). So the longest queues reach their limit first,
+ * and short queues always have room.
  */
 export class QueueMemory implements QueueLimits {
   readonly #clock: Clock;

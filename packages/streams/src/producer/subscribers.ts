@@ -38,7 +38,7 @@ export interface SubscribedProducer {
   readonly environment: StreamsEnvironment;
   readonly definition: StreamIdentity;
   readonly settings: ProducerSettings;
-  /** For consumers that read earlier versions only. */
+  /** Converts items for consumers that can read only earlier versions. */
   readonly translation: Translation;
   readonly run: ProducerRun;
   readonly stats: ProducerStats;
@@ -53,7 +53,7 @@ export interface SubscribedProducer {
     message: Subscribe,
     info: PeerInfo | undefined,
   ): Subscribed | Promise<Subscribed>;
-  /** Distributes the items so far, before something changes for the next ones. */
+  /** Distributes the items so far, before a change takes effect for later items. */
   distribute(): void;
   /** Called when queues may have got shorter. */
   progressed(): void;
@@ -86,7 +86,7 @@ export class Subscribers {
   readonly #storing = new Set<OutgoingStream>();
   readonly #knownKeepers = new KnownKeepers();
   readonly #memory: MemoryShare;
-  /** The limits of the settings, as far as memory is free. */
+  /** The lag limits from the settings, reduced if little memory is free. */
   readonly #lag: Lag;
   #isFinishing = false;
 
@@ -111,7 +111,7 @@ export class Subscribers {
     this.tree = settings.isTree ? this.#createTree() : undefined;
   }
 
-  /** All subscriptions, those of members of consumer groups included. */
+  /** All subscriptions, including the members of consumer groups. */
   get all(): readonly (OutgoingStream | MemberStream)[] {
     return [...this.direct, ...(this.tree?.relayed ?? []), ...(this.groups?.members ?? [])];
   }
@@ -314,7 +314,7 @@ export class Subscribers {
     this.#producer.stats.refuse(link.peer, reason);
   }
 
-  /** The keepers that are subscribed or have been. */
+  /** Returns the keepers that are or have been subscribed. */
   #namedKeepers(): NamedKeeper[] {
     const now = this.#producer.environment.context.clock.monotonic();
     for (const { info } of this.#storing) this.#knownKeepers.see(info.peer, now);

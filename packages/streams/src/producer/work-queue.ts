@@ -34,7 +34,10 @@ export interface GroupItem extends FramedItem, Linked<GroupItem> {
 /** The unfinished items with one key, in order. An item without a key has its own lane. */
 export interface Lane extends Linked<Lane> {
   readonly key: number | undefined;
-  /** `unreadable`: ready, but only for some members. `held`: taken back from a member, and not released yet. */
+  /**
+   * An `unreadable` lane is ready, but only for some members. A `held` lane was taken back from a
+   * member and has not been released yet.
+   */
   state: "ready" | "unreadable" | "assigned" | "held" | "empty";
   first: GroupItem | undefined;
   last: GroupItem | undefined;
@@ -111,7 +114,10 @@ export class WorkQueue {
     this.#offer(lane, "last");
   }
 
-  /** The first item of the next parcel for a member, if there is one. */
+  /**
+   * Returns the first item of the next parcel for a member, or `undefined` if nothing is ready for
+   * it.
+   */
   peek(member: object): GroupItem | undefined {
     if (this.#unreadable.size === 0) return this.#ready.first?.first;
     const [untried] = this.#untried.get(member) ?? [];
