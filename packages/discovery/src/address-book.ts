@@ -34,7 +34,7 @@ export class PeerMemory {
     this.#stop = every(init.clock, bootstrapLimits.rememberMs, () => this.#look());
   }
 
-  /** Stores the last changes. */
+  /** Saves any changes that have not been saved yet. */
   async close(): Promise<void> {
     this.#stop();
     this.#look();

@@ -30,16 +30,16 @@ interface Contact {
   readonly isAdded: boolean;
   /** True for a name that has been resolved at least once. */
   isResolved: boolean;
-  /** The peer that answered there last. */
+  /** The peer that last answered at these addresses. */
   peer: PeerId | undefined;
   /** The failures since a peer last answered. */
   failures: SeedFailures | undefined;
   /** How often the contact has been dialled since its peer was last in the catalog. */
   attempts: number;
-  /** Dials that have led to this node itself. */
+  /** How many dials have led to this node itself. */
   selfDials: number;
   isDialling: boolean;
-  /** The time of the next dial, monotonic milliseconds. */
+  /** The time of the next dial, in monotonic milliseconds. */
   nextAtMs: number;
 }
 
@@ -95,7 +95,7 @@ export class Bootstrap {
     });
   }
 
-  /** True once the first search of the transport is over, or if it makes none. */
+  /** True once the transport's first search is over, or if the transport does not search. */
   get searched(): Watch<boolean> {
     return this.#searched;
   }
@@ -339,7 +339,10 @@ export class Bootstrap {
     return undefined;
   }
 
-  /** Reports a seed once for each cause: at once if it refuses this node, otherwise while no peer is connected. */
+  /**
+   * Reports a failing seed once for each cause. A seed that refuses this node is reported at once,
+   * and other failures only while no peer is connected.
+   */
   #failed({ failures }: Contact, address: string, error: unknown): void {
     const { clock, connections, diagnostics, log } = this.#context;
     if (failures === undefined) return;

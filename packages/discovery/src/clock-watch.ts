@@ -4,15 +4,21 @@ import { clockChecks } from "./config.ts";
 import { discoveryMetrics } from "./diagnostics.ts";
 import type { ClockStatus } from "./discovery.ts";
 
-/** The wall clock of the node: notices when it is set, and compares it with those of connected peers. */
+/**
+ * Watches the node's wall clock. It notices when the clock is set, and compares it with the clocks
+ * of connected peers.
+ */
 export class ClockWatch {
   readonly #context: ServiceContext;
   readonly #driftMs: number;
   readonly #steps: ClockSteps;
-  /** The number of checks in which the clock of a peer differed. Under the own id: in which most did. */
+  /**
+   * The number of checks in which the clock of each peer differed. This node's own id counts the
+   * checks in which most clocks differed.
+   */
   readonly #checks = new Map<PeerId, number>();
   readonly #problems = new Map<PeerId, Disposable>();
-  /** True if the clock differed too much from those of most peers at the last check. */
+  /** True if the clock differed too much from the clocks of most peers at the last check. */
   isWrong = false;
 
   constructor(context: ServiceContext, { driftMs }: { readonly driftMs: number }) {
@@ -32,7 +38,10 @@ export class ClockWatch {
     return { aheadMs: medianOf(all), compared: all.length, differing };
   }
 
-  /** Compares the clocks. Returns by how much this one was set since the last time, see {@link ClockSteps.take}. */
+  /**
+   * Compares the clocks. Returns how far this node's clock was set since the last check. See
+   * {@link ClockSteps.take}.
+   */
   check(): number {
     const { aheadMs = 0 } = this.status;
     this.isWrong = Math.abs(aheadMs) > this.#driftMs;
@@ -40,7 +49,10 @@ export class ClockWatch {
     return this.#steps.take();
   }
 
-  /** How far the clocks of peers are ahead of this one at most, ms. `undefined` without peers. */
+  /**
+   * The most that any peer's clock is ahead of this node's clock, in milliseconds. It is
+   * `undefined` without peers.
+   */
   get behindMs(): number | undefined {
     const ahead = [...this.#context.connections.value.values()].flatMap(
       ({ clockAheadMs }) => clockAheadMs ?? [],
@@ -48,7 +60,10 @@ export class ClockWatch {
     return ahead.length === 0 ? undefined : Math.max(0, ...ahead);
   }
 
-  /** Warns once if the clock differs from most others, otherwise once for each peer whose clock does. */
+  /**
+   * Warns once if this clock differs from most other clocks. Otherwise it warns once for each peer
+   * whose clock differs.
+   */
   warn(): void {
     const { log, peer: own } = this.#context;
     const { aheadMs = 0, compared, differing } = this.status;
@@ -76,7 +91,7 @@ export class ClockWatch {
   }
 }
 
-/** The median; of two, the one closer to 0. */
+/** Returns the median. Of two middle values, it returns the value that is closer to 0. */
 function medianOf(numbers: readonly number[]): number | undefined {
   const sorted = [...numbers].sort((left, right) => left - right);
   const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];

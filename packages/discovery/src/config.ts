@@ -51,25 +51,34 @@ export const discoveryDefaults: Required<DiscoveryTuning> = {
  */
 export const smallNetworkPeers = 32;
 
-/** The longest interval at which an entry may be repeated, ms. */
+/** The longest interval at which an entry may be repeated, in milliseconds. */
 export const repeatMaxMs = 86_400_000;
 
-/** The age at which an entry is removed, in intervals at which it is repeated. */
+/** The age at which an entry is removed, as a multiple of the interval at which it is repeated. */
 export const lifeIntervals = 4;
 
-/** The limits of an entry. A larger one is neither created nor accepted. */
+/** The limits of an entry. A larger entry is neither created nor accepted. */
 export const entryLimits = {
-  /** The entry without its signature. Every node of the network stores it and passes it on. */
+  /**
+   * The size of the entry without its signature. Every node of the network stores it and passes it
+   * on.
+   */
   bytesMax: 16 * 1024,
-  /** UTF-8 bytes of a tag or a kind of offer. */
+  /** The size of a tag or a kind of offer, in bytes of UTF-8. */
   labelBytesMax: 128,
   tagsMax: 64,
   addressesMax: 16,
   addressBytesMax: 256,
   offerKindsMax: 16,
-  /** Ids of one kind. A node can offer more: others then ask for them, see `offer-queries.ts`. */
+  /**
+   * The number of ids of one kind. A node can offer more, and other nodes then ask for them. See
+   * `offer-queries.ts`.
+   */
   offersPerKindMax: 64,
-  /** Ids of all kinds. Each has 32 bytes, so they fill about half of an entry. */
+  /**
+   * The number of ids of all kinds together. Each has 32 bytes, so they fill about half of an
+   * entry.
+   */
   offersMax: 256,
   ticketsMax: 8,
   /** A JWT with a few claims has less than 1 KiB. */
@@ -80,18 +89,20 @@ export const entryLimits = {
 
 /** Offers that do not fit into an entry: see `offer-queries.ts`. */
 export const offerQueryLimits = {
-  /** Ids of all kinds that a node can offer: some 10 MB of memory. */
+  /** How many ids of all kinds a node can offer. They take about 10 MB of memory. */
   offersMax: 65_536,
-  /** Ids in one question. */
+  /** The number of ids in one question. */
   idsMax: 1_000,
-  /** Ids of one kind that a node looks for at one peer. The peer is not asked about more. */
+  /**
+   * How many ids of one kind a node looks for at one peer. The peer is not asked about further ids.
+   */
   wantedMax: 65_536,
-  /** Timeout of a question, and the wait before it is repeated, ms. */
+  /** The timeout of a question, and the delay before it is repeated, in milliseconds. */
   timeoutMs: 5_000,
   retryMs: 1_000,
 } as const;
 
-/** The memory of peers that disappeared without a leave message, for those who look for them. */
+/** Limits on remembering the peers that disappeared without a leave message, for diagnostics. */
 export const disappearedLimits = {
   /** Each has the size of its entry, about 1 KiB. */
   peersMax: 64,
@@ -100,19 +111,23 @@ export const disappearedLimits = {
 } as const;
 
 /**
- * Shortest time between two announcements that only tell a new network coordinate, ms: the first, and the longest, to
- * which it doubles. Too short: idle traffic. Too long: estimated round-trip times of new nodes come late, and those of
- * nodes that moved stay wrong.
+ * The shortest time between two announcements that carry nothing but a new network coordinate, in
+ * milliseconds. It starts at `firstMs` and doubles up to `longestMs`. If it is too short, it causes
+ * idle traffic. If it is too long, the estimated round-trip times of new nodes come late, and the
+ * estimates for nodes that have moved stay wrong.
  */
 export const coordinateWaits = { firstMs: 60_000, longestMs: 3_600_000 } as const;
 
-/** The bytes of an entry's id on the wire: 32 of the peer, 6 of the epoch, 6 of the sequence. */
+/**
+ * The size of an entry's id on the wire: 32 bytes for the peer, 6 for the epoch and 6 for the
+ * sequence.
+ */
 export const entryIdBytes = 44;
 
 /** The limit of both parts of a version: six bytes. As a time in milliseconds, it is the year 10889. */
 export const versionPartMax = 2 ** 48 - 1;
 
-/** The number of buckets of a catalog summary: by the first byte of the peer's id. */
+/** The number of buckets in a catalog summary. The first byte of a peer's id chooses its bucket. */
 export const bucketCount = 256;
 
 /** A bucket in a summary: its number and a digest. */
@@ -140,16 +155,20 @@ export const viewLimits = {
    */
   neighboursTarget: 5,
   /**
-   * Requests are accepted up to this number of neighbours; above it, only from nodes that have none.
+   * Requests are accepted up to this number of neighbours. Beyond it, only nodes without any
+   * neighbour are accepted.
    */
   neighboursMax: 8,
-  /** Our requests that wait for an answer. */
+  /** How many of our requests may wait for an answer. */
   pendingMax: 3,
   /** Timeout of the answer to a request, once there is a connection. */
   requestTimeoutMs: 2_000,
-  /** Wait before a peer that refused is asked again, doubled for each refusal up to the maximum. */
+  /**
+   * The delay before a peer that has refused is asked again. It doubles with each refusal, up to
+   * the maximum.
+   */
   refusedBackoff: { firstMs: 1_000, longestMs: 60_000 },
-  /** Time for which a peer that violated the protocol is neither asked nor accepted. */
+  /** How long a peer that violated the protocol is neither asked nor accepted. */
   bannedMs: 60_000,
   /** Interval at which the number of neighbours is checked. */
   tickMs: 1_000,
@@ -157,11 +176,11 @@ export const viewLimits = {
 
 /** Gossip: see `gossip/broadcast.ts`. After Plumtree. */
 export const gossipLimits = {
-  /** A message on a link: an entry with its signature, or a list of ids. */
+  /** The size of a message on a link, which is an entry with its signature or a list of ids. */
   messageBytesMax: 24 * 1024,
   /** Ids in one message. */
   idsMax: 256,
-  /** Time for which ids are collected before they are sent to neighbours outside the tree. */
+  /** How long ids are collected before they are sent to neighbours outside the tree. */
   lazyDelayMs: 50,
   /**
    * The same delay for entries that say nothing new, which are most entries in an idle network. If
@@ -177,7 +196,7 @@ export const gossipLimits = {
   graftUnknownAfterMs: 50,
   /** Time after which the entry is requested from another neighbour. */
   graftRetryMs: 200,
-  /** Ids whose entries are missing. The catalog sync fetches entries beyond this limit. */
+  /** How many missing entries are tracked. The catalog sync fetches entries beyond this limit. */
   missingMax: 4_096,
   /** Messages per second from one neighbour, and its largest burst. More are dropped. */
   messagesPerSecond: 1_000,
@@ -187,11 +206,14 @@ export const gossipLimits = {
 /** Limits of the leave message of a node that closes. */
 export const departureLimits = {
   /**
-   * Connected peers that are sent the message directly; one of them must confirm it. Links to
+   * How many connected peers get the message directly. One of them must confirm it. The links to
    * neighbours are not enough, because a new link may be about to be replaced.
    */
   peersMax: 3,
-  /** Timeout of the confirmation, ms: enough for one round trip on any working connection. */
+  /**
+   * The timeout of the confirmation, in milliseconds. It is enough for one round trip on any
+   * working connection.
+   */
   timeoutMs: 1_000,
 } as const;
 
@@ -218,11 +240,14 @@ export const syncLimits = {
    * How many peers a newcomer is referred to. With too few, it finds no neighbours that have room.
    */
   referredMax: 64,
-  /** Concurrent sessions that this node opened. More wait: several would fetch the same entries. */
+  /**
+   * How many sessions this node may have opened at a time. Further sessions wait, because
+   * concurrent sessions would fetch the same entries.
+   */
   outboundMax: 1,
   /** Peers that wait for a session. */
   waitingMax: 256,
-  /** Wait before a failed session is retried, doubled each time up to the maximum. */
+  /** The delay before a failed session is retried. It doubles each time, up to the maximum. */
   backoff: { firstMs: 250, longestMs: 15_000 },
   /** Attempts per peer. After that, the sync with other peers has to bring its entries. */
   attemptsMax: 6,
@@ -230,20 +255,37 @@ export const syncLimits = {
 
 /** Partial catalogs: see `partial/catalog-watcher.ts`. */
 export const watchLimits = {
-  /** Nodes that one node with the full catalog is the source of. Each holds a connection. More are told of others. */
+  /**
+   * How many nodes one node with the full catalog serves as their source. Each holds a connection.
+   * Further nodes are referred to other sources.
+   */
   watchersMax: 256,
-  /** Nodes with the full catalog that a watcher keeps in mind. Too few: it needs its seeds when its source is lost. */
+  /**
+   * How many spare sources a watcher remembers. With too few, it needs its seeds when its source is
+   * lost.
+   */
   sparesMax: 4,
-  /** Selectors of a watcher. One that needs more selects all entries. */
+  /**
+   * The maximum number of selectors of a watcher. A watcher that needs more selects all entries.
+   */
   selectorsMax: 16_384,
-  /** Selectors in one message, and characters of each: an id and a label. */
+  /**
+   * The number of selectors in one message, and the length of each, which has room for an id and a
+   * label.
+   */
   selectorsAtOnce: 128,
   selectorLengthMax: 256,
   /** Removed peers in one message. */
   goneMax: 256,
-  /** Time for which a peer that was asked for by its id stays selected without a connection, ms. */
+  /**
+   * How long a peer that was looked up by its id stays selected without a connection, in
+   * milliseconds.
+   */
   peerMs: 60_000,
-  /** Wait before a peer that failed as a source is asked again, ms, doubled each time up to the maximum. */
+  /**
+   * The delay before a peer that failed as a source is asked again, in milliseconds. It doubles
+   * each time, up to the maximum.
+   */
   backoff: { firstMs: 250, longestMs: 5_000 },
   /**
    * For this many milliseconds after a source has started, a watcher that had a source before does
@@ -252,41 +294,53 @@ export const watchLimits = {
    * may be bootstrapped again.**
    */
   returnMs: 12_000,
-  /** Time without a source after which a node reports it, ms. Too short: it reports the restart of its only one. */
+  /**
+   * How long a node may be without a source before it reports that, in milliseconds. If this is too
+   * short, a restart of its only source is reported.
+   */
   reportAfterMs: 10_000,
 } as const;
 
 /** Bootstrap: see `bootstrap.ts`. */
 export const bootstrapLimits = {
-  /** Wait before a seed that did not answer is dialled again, doubled each time up to the maximum. */
+  /**
+   * The delay before a seed that did not answer is dialled again. It doubles each time, up to the
+   * maximum.
+   */
   backoff: { firstMs: 250, longestMs: 5_000 },
   /**
-   * Time without an answer of a seed after which a node without connections reports it, ms. Too short: nodes that
-   * start together report each other.
+   * How long a seed may be silent before a node without connections reports it, in milliseconds. If
+   * this is too short, nodes that start together report each other.
    */
   reportAfterMs: 4_000,
-  /** Seeds that are added at run time: a program may connect to a new address again and again. */
+  /**
+   * The maximum number of seeds that are added at run time, because a program may keep connecting
+   * to new addresses.
+   */
   addedSeedsMax: 64,
   /**
-   * Dials to a seed that leads to this node, but is not one of its own addresses. It may be a load balancer, which
-   * leads to another node the next time. Too few: nodes behind it may never meet.
+   * How often a seed is dialled if it leads to this node without being one of its own addresses. It
+   * may be a load balancer, which leads to another node the next time. With too few dials, the
+   * nodes behind it may never meet.
    */
   selfDialsMax: 8,
   /** Timeout of a dial to a seed. */
   dialTimeoutMs: 5_000,
-  /** Interval at which the DNS names among the seeds are resolved again: what they stand for changes. */
+  /** How often the DNS names among the seeds are resolved again, because their addresses change. */
   resolveMs: 30_000,
-  /** Addresses of one name that are used as seeds. More are chosen at random. */
+  /**
+   * How many addresses of one name are used as seeds. If there are more, a random sample is used.
+   */
   addressesPerNameMax: 16,
   /** Peers of an earlier run that are dialled while no peer is connected. */
   rememberedMax: 16,
-  /** Time for which the seeds are tried alone before peers of an earlier run are dialled as well. */
+  /** How long only the seeds are tried, before the peers of an earlier run are dialled as well. */
   seedsFirstMs: 1_000,
   /** Interval at which the addresses of peers are stored for the next run, if they changed. */
   rememberMs: 5_000,
   /** Peers that the transport discovered and that are not in the catalog yet. */
   discoveredMax: 64,
-  /** Dials to such a peer. After that it is forgotten until it is discovered again. */
+  /** How often such a peer is dialled. After that it is forgotten until it is discovered again. */
   discoveredAttemptsMax: 5,
   /** Interval at which this node checks whether the peers of its seeds are still in the catalog. */
   reviewMs: 1_000,
@@ -318,7 +372,7 @@ export const failureDetectorLimits = {
   waitingMax: 256,
   /** Shortest time between a successful check of a peer and the next. */
   restMs: 2_000,
-  /** Announce intervals without an entry of a peer after which it is checked. */
+  /** After how many announce intervals without an entry a peer is checked. */
   silentIntervals: 3,
   /** Interval at which a random unreachable peer is dialled. It reconnects partitioned networks. */
   reviveIntervalMs: 5_000,
@@ -334,9 +388,9 @@ export const suspicionLimits = {
   timeoutMs: 800,
   /** The timeout is multiplied by this factor while only one node suspects the peer. */
   aloneFactor: 3,
-  /** Nodes whose suspicions are counted and passed on. */
+  /** For how many nodes the suspicions of one peer are counted and passed on. */
   nodesMax: 3,
-  /** A timer that is so late shows that this process was paused, ms. */
+  /** A timer that fires this many milliseconds late shows that this process was paused. */
   lateMs: 500,
 } as const;
 
@@ -346,28 +400,35 @@ export const suspicionLimits = {
  */
 export const reunionMs = 30_000;
 
-/** The correction of a clock by an earlier run may exceed what peers confirm by this much, ms. */
+/**
+ * How far a clock correction from an earlier run may exceed what peers confirm, in milliseconds.
+ */
 export const correctionSlackMs = 1_000;
 
 /**
- * Number of times that another node with the same key must have replaced the entry of this one. Too small: an
- * entry of an earlier run, which had another clock, could look like that by chance.
+ * How many times another node with the same key must have replaced this node's entry to count as a
+ * duplicate. If this is too small, an entry from an earlier run with a different clock could look
+ * like a duplicate by chance.
  */
 export const duplicateAnswersMin = 2;
 
 /**
- * Time after which another node with the key of this one counts as gone, ms. Both replace the entry of the
- * other every two seconds: see `supersededGapMs`.
+ * After how many milliseconds of silence another node with this node's key counts as gone. While
+ * both run, each replaces the other's entry every two seconds. See `supersededGapMs`.
  */
 export const duplicateForgottenMs = 60_000;
 
 /**
- * Checks in a row, one each second, in which clocks must differ before the node warns of it. Too few: it warns of a
- * clock that was corrected since the last ping to its peer, which is up to 3.3 s old.
+ * In how many consecutive checks, one per second, the clocks must differ before the node warns.
+ * With too few checks, it would warn of a clock that was corrected since the last ping to its peer,
+ * which can be 3.3 seconds old.
  */
 export const clockChecks = 5;
 
-/** Bytes of the signed entries on one page of the diagnostics. As text they have twice as many; an answer has 1 MiB. */
+/**
+ * The size of the signed entries on one page of the diagnostics, in bytes. As text they are twice
+ * as large, and an answer holds 1 MiB.
+ */
 export const catalogPageBytesMax = 256 * 1024;
 
 /** Interval at which expired entries and old departures are removed from the catalog. */

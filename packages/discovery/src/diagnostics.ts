@@ -36,7 +36,7 @@ export const CatalogEntrySection = defineSection("catalog.entry", {
   version: 1,
   value: v.object({
     signed: v.optional(v.custom<Uint8Array>((it) => it instanceof Uint8Array)),
-    /** The result of verifying its signature again, at the node that was asked. */
+    /** The result of verifying the signature again on the node that was asked. */
     signature: v.picklist(["valid", "invalid", "absent"]),
   }),
   query: v.object({ peer: text }),
@@ -55,7 +55,10 @@ export const CatalogSection = defineSection("catalog", {
     /** The other peers on this page, and the number of peers on all pages. */
     peers: v.record(text, entry),
     size: count,
-    /** True for a partial catalog, which lacks the peers that its node does not need. Absent for a full one. */
+    /**
+     * True for a partial catalog, which lacks the peers that its node does not need. It is absent
+     * for a full catalog.
+     */
     partial: v.optional(v.boolean()),
     /** The first id of the next page. */
     next: v.optional(text),
@@ -63,15 +66,18 @@ export const CatalogSection = defineSection("catalog", {
     neighbours: v.array(text),
     /** The number of refused entries, by error code. */
     refused: v.record(text, count),
-    /** The addresses of another running node with the same secret key. Absent without one. */
+    /**
+     * The addresses of another running node with the same secret key. It is absent if there is no
+     * such node.
+     */
     duplicate: v.optional(v.array(text)),
   }),
   query: v.optional(v.object({ from: text, limit: v.pipe(count, v.minValue(1), v.maxValue(512)) })),
 });
 
 /**
- * The peers that disappeared without a leave message in the last hour and have not returned, as the
- * node last knew them: they crashed, froze or were cut off. At most 64.
+ * Up to 64 peers that disappeared without a leave message in the last hour and have not returned,
+ * as the node last knew them. These peers have crashed, frozen or been cut off.
  */
 export const DisappearedSection = defineSection("catalog.disappeared", {
   version: 1,
@@ -80,7 +86,7 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
     v.object({
       tags: v.array(text),
       offers: v.record(text, v.array(text)),
-      /** The time at which it was found missing, by the wall clock of the node, milliseconds. */
+      /** When the peer was found missing by the node's wall clock, in milliseconds since 1970. */
       at: v.number(),
       /**
        * The last time at which the node knew it to be alive, by the same clock. This is up to about three seconds

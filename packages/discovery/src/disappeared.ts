@@ -6,9 +6,12 @@ import type { DiscoveryEvent, PeerEntry } from "./discovery.ts";
 interface DisappearedPeer {
   /** Its last entry. */
   readonly entry: PeerEntry;
-  /** The time at which it was found missing, wall-clock ms. */
+  /** When the peer was found missing, in milliseconds since 1970. */
   readonly at: number;
-  /** The last time at which it answered on a connection to this node, wall-clock ms. Undefined if there was none. */
+  /**
+   * When the peer last answered on a connection to this node, in milliseconds since 1970. It is
+   * `undefined` if the two were never connected.
+   */
   readonly aliveAt: number | undefined;
   /** True if an operator declared that it is gone for good. */
   readonly dismissed: boolean;
@@ -19,12 +22,12 @@ export class DisappearedPeers {
   readonly #peers = new Map<PeerId, DisappearedPeer>();
   readonly #aliveAt = new Map<PeerId, number>();
 
-  /** Notes that a peer of the catalog was still alive at a wall-clock time, ms. */
+  /** Records that a peer in the catalog was still alive at a wall-clock time. */
   noteAlive(peer: PeerId, at: number): void {
     this.#aliveAt.set(peer, at);
   }
 
-  /** Applies an event that happened at a wall-clock time, ms. */
+  /** Applies an event that happened at a wall-clock time. */
   apply(event: Extract<DiscoveryEvent, { kind: "discovered" | "departed" }>, at: number): void {
     const { entry } = event;
     this.#peers.delete(entry.peer);
@@ -37,21 +40,21 @@ export class DisappearedPeers {
     if (this.#peers.size > disappearedLimits.peersMax && oldest) this.#peers.delete(oldest);
   }
 
-  /** Marks a peer as gone for good. False if it is not remembered. */
+  /** Marks a peer as gone for good. Returns false if the peer is not remembered. */
   dismiss(peer: PeerId): boolean {
     const known = this.#peers.get(peer);
     if (known !== undefined) this.#peers.set(peer, { ...known, dismissed: true });
     return known !== undefined;
   }
 
-  /** Forgets peers after an hour, and those whose leave message arrived later. */
+  /** Forgets peers after an hour, or as soon as their leave message has arrived after all. */
   sweep(now: number, hasLeft: (peer: PeerId) => boolean): void {
     for (const [peer, { at }] of this.#peers) {
       if (now - at >= disappearedLimits.ageMaxMs || hasLeft(peer)) this.#peers.delete(peer);
     }
   }
 
-  /** The peers, the one that disappeared first is first. */
+  /** The peers, in the order in which they disappeared. */
   get all(): readonly DisappearedPeer[] {
     return [...this.#peers.values()];
   }

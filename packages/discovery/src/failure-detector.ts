@@ -18,7 +18,7 @@ export type CheckReason =
   | "unresponsive"
   /** Another node could not reach it. */
   | "suspected"
-  /** It has not announced itself for long. */
+  /** It has not announced itself for a long time. */
   | "silent"
   /** We removed it, but another node has it. */
   | "disputed"
@@ -29,7 +29,7 @@ export type CheckReason =
 export interface FailureDetectorInit {
   readonly clock: Clock;
   readonly random: Random;
-  /** The newest known version of a peer, living or departed. */
+  /** The newest known version of a peer, even if the peer has departed. */
   readonly versionOf: (peer: PeerId) => EntryVersion | undefined;
   /**
    * Resolves to `true` if the peer answers. The peer is told which version of its entry is under
@@ -52,7 +52,7 @@ export class FailureDetector {
   /** Peers that are being checked or wait for it, with the reason. */
   readonly #checks = new Map<PeerId, CheckReason>();
   readonly #waiting: PeerId[] = [];
-  /** The times until which peers that answered are not checked again. */
+  /** For each peer that has answered, the time until which it is not checked again. */
   readonly #skipUntil = new Map<PeerId, number>();
   readonly #timers = new Set<Timer>();
   #running = 0;
@@ -74,7 +74,7 @@ export class FailureDetector {
     this.#startNext();
   }
 
-  /** Checks a random one of the peers. */
+  /** Checks one of the peers at random. */
   checkAny(peers: readonly PeerId[], cause: CheckReason): void {
     for (const peer of sample(this.#init.random, peers, 1)) this.check(peer, cause);
   }

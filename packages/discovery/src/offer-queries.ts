@@ -31,13 +31,13 @@ const offersSchema = v.variant("kind", [
     offers: v.pipe(v.string(), v.check(isLabel, "is not a valid label")),
     ids: idsSchema,
   }),
-  /** Those of them. */
+  /** The requested ids that the sender offers. */
   v.object({ kind: v.literal("answer"), ids: idsSchema }),
 ]);
 
 type OffersMessage = Infer<typeof offersSchema>;
 
-/** Questions to a peer that has more offers than its entry. */
+/** The protocol for querying a peer that has more offers than fit into its entry. */
 export const OffersProtocol = defineProtocol("discovery/offers", {
   version: 1,
   runOnLimitedConnection: true,
@@ -47,28 +47,28 @@ export const OffersProtocol = defineProtocol("discovery/offers", {
   }),
 });
 
-/** Ids of a kind that a peer was asked about, and those of them that it offers. */
+/** The ids of one kind that a peer was asked about, and which of them it offers. */
 export interface OfferAnswer {
   readonly kind: string;
   readonly asked: readonly Digest[];
   readonly offered: ReadonlySet<Digest>;
 }
 
-/** A peer with more offers than its entry. */
+/** A peer that has more offers than fit into its entry. */
 interface LargePeer {
   entry: PeerEntry;
   /** The ids that this node looks for, by kind. */
   readonly wanted: Map<string, Set<Digest>>;
-  /** Those that the peer has to be asked about. */
+  /** The wanted ids that the peer has to be asked about. */
   readonly due: Map<string, Set<Digest>>;
-  /** Those about which it has never answered. */
+  /** The wanted ids that the peer has never answered about. */
   readonly unanswered: Map<string, Set<Digest>>;
   isAsking: boolean;
 }
 
 /**
- * The questions to peers that have more offers than fit into their entries: each is asked only about
- * ids that this node looks for, and again when its offers have changed.
+ * Queries the peers that have more offers than fit into their entries. Each peer is asked only
+ * about the ids that this node looks for, and is asked again when its offers have changed.
  */
 export class OfferQueries {
   readonly #context: ServiceContext;
@@ -81,7 +81,7 @@ export class OfferQueries {
   constructor(
     context: ServiceContext,
     init: {
-      /** True for what this node offers. */
+      /** Returns true if this node offers the id. */
       readonly isOffered: (kind: string, id: Digest) => boolean;
       readonly answered: (peer: PeerId, answer: OfferAnswer) => void;
     },
@@ -100,7 +100,7 @@ export class OfferQueries {
     });
   }
 
-  /** Handles that this node looks for an id: peers that may have it are asked. */
+  /** Called when this node looks for an id. It asks the peers that may offer the id. */
   look(kind: string, id: Digest): void {
     for (const [peer, known] of this.#peers) {
       if (known.entry.more?.has(kind) !== true || known.wanted.get(kind)?.has(id)) continue;
@@ -130,7 +130,8 @@ export class OfferQueries {
       const ids = { wanted: new Map(), due: new Map(), unanswered: new Map() };
       this.#peers.set(entry.peer, { entry, ...ids, isAsking: false });
     }
-    // Those who looked when the catalog changed came before this event: another change lets them look again.
+    // Listeners that looked for offers when the catalog changed ran before this event. Another
+    // change makes them look again.
     for (const kind of more?.keys() ?? []) {
       if (!before?.has(kind)) this.#answered(entry.peer, { kind, asked: [], offered: new Set() });
     }
@@ -144,7 +145,10 @@ export class OfferQueries {
     this.#peers.clear();
   }
 
-  /** Asks a peer again about kinds of offers that changed, and forgets those that its entry now has in full. */
+  /**
+   * Asks a peer again about the kinds of offers that have changed, and forgets the kinds that its
+   * entry now lists in full.
+   */
   #update(known: LargePeer, entry: PeerEntry, more: PeerEntry["more"]): void {
     const before = known.entry;
     const isSameRun = before.version.epoch === entry.version.epoch;

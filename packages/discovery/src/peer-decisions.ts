@@ -36,8 +36,9 @@ export interface PeerRule {
 export type PeerPredicate = (peer: PeerInfo) => boolean;
 
 /**
- * Checks a rule that a caller gave. `undefined` stands for no rule. A value such as `false` or `null` must not be
- * taken for that, because no rule allows everyone.
+ * Checks a rule that a caller has passed. `undefined` means that there is no rule. A value such as
+ * `false` or `null` must not be treated the same way, because the absence of a rule allows
+ * everyone.
  *
  * @throws `TypeError` if the rule is not a function.
  */

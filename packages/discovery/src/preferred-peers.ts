@@ -59,7 +59,10 @@ export class PreferredPeers {
     this.#peers = new Set(scored.filter(isPreferred).map(({ peer }) => peer));
   }
 
-  /** The score of a peer, of which lower is better. `undefined` if the peer must be measured first. */
+  /**
+   * Returns the score of a peer, where lower is better, or `undefined` if the peer must be measured
+   * first.
+   */
   scoreOf(info: PeerInfo): number | undefined {
     if (this.#prefer === "least-busy") return 0;
     const rttMs = info.rttMs ?? info.estimatedRttMs;
@@ -69,7 +72,7 @@ export class PreferredPeers {
     return rttMs === undefined ? undefined : Number.MAX_VALUE;
   }
 
-  /** The difference by which another peer must be better than one with this score. */
+  /** Returns how much better another peer must be than a peer with this score. */
   marginOf(score: number): number {
     const margin = Math.abs(score) * better;
     return this.#prefer === "nearest" ? Math.max(margin, betterMs) : margin;

@@ -37,7 +37,7 @@ export class Replication {
     options: Required<DiscoveryTuning>,
     store: ReplicatedCatalog,
     listener: {
-      /** The first or a later exchange of catalogs is complete. */
+      /** Called whenever an exchange of catalogs is complete. */
       synced(): void;
     },
     /** The link to the source of a partial catalog, which takes the place of gossip. */
@@ -93,7 +93,7 @@ export class Replication {
     this.#sync.want(peer);
   }
 
-  /** Synchronises the catalog with that of a peer now. @throws `UNAVAILABLE`. */
+  /** Synchronises the catalog with a peer now. @throws `UNAVAILABLE`. */
   sync(peer: PeerId): Promise<void> {
     return this.#sync.sync(peer);
   }
@@ -103,7 +103,7 @@ export class Replication {
     this.#gossip.neighbours.resetBackoff(peer);
   }
 
-  /** Handles an entry that came in another way than gossip. */
+  /** Handles an entry that did not arrive by gossip. */
   ingested({ id, outcome, isBack }: ReceivedEntry, from: PeerId): void {
     if (isBack === true) this.#isBack();
     if (id === undefined) return;
@@ -111,7 +111,10 @@ export class Replication {
     else if (outcome === "disputed") this.#disputed(id, from);
   }
 
-  /** Handles the entry that a node with a partial catalog has announced to this one, its source. */
+  /**
+   * Handles the entry that a node with a partial catalog has announced to this node, which is its
+   * source.
+   */
   announced(entry: ReceivedEntry, from: PeerId): void {
     if (entry.outcome === "new" && this.#gossip instanceof Gossip) this.#gossip.publish(entry);
     else this.ingested(entry, from);
@@ -156,7 +159,7 @@ export class Replication {
     this.#failureDetector.check(peer, "silent");
   }
 
-  /** Checks peers that have been silent for long; called every second. */
+  /** Checks the peers that have been silent for a long time. It is called every second. */
   sweep(): void {
     this.#gossip.announcer.adjust();
     for (const peer of this.#store.silent()) this.check(peer);

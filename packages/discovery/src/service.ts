@@ -379,7 +379,10 @@ class RunningDiscovery implements Discovery {
     this.#reportPartialSeeds();
   }
 
-  /** Reports that a node with the full catalog cannot join, as it only reaches nodes with partial ones. */
+  /**
+   * Reports that a node with the full catalog cannot join, because it reaches only nodes with
+   * partial catalogs.
+   */
   #reportPartialSeeds(): void {
     const { clock, diagnostics, log } = this.#context;
     if (this.#joined.value) return this.#seedsProblem?.[Symbol.dispose]();
@@ -461,7 +464,7 @@ class RunningDiscovery implements Discovery {
   }
 }
 
-/** A disposable that calls a function once, when it is disposed of first. */
+/** Returns a disposable that calls a function the first time that it is disposed of. */
 export function once(undo: () => void): Disposable {
   let isDone = false;
   return {
@@ -539,7 +542,10 @@ function entryValue(entry: PeerEntry, ageMs: number): CatalogEntry {
   };
 }
 
-/** True if a ticket is a JWT whose `exp` has passed. Only the rule that asks for another kind of ticket knows its end. */
+/**
+ * True if a ticket is a JWT whose `exp` has passed. For any other kind of ticket, only the rule
+ * that checks it knows when it expires.
+ */
 function hasExpired(ticket: string, nowMs: number): boolean {
   try {
     const claims = fromBase64Url(ticket.split(".")[1] ?? "") ?? new Uint8Array(0);

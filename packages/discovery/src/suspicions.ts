@@ -12,9 +12,9 @@ interface Suspicion {
 }
 
 /**
- * The peers that other nodes could not reach, each with a time in which it can refute that. After
- * Lifeguard (Dadgar, Phillips, Currey, DSN 2018): the more nodes suspect a peer, the shorter it is, so
- * one node with a bad connection does not remove the others.
+ * Tracks the peers that other nodes could not reach, and gives each of them time to refute the
+ * suspicion. As in Lifeguard (Dadgar, Phillips, Currey, DSN 2018), the more nodes suspect a peer,
+ * the shorter that time is. So one node with a bad connection does not get the others removed.
  */
 export class Suspicions {
   readonly #clock: Clock;
@@ -26,7 +26,7 @@ export class Suspicions {
     readonly clock: Clock;
     /** The number of peers in the network. */
     readonly peerCount: () => number;
-    /** The peer has not refuted it in time. */
+    /** Called if a peer has not refuted the suspicion in time. */
     readonly expired: (id: EntryId) => void;
   }) {
     this.#clock = init.clock;
@@ -34,7 +34,10 @@ export class Suspicions {
     this.#expired = init.expired;
   }
 
-  /** Adds that `by` could not reach a peer at a version. Returns `false` where that need not be passed on. */
+  /**
+   * Records that `by` could not reach a peer at a version. Returns `false` if the report need not
+   * be passed on.
+   */
   add({ peer, version }: EntryId, by: PeerId): boolean {
     const known = this.#suspicions.get(peer);
     const order = known === undefined ? 1 : compareVersions(version, known.version);
@@ -53,7 +56,7 @@ export class Suspicions {
     return true;
   }
 
-  /** Ends all. */
+  /** Drops all suspicions. */
   close(): void {
     for (const { timer } of this.#suspicions.values()) timer?.cancel();
     this.#suspicions.clear();
@@ -68,7 +71,7 @@ export class Suspicions {
 
   #end(peer: PeerId, suspicion: Suspicion, dueAtMs: number): void {
     const { lateMs, timeoutMs } = suspicionLimits;
-    // This process itself was paused: what refutes it may wait to be read.
+    // This process itself was paused, so the refutation may be waiting to be read.
     if (this.#clock.monotonic() - dueAtMs > lateMs) {
       suspicion.timer = this.#clock.after(timeoutMs, () => {
         this.#end(peer, suspicion, this.#clock.monotonic());

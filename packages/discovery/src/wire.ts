@@ -38,7 +38,7 @@ export function isTicket(text: string): boolean {
   return text.length <= entryLimits.ticketBytesMax && /^[\x21-\x7e]+$/.test(text);
 }
 
-/** True where texts are sorted by their UTF-16 units, without duplicates. */
+/** True if the texts are sorted by their UTF-16 code units, without duplicates. */
 export function isAscending(texts: readonly string[]): boolean {
   return texts.every((text, index) => index === 0 || (texts[index - 1] ?? "") < text);
 }
@@ -61,7 +61,7 @@ const entrySchema = v.object({
   ),
   version,
   at: whole,
-  /** The interval at which the peer repeats its entry, ms. */
+  /** How often the peer repeats its entry, in milliseconds. */
   repeatMs: v.pipe(whole, v.maxValue(repeatMaxMs)),
   gone: v.boolean(),
   /** Present for a peer with a partial catalog. */
@@ -85,8 +85,8 @@ const entrySchema = v.object({
     }, "there are too many offers"),
   ),
   /**
-   * The kinds of which the peer has more offers than stand in the entry: how many, and a number that
-   * changes with them.
+   * The kinds for which the peer has more offers than the entry lists. Each has the total count,
+   * and a number that changes whenever those offers change.
    */
   more: v.optional(
     v.pipe(
@@ -99,7 +99,10 @@ const entrySchema = v.object({
     v.array(v.pipe(v.string(), v.check(isTicket, "is not a valid ticket"))),
     v.maxLength(entryLimits.ticketsMax),
   ),
-  /** The network coordinate of the peer when it signed. Not a part of the content: it changes nothing by itself. */
+  /**
+   * The network coordinate of the peer at the time of signing. It is not part of the content, so a
+   * new coordinate alone does not count as a change.
+   */
   coordinate: v.optional(
     v.pipe(
       bytes,
@@ -112,15 +115,16 @@ const entrySchema = v.object({
 export type WireEntry = Infer<typeof entrySchema>;
 
 /**
- * The signed message of a peer: its entry, or its leave message (`gone`, with nothing else in it). The peer
- * itself is the signer. Sets are arrays in ascending order, so that an entry has exactly one encoding.
+ * The signed message of a peer, which is either its entry or its leave message (`gone`, with no
+ * other content). The peer itself is the signer. Sets are arrays in ascending order, so that an
+ * entry has exactly one encoding.
  */
 export const EntryMessage = defineMessage("mosaik/discovery/entry/1", {
   bytesMax: entryLimits.bytesMax,
   schema: entrySchema,
 });
 
-/** Signer and signature before the entry. */
+/** The size of the signer and the signature, which precede the entry. */
 const signatureBytes = 32 + 64;
 
 const signedEntry = v.pipe(
@@ -143,17 +147,20 @@ function entryIds(countMax: number) {
 }
 
 const gossipSchema = v.variant("kind", [
-  /** The first message of a link, by who opened it: asks for a place among the neighbours. */
+  /** The first message on a link, with which the node that opened it asks to become a neighbour. */
   v.object({
     kind: v.literal("neighbour"),
-    /** `high`: the asker has no neighbour, or comes back from a partition, and must be accepted. */
+    /**
+     * `high` means that the sender has no neighbour or is back from a partition, and must be
+     * accepted.
+     */
     priority: v.picklist(["high", "low"]),
   }),
-  /** The answer; a refusal is a close reason. */
+  /** Accepts the request. To refuse it, the link is closed with a reason instead. */
   v.object({ kind: v.literal("welcome") }),
-  /** A signed entry, along the tree. */
+  /** A signed entry, sent along the tree. */
   v.object({ kind: v.literal("entry"), entry: signedEntry }),
-  /** Entries that the sender has, beside the tree. */
+  /** The ids of entries that the sender has, sent to neighbours outside the tree. */
   v.object({ kind: v.literal("have"), ids: entryIds(gossipLimits.idsMax) }),
   /** Asks for entries, and for a place in the tree. */
   v.object({ kind: v.literal("graft"), ids: entryIds(gossipLimits.idsMax) }),
@@ -173,7 +180,7 @@ const gossipSchema = v.variant("kind", [
 /** A message of {@link GossipProtocol}. */
 export type GossipMessage = Infer<typeof gossipSchema>;
 
-/** The one link between two neighbours, for as long as they are. */
+/** The protocol of the single link that two nodes keep for as long as they are neighbours. */
 export const GossipProtocol = defineProtocol("discovery/gossip", {
   version: 1,
   runOnLimitedConnection: true,
@@ -182,15 +189,15 @@ export const GossipProtocol = defineProtocol("discovery/gossip", {
     schema: gossipSchema,
   }),
   reasons: {
-    /** No place is free. */
+    /** The node has no room for another neighbour. */
     full: 100,
-    /** The place went to another. */
+    /** The neighbour was dropped to make room for another. */
     evicted: 101,
-    /** The two have another link already. */
+    /** The two nodes already have another link. */
     duplicate: 102,
-    /** An entry was passed on whose signature is wrong. */
+    /** A forwarded entry had an invalid signature. */
     forged: 103,
-    /** The sender broke the rules lately. */
+    /** The peer has recently violated the protocol. */
     banned: 104,
   },
 });
@@ -206,7 +213,10 @@ const syncSchema = v.variant("kind", [
       bytes,
       v.check((summary) => isSummary(summary), "is not a summary"),
     ),
-    /** The sender takes the receiver for gone as of this version: it had better show a newer one. */
+    /**
+     * The sender suspects the receiver of being gone at this version. The receiver should announce
+     * a newer version.
+     */
     suspected: v.optional(version),
   }),
   /** The ids in the buckets that differ. */
@@ -226,7 +236,7 @@ const syncSchema = v.variant("kind", [
 /** A message of {@link SyncProtocol}. */
 export type SyncMessage = Infer<typeof syncSchema>;
 
-/** One exchange of what two catalogs differ in. */
+/** The protocol with which two nodes exchange the differences between their catalogs. */
 export const SyncProtocol = defineProtocol("discovery/sync", {
   version: 1,
   runOnLimitedConnection: true,
@@ -235,11 +245,11 @@ export const SyncProtocol = defineProtocol("discovery/sync", {
     schema: syncSchema,
   }),
   reasons: {
-    /** An entry was sent whose signature is wrong. */
+    /** An entry had an invalid signature. */
     forged: 103,
-    /** The sender broke the rules lately. */
+    /** The peer has recently violated the protocol. */
     banned: 104,
-    /** One end has a partial catalog, so only the entries of the two were exchanged. */
+    /** One end has a partial catalog, so the two nodes exchanged only their own entries. */
     partial: 105,
   },
 });
@@ -257,7 +267,7 @@ const watchSchema = v.variant("kind", [
   v.object({ kind: v.literal("entry"), entry: signedEntry }),
   /** The watcher could not reach peers that were at these versions. */
   v.object({ kind: v.literal("suspect"), ids: entryIds(gossipLimits.idsMax) }),
-  /** The only message of the source. */
+  /** The only kind of message that the source sends. */
   v.object({
     kind: v.literal("update"),
     /** Signed entries and leave messages. */
@@ -266,9 +276,9 @@ const watchSchema = v.variant("kind", [
     gone: entryIds(watchLimits.goneMax),
     /** The number of `watch` messages that this one completes. */
     answered: whole,
-    /** The time since the source started, ms. */
+    /** The time since the source started, in milliseconds. */
     upMs: whole,
-    /** The interval at which entries are repeated in a network of this size, ms. */
+    /** How often entries are repeated in a network of this size, in milliseconds. */
     repeatMs: v.pipe(whole, v.maxValue(repeatMaxMs)),
   }),
 ]);
@@ -285,7 +295,7 @@ export const WatchProtocol = defineProtocol("discovery/watch", {
     schema: watchSchema,
   }),
   reasons: {
-    /** An entry was sent whose signature is wrong. */
+    /** An entry had an invalid signature. */
     forged: 103,
     /** The source has reached none of its seeds, so its catalog lacks peers. */
     "not-joined": 106,

@@ -20,7 +20,7 @@ import {
 import { bucketOf } from "./immutable-map.ts";
 import { CatalogSnapshot, type LookListener } from "./snapshot.ts";
 
-/** The time by both clocks, in milliseconds. */
+/** A moment on both the wall clock and the monotonic clock, in milliseconds. */
 export interface Moment {
   readonly wallMs: number;
   readonly monotonicMs: number;
@@ -28,12 +28,12 @@ export interface Moment {
 
 /** The outcome of merging an entry. */
 export type MergeOutcome =
-  /** The entry was newer. Without events, its content was the same. */
+  /** The entry was newer. If there are no events, its content was unchanged. */
   | { readonly kind: "merged"; readonly events: readonly DiscoveryEvent[] }
   | {
       readonly kind: "refused";
       readonly reason: EntryRefusal;
-      /** True for the entry that the catalog has already. */
+      /** True if the catalog already has this exact entry. */
       readonly duplicate: boolean;
       /**
        * True if another node still has an entry that we removed as unreachable, so we should check
@@ -42,20 +42,20 @@ export type MergeOutcome =
       readonly disputed: boolean;
     };
 
-/** The newest entry of a peer, living or departed. */
+/** The newest entry of a peer, whether the peer is alive or has departed. */
 interface Held {
-  /** The last entry with new content. Later versions said the same. */
+  /** The last entry that had new content. Later versions only repeated it. */
   readonly entry: PeerEntry;
   readonly version: EntryVersion;
   /** The newest signed entry, or the leave message. */
   readonly bytes: Uint8Array;
   /** The peer's network coordinate in the newest signed entry. */
   readonly coordinate?: NetworkCoordinate | undefined;
-  /** The time at which it expires, monotonic milliseconds. */
+  /** When the entry expires, in monotonic milliseconds. */
   readonly expiresAtMs: number;
-  /** The age at which entries of this version expire, ms. */
+  /** The age at which entries of this version expire, in milliseconds. */
   readonly lifeMs: number;
-  /** The interval at which the peer repeats its entry, ms. */
+  /** How often the peer repeats its entry, in milliseconds. */
   readonly repeatMs: number;
 }
 
@@ -75,7 +75,7 @@ export interface CatalogInit {
   readonly purgeMs: number;
   readonly driftMs: number;
   readonly peersMax: number;
-  /** True for connected peers, which are not evicted for others. */
+  /** Returns true for connected peers, which are never evicted to make room for others. */
   readonly isConnected: (peer: PeerId) => boolean;
   readonly looked?: LookListener;
 }
@@ -84,23 +84,28 @@ export interface CatalogInit {
  * The state of the catalog: the newest signed entry of each peer.
  *
  * Invariants:
- * 1. Merging is commutative, associative and idempotent: the newest version wins, of two entries of
- *    one version the one with the greater bytes. (Below the limit of peers, at one moment.)
- * 2. A departed peer comes back only with a newer version, or because it was reached. Departures are
- *    kept for longer than entries of that version are accepted.
- * 3. An entry from the future, from another network, or too old changes nothing.
- * 4. The snapshot is replaced only when content or epoch changed; repeated announcements change nothing.
+ * 1. Merging is commutative, associative and idempotent. The newest version wins, and between two
+ *    entries of the same version, the entry with the greater bytes wins. This holds below the limit
+ *    of peers, and for merges at the same moment.
+ * 2. A departed peer comes back only with a newer version, or because it was reached. Departures
+ *    are kept for longer than entries of that version are accepted.
+ * 3. An entry that is from the future, from another network, or too old changes nothing.
+ * 4. The snapshot is replaced only if the content or the epoch of an entry has changed. Repeated
+ *    announcements change nothing.
  */
 export class CatalogState {
   readonly #init: CatalogInit;
   readonly #living = new Map<PeerId, Living>();
   readonly #departed = new Map<PeerId, Departed>();
   readonly #sources = new EntrySources();
-  /** The versions that may be passed on: living peers, the local peer, and leave messages. */
+  /**
+   * The versions that may be passed on, which are the versions of live peers, of the local peer and
+   * of leave messages.
+   */
   readonly summary = new CatalogSummary();
   #ownBytes: Uint8Array | undefined;
   #snapshot: CatalogSnapshot;
-  /** Nothing expires and no peer is silent before these times, monotonic ms. */
+  /** No entry expires and no peer counts as silent before these monotonic times. */
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #silentAtMs = Number.POSITIVE_INFINITY;
 
@@ -121,23 +126,23 @@ export class CatalogState {
     return this.#living.get(peer)?.bytes;
   }
 
-  /** The newest known version of a peer, living or departed. */
+  /** The newest known version of a peer, even if the peer has departed. */
   versionOf(peer: PeerId): EntryVersion | undefined {
     if (peer === this.#snapshot.me.peer) return this.#snapshot.me.version;
     return this.#held(peer)?.version;
   }
 
-  /** The time of the last entry of a living peer, monotonic milliseconds. */
+  /** When the last entry of a live peer arrived, in monotonic milliseconds. */
   heardAt(peer: PeerId): number | undefined {
     return this.#living.get(peer)?.heardAtMs;
   }
 
-  /** The network coordinate of a living peer, if it has announced one. */
+  /** The network coordinate of a live peer, if it has announced its coordinate. */
   coordinateOf(peer: PeerId): NetworkCoordinate | undefined {
     return this.#living.get(peer)?.coordinate;
   }
 
-  /** The living peers that have not repeated their entries for long. */
+  /** The live peers that have not repeated their entries for a long time. */
   silent(monotonicMs: number): PeerId[] {
     if (monotonicMs < this.#silentAtMs) return [];
     this.#silentAtMs = Number.POSITIVE_INFINITY;
@@ -172,7 +177,7 @@ export class CatalogState {
     this.#snapshot = this.#snapshot.answered(peer, kind, asked, offered);
   }
 
-  /** Sets the signed entry of the local peer that others get. */
+  /** Sets the local peer's signed entry, which is what other nodes receive. */
   setSignedOwn(signed: SignedEntry): void {
     this.#ownBytes = signed.bytes;
     this.summary.set(signed.entry.peer, signed.entry.version);
@@ -393,11 +398,11 @@ export class CatalogState {
 }
 
 /**
- * The sources of the entries: which peer introduced which others. Decides who is evicted when the
- * catalog is full.
+ * Tracks which peer has introduced which entries, and decides whom to evict when the catalog is
+ * full.
  *
  * Invariant: a peer that floods a full catalog with made-up entries displaces only entries that it
- * brought itself. A source with fewer entries than the largest one always gets in.
+ * brought itself. A source that has fewer entries than the largest source can always add an entry.
  */
 export class EntrySources {
   readonly #sourceOf = new Map<PeerId, PeerId>();
@@ -444,10 +449,10 @@ interface SummaryBucket {
 }
 
 /**
- * A summary of the versions in a catalog, with a digest for each of 256 buckets: two catalogs are
- * compared by 2 KiB, and only buckets that differ are listed.
+ * A summary of the versions in a catalog, with a digest for each of 256 buckets. Comparing two
+ * catalogs takes only 2 KiB, and only the buckets that differ are listed.
  *
- * Invariant: equal contents have equal digests, whatever the history.
+ * Invariant: equal contents have equal digests, regardless of the order of the changes.
  */
 export class CatalogSummary {
   readonly #buckets: SummaryBucket[] = Array.from({ length: bucketCount }, () => ({
@@ -469,7 +474,10 @@ export class CatalogSummary {
     bucket.digest = undefined;
   }
 
-  /** The rows of the buckets that are not empty, in ascending order: number, then digest. */
+  /**
+   * Encodes the buckets that are not empty, in ascending order. Each row has the bucket's number
+   * and its digest.
+   */
   encode(): Uint8Array {
     const rows: Uint8Array[] = [];
     this.#buckets.forEach((bucket, index) => {

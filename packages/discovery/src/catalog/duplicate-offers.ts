@@ -4,7 +4,9 @@ import type { DuplicateNode, PeerEntry } from "../discovery.ts";
 /** The number of ids of one kind that are remembered, which is as many as an entry lists. */
 const idsMax = 64;
 
-/** The offers that another node with the key of this one has made, collected from its entries. */
+/**
+ * Collects the offers of another node that has the same key as this node, from that node's entries.
+ */
 export class DuplicateOffers {
   /** Replaced by a new map whenever it changes. */
   all: DuplicateNode["otherOffers"] = new Map();
@@ -12,7 +14,7 @@ export class DuplicateOffers {
 
   /** Adds the offers of an entry that has this node's key, but was not signed in this run. */
   add({ addresses, offers, more }: PeerEntry): void {
-    // The earlier entries were those of another node, such as the previous run of this one.
+    // The earlier entries belonged to a different node, such as the previous run of this node.
     if (addresses.join() !== this.#addresses) this.all = new Map();
     this.#addresses = addresses.join();
     for (const [kind, ids] of offers) {

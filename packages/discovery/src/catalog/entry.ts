@@ -58,7 +58,7 @@ export function encodeEntryIds(ids: readonly EntryId[]): Uint8Array {
   return bytes;
 }
 
-/** Decodes ids; an incomplete one at the end is ignored. Never throws. */
+/** Decodes ids, and ignores an incomplete id at the end. It never throws. */
 export function decodeEntryIds(bytes: Uint8Array): EntryId[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const ids: EntryId[] = [];
@@ -88,9 +88,9 @@ export interface SignedEntry {
   readonly entry: PeerEntry;
   /** True for the peer's leave message. */
   readonly gone: boolean;
-  /** The peer's network coordinate when it signed, if it had one. */
+  /** The peer's network coordinate at the time of signing, if it had a coordinate. */
   readonly coordinate?: NetworkCoordinate | undefined;
-  /** The interval at which the peer repeats it, ms. */
+  /** How often the peer repeats its entry, in milliseconds. */
   readonly repeatMs: number;
   readonly bytes: Uint8Array;
 }
@@ -114,7 +114,7 @@ export function signEntry(
   return { entry, gone, coordinate, repeatMs, bytes };
 }
 
-/** The reason why a catalog does not take an entry. */
+/** The reason why a catalog refuses an entry. */
 export type EntryRefusal =
   /** The bytes are not a signed entry. */
   | "malformed"
@@ -126,7 +126,7 @@ export type EntryRefusal =
   | "future"
   /** The entry was signed longer ago than entries live. */
   | "expired"
-  /** The catalog has this entry or a newer one, or knows that the peer has left. */
+  /** The catalog has this entry or a newer entry, or knows that the peer has left. */
   | "stale"
   /** The catalog has reached its limit of peers. */
   | "full";
@@ -144,7 +144,7 @@ export function openEntry(
   return ok({ entry: fromWire(signer, value), gone, coordinate, repeatMs, bytes });
 }
 
-/** The peer that the bytes name as their signer; not verified. */
+/** Returns the peer that the bytes name as their signer, without verifying the signature. */
 export function claimedSigner(bytes: Uint8Array): PeerId | undefined {
   return bytes.byteLength < 32 ? undefined : decodeId<PeerId>(bytes.subarray(0, 32));
 }
@@ -266,13 +266,13 @@ type Content = Pick<PeerEntry, "addresses" | "tags" | "offers" | "more" | "ticke
  * The entry of the local peer, and its version.
  *
  * Invariants:
- * 1. Every signed version is greater than all former ones and than each that was seen in the network,
- *    so that it replaces entries of an earlier run of this node everywhere.
- * 2. The entry is always within its limits: a change that would exceed them is refused.
+ * 1. Every signed version is greater than all earlier versions, and than every version that was
+ *    seen in the network. So it replaces the entries of an earlier run of this node everywhere.
+ * 2. The entry is always within its limits. A change that would exceed them is refused.
  */
 export class OwnEntry {
   #entry: PeerEntry;
-  /** True while the current version was not signed. */
+  /** True while the current version has not been signed yet. */
   #fresh = true;
   /** The number of times that each ticket and each offer was added and not removed. */
   readonly #counts = new Map<string, number>();
@@ -309,14 +309,15 @@ export class OwnEntry {
     this.addTags(init.tags);
   }
 
-  /** The current entry, signed or to be signed next. */
+  /** The current entry, which is either signed or will be signed next. */
   get entry(): PeerEntry {
     return this.#entry;
   }
 
   /**
-   * Milliseconds by which this machine's clock is behind an entry of an earlier run of this node. A
-   * clock that was set back is corrected by them, as far as the clocks of peers confirm it.
+   * How far this machine's clock is behind an entry of an earlier run of this node, in
+   * milliseconds. A clock that was set back is corrected by this amount, as far as the clocks of
+   * peers confirm it.
    */
   get clockBehindMs(): number {
     return this.#clockBehindMs;
@@ -331,12 +332,12 @@ export class OwnEntry {
     return this.#answers >= duplicateAnswersMin;
   }
 
-  /** True while the current version was not signed. */
+  /** True while the current version has not been signed yet. */
   get isFresh(): boolean {
     return this.#fresh;
   }
 
-  /** The entry to sign at a time, with a new version. */
+  /** Returns the entry to sign at this time, with a new version. */
   next(nowMs: number): PeerEntry {
     if (!this.#fresh) this.#advance();
     this.#fresh = false;
@@ -370,7 +371,7 @@ export class OwnEntry {
     return true;
   }
 
-  /** Begins a new epoch: the time of the signature was wrong. */
+  /** Begins a new epoch, because the entry was signed with a wrong time. */
   restart(nowMs: number): void {
     const epoch = Math.max(this.#entry.version.epoch + 1, Math.floor(nowMs));
     this.#entry = { ...this.#entry, version: { epoch, sequence: 0 } };
@@ -411,7 +412,10 @@ export class OwnEntry {
     return left.size < this.#entry.tags.size && this.#change({ tags: left });
   }
 
-  /** Counts one more offer of an id; returns whether it is the first. @throws `RangeError`, `TOO_LARGE` */
+  /**
+   * Adds an offer of an id, and returns true if it is the first offer of that id. @throws
+   * `RangeError`, `TOO_LARGE`
+   */
   addOffer(kind: string, id: Digest): boolean {
     if (!isLabel(kind))
       throw new RangeError(`invalid kind of offer "${kind}": expected printable text`);
@@ -424,7 +428,7 @@ export class OwnEntry {
     });
   }
 
-  /** Counts one offer of an id less; returns whether it was the last. */
+  /** Removes an offer of an id, and returns true if it was the last offer of that id. */
   removeOffer(kind: string, id: Digest): boolean {
     return this.#count(`offer ${kind} ${id}`, -1, () => {
       this.#changeOffers(
@@ -436,8 +440,8 @@ export class OwnEntry {
   }
 
   /**
-   * Counts a ticket once more, and returns whether it is new. If it does not fit, the expired tickets give up their
-   * places.
+   * Adds a reference to a ticket, and returns true if the ticket is new. If it does not fit,
+   * expired tickets are dropped to make room.
    *
    * @throws `RangeError`, `TOO_LARGE`
    */
@@ -448,7 +452,7 @@ export class OwnEntry {
     }
     return this.#count(`ticket ${ticket}`, 1, () => {
       const { tickets } = this.#entry;
-      // Until their room is needed they stay, because it may be this node's clock that is wrong.
+      // Expired tickets stay until their room is needed, because this node's clock may be wrong.
       const fits = misfit({ ...this.#entry, tickets: [...tickets, ticket] }) === undefined;
       const dropped = fits ? [] : tickets.filter(isExpired);
       this.#change({ tickets: [...tickets.filter((other) => !dropped.includes(other)), ticket] });
@@ -456,7 +460,7 @@ export class OwnEntry {
     });
   }
 
-  /** Counts a ticket once less; returns whether it is gone. */
+  /** Removes a reference to a ticket, and returns true if that was the last reference. */
   removeTicket(ticket: string): boolean {
     if (!this.#entry.tickets.includes(ticket)) return false; // it has expired, and given up its place
     return this.#count(`ticket ${ticket}`, -1, () => {
@@ -546,7 +550,7 @@ function fitting(addresses: readonly string[]): string[] {
   return [...new Set(addresses)].filter(isAddress).slice(0, entryLimits.addressesMax);
 }
 
-/** The error of an entry that exceeds its limits. */
+/** Returns the error for an entry that exceeds its limits, or `undefined` if it fits. */
 function misfit(entry: PeerEntry): MosaikError | undefined {
   const kinds = [...entry.offers.values()].map((ids) => ids.size);
   const limits = [

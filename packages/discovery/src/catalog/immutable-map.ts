@@ -3,14 +3,19 @@ import { bucketCount } from "../config.ts";
 type Bucket<Key, Value> = ReadonlyMap<Key, Value>;
 
 /**
- * An immutable map: `with` and `without` return a copy that shares all but one bucket.
+ * An immutable map. `with` and `without` return a copy that shares all but one bucket with the
+ * original.
  *
- * Keys begin with two hexadecimal digits, which choose the bucket; in a catalog of 10,000 a change
- * copies about 300 references. Iterates in ascending order of the keys, whatever the history.
+ * Keys begin with two hexadecimal digits, which choose the bucket. In a catalog of 10,000 peers, a
+ * change copies about 300 references. Iteration is in ascending order of the keys, regardless of
+ * the order of insertion.
  */
 export class ImmutableMap<Key extends string, Value> implements ReadonlyMap<Key, Value> {
   readonly #buckets: readonly (Bucket<Key, Value> | undefined)[];
-  /** Those with entries, once asked for: in a small catalog, few of all. */
+  /**
+   * The buckets that have entries, computed on first use. In a small catalog, most buckets are
+   * empty.
+   */
   #filled: readonly Bucket<Key, Value>[] | undefined;
   readonly size: number;
 
@@ -19,12 +24,12 @@ export class ImmutableMap<Key extends string, Value> implements ReadonlyMap<Key,
     this.size = size;
   }
 
-  /** The map without any entry. */
+  /** Returns an empty map. */
   static empty<Key extends string, Value>(): ImmutableMap<Key, Value> {
     return new ImmutableMap<Key, Value>([], 0);
   }
 
-  /** This map with a value for a key, in place of any that it has. */
+  /** Returns a copy in which the key has this value. */
   with(key: Key, value: Value): ImmutableMap<Key, Value> {
     const bucket = this.#buckets[bucketOf(key)];
     if (bucket?.has(key)) return this.#withBucket(key, new Map(bucket).set(key, value), 0);
@@ -33,7 +38,7 @@ export class ImmutableMap<Key extends string, Value> implements ReadonlyMap<Key,
     return this.#withBucket(key, new Map(entries), 1);
   }
 
-  /** This map without a key. */
+  /** Returns a copy without the key. */
   without(key: Key): ImmutableMap<Key, Value> {
     const bucket = this.#buckets[bucketOf(key)];
     if (bucket === undefined || !bucket.has(key)) return this;
@@ -88,7 +93,7 @@ export class ImmutableMap<Key extends string, Value> implements ReadonlyMap<Key,
   }
 }
 
-/** The bucket of a key: its first two digits as a number. */
+/** Returns the bucket of a key, which is its first two digits as a number. */
 export function bucketOf(key: string): number {
   return Number.parseInt(key.slice(0, 2), 16);
 }

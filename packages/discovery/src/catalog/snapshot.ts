@@ -2,7 +2,7 @@ import type { Digest, PeerId } from "@mosaik/primitives";
 import type { Catalog, PeerEntry } from "../discovery.ts";
 import { ImmutableMap } from "./immutable-map.ts";
 
-/** Called when an id of a kind of offer is looked for. */
+/** Called when somebody looks up the peers that offer an id. */
 export type LookListener = (kind: string, id: Digest) => void;
 
 /** An immutable {@link Catalog}. Changed copies share everything else with it. */
@@ -11,7 +11,10 @@ export class CatalogSnapshot implements Catalog {
   readonly peers: ImmutableMap<PeerId, PeerEntry>;
   /** The peers that offer an id of a kind, in ascending order. */
   readonly #offers: ImmutableMap<string, readonly PeerId[]>;
-  /** The same for offers that do not stand in the entries: those that peers have told this node. */
+  /**
+   * The same for offers that are not listed in the entries, which this node has learned by asking
+   * the peers.
+   */
   readonly #answers: ImmutableMap<string, readonly PeerId[]>;
   readonly #looked: LookListener;
 
@@ -29,7 +32,10 @@ export class CatalogSnapshot implements Catalog {
     this.#looked = looked;
   }
 
-  /** Creates the catalog of a node that knows no other. `looked` is called for each id that is looked for. */
+  /**
+   * Creates the catalog of a node that knows no other node. `looked` is called for each id that is
+   * looked up.
+   */
   static of(me: PeerEntry, looked: LookListener = () => {}): CatalogSnapshot {
     const none = ImmutableMap.empty<string, readonly PeerId[]>();
     return new CatalogSnapshot(me, ImmutableMap.empty(), none, none, looked);
@@ -44,7 +50,10 @@ export class CatalogSnapshot implements Catalog {
     return peers.flatMap((peer) => this.peers.get(peer) ?? []);
   }
 
-  /** This catalog after a peer has told which of some ids of a kind it offers; a new one also if it has none. */
+  /**
+   * Returns a copy with a peer's answer about which of the requested ids it offers. The result is a
+   * new snapshot even if the peer offers none of them.
+   */
   answered(
     peer: PeerId,
     kind: string,
@@ -62,12 +71,12 @@ export class CatalogSnapshot implements Catalog {
     return new CatalogSnapshot(this.me, this.peers, this.#offers, answers, this.#looked);
   }
 
-  /** This catalog with another entry of the local peer; always a new one. */
+  /** Returns a copy with another entry for the local peer. The result is always a new snapshot. */
   withMe(me: PeerEntry): CatalogSnapshot {
     return new CatalogSnapshot(me, this.peers, this.#offers, this.#answers, this.#looked);
   }
 
-  /** This catalog with an entry in place of any that it has of the peer. */
+  /** Returns a copy with this entry, which replaces any earlier entry of the peer. */
   with(entry: PeerEntry): CatalogSnapshot {
     const { peer } = entry;
     const before = offerKeys(this.peers.get(peer));
@@ -81,7 +90,7 @@ export class CatalogSnapshot implements Catalog {
     return new CatalogSnapshot(this.me, peers, offers, this.#answers, this.#looked);
   }
 
-  /** This catalog without a peer. */
+  /** Returns a copy without a peer. */
   without(peer: PeerId): CatalogSnapshot {
     let offers = this.#offers;
     for (const key of offerKeys(this.peers.get(peer))) offers = withdrawn(offers, key, peer);
@@ -117,12 +126,12 @@ function withdrawn(
 export interface PeerCount {
   /** Default: 1. */
   readonly atLeast?: number;
-  /** Only those with all of these. */
+  /** Counts only peers that have all of these tags. */
   readonly tags?: readonly string[];
   readonly peers?: (entry: PeerEntry) => boolean;
 }
 
-/** True where the catalog has enough peers that match. */
+/** True if the catalog has enough matching peers. */
 export function hasPeers(
   { peers }: Catalog,
   { atLeast = 1, tags = [], peers: matches }: PeerCount,

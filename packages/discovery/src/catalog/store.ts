@@ -38,7 +38,7 @@ import type { SyncSource } from "./sync-session.ts";
 export interface Ingested {
   /** The id of the entry, if it could be read. */
   readonly id: EntryId | undefined;
-  /** `own`: an entry of the local peer, which is not merged. */
+  /** `own` means an entry of the local peer, which is not merged. */
   readonly outcome: "new" | "duplicate" | "disputed" | "own" | "forged" | "refused";
   /** True for the newer entry of a peer that was removed as unreachable. */
   readonly isBack?: boolean;
@@ -48,7 +48,7 @@ export interface Ingested {
   readonly result: Result<PeerEntry, EntryRefusal>;
 }
 
-/** An {@link Ingested} entry, as far as the protocols need to know. */
+/** The parts of an {@link Ingested} entry that the protocols need. */
 export type ReceivedEntry = Pick<Ingested, "id" | "outcome" | "isBack" | "isRepeated">;
 
 /** The view of the catalog that the replication protocols use. */
@@ -61,11 +61,11 @@ export interface ReplicatedCatalog extends SyncSource {
   fullPeers(): Iterable<PeerId>;
   /** True if a peer has a partial catalog. The peer may be this node. */
   isPartial(peer: PeerId): boolean;
-  /** True for a living peer whose entry has no address, such as a browser without a relay. */
+  /** True for a live peer whose entry has no address, such as a browser without a relay. */
   lacksAddress(peer: PeerId): boolean;
-  /** The local peer's id and version, signed. */
+  /** The id of the local peer, and the version of its signed entry. */
   readonly ownId: EntryId;
-  /** Signs the local entry if it changed, or always with `anew`. */
+  /** Signs the local entry if it has changed. With `anew`, it signs the entry in any case. */
   sign(options: { readonly anew?: boolean }): unknown;
   /** Signs the leave message of the local peer. */
   signLeave(): { readonly bytes: Uint8Array };
@@ -74,9 +74,9 @@ export interface ReplicatedCatalog extends SyncSource {
   /** The peers that were removed as unreachable. */
   unreachable(): PeerId[];
   isUnreachable(peer: PeerId): boolean;
-  /** The interval at which the local entry is repeated while it does not change, ms. */
+  /** How often the local entry is repeated while it does not change, in milliseconds. */
   readonly repeatMs: number;
-  /** The peers that have not repeated their entries for long. */
+  /** The peers that have not repeated their entries for a long time. */
   silent(): PeerId[];
   /** Merges signed entries that came from `source`. */
   ingest(all: readonly Uint8Array[], source: PeerId): readonly ReceivedEntry[];
@@ -95,21 +95,24 @@ export interface ReplicatedCatalog extends SyncSource {
 export interface CatalogListener {
   /** The entry of the local peer changed, and must be announced. */
   changed(): void;
-  /** A newer entry of the local peer was received: of an earlier run, or of a second node with its key. */
+  /**
+   * A newer entry of the local peer was received. It comes from an earlier run, or from a second
+   * node with the same key.
+   */
   superseded(): void;
   /** A peer was discovered, changed or departed. */
   event(event: DiscoveryEvent): void;
   /** A peer or this node has a newer signed entry, whether or not its content has changed. */
   renewed(peer: PeerId): void;
-  /** True if the clock of this node differs too much from those of most peers. */
+  /** True if the clock of this node differs too much from the clocks of most peers. */
   isClockWrong(): boolean;
-  /** An id of a kind of offer was looked for in the catalog. */
+  /** Somebody has looked up the peers that offer an id. */
   looked: LookListener;
 }
 
 /**
- * The store of the catalog and of the local entry. All changes of both go through it: first the
- * watched catalog changes, then events are emitted.
+ * Stores the catalog and the local entry. All changes to either go through this class, which first
+ * updates the watched catalog and then emits the events.
  */
 export class CatalogStore implements ReplicatedCatalog {
   readonly #context: ServiceContext;
@@ -120,7 +123,9 @@ export class CatalogStore implements ReplicatedCatalog {
   readonly #watch: WatchSource<Catalog>;
   /** The number of refused entries, by error reason. */
   readonly refused = new Map<EntryRefusal, number>();
-  /** Another running node with the key of this one, and the time of its last entry, monotonic ms. */
+  /**
+   * Another running node with the same key as this node, and the monotonic time of its last entry.
+   */
   readonly duplicate = new WatchSource<DuplicateNode | undefined>(undefined);
   /**
    * The `repeatMs` of the source. A partial catalog adopts it, because it cannot see the size of
@@ -179,7 +184,7 @@ export class CatalogStore implements ReplicatedCatalog {
     return this.#watch;
   }
 
-  /** The catalog now. */
+  /** The current catalog. */
   get catalog(): Catalog {
     return this.#watch.value;
   }
@@ -193,7 +198,7 @@ export class CatalogStore implements ReplicatedCatalog {
     return this.sign().bytes;
   }
 
-  /** The local peer's id and version, signed. */
+  /** The id of the local peer, and the version of its signed entry. */
   get ownId(): EntryId {
     const { peer, version } = this.sign().entry;
     return { peer, version };
@@ -255,7 +260,7 @@ export class CatalogStore implements ReplicatedCatalog {
     return false;
   }
 
-  /** The corrected wall clock, ms: see `OwnEntry.clockBehindMs`. */
+  /** The corrected wall clock, in milliseconds. See `OwnEntry.clockBehindMs`. */
   get wallMs(): number {
     return this.#context.clock.now() + this.#own.clockBehindMs;
   }
@@ -266,7 +271,10 @@ export class CatalogStore implements ReplicatedCatalog {
     return now - (this.#state.heardAt(peer) ?? now);
   }
 
-  /** The estimated round-trip time to a peer, ms; `undefined` while one of the two has no coordinate. */
+  /**
+   * The estimated round-trip time to a peer in milliseconds, or `undefined` while either node has
+   * no coordinate.
+   */
   estimatedRttMs(peer: PeerId): number | undefined {
     const [own, other] = [this.#context.coordinates.settled, this.#state.coordinateOf(peer)];
     return own && other && estimateRoundTripMs(own, other);
@@ -302,7 +310,10 @@ export class CatalogStore implements ReplicatedCatalog {
     return this.#state.silent(this.#context.clock.monotonic());
   }
 
-  /** Signs the local entry if it changed, or always with `anew`; not after the leave message. */
+  /**
+   * Signs the local entry if it has changed, or in any case with `anew`. Nothing is signed after
+   * the leave message.
+   */
   sign(options: { readonly anew?: boolean } = {}): SignedEntry {
     if (this.#signed?.gone === true) return this.#signed;
     if (this.#signed === undefined || this.#own.isFresh || options.anew === true) {
@@ -395,7 +406,10 @@ export class CatalogStore implements ReplicatedCatalog {
     if (peers.length > 0) this.#report(peers.flatMap((peer) => this.#state.drop(peer)));
   }
 
-  /** Replaces the catalog by an equal one, so that its listeners see what has been answered. */
+  /**
+   * Replaces the catalog with an equal snapshot, so that its listeners notice which questions have
+   * been answered.
+   */
   touch(): void {
     this.#setOwnEntry();
   }

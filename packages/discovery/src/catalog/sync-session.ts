@@ -20,7 +20,7 @@ export interface SyncSource {
 export interface SyncStep {
   /** Signed entries to merge, unchecked. */
   readonly entries: readonly Uint8Array[];
-  /** The version as of which the other end suspects this node to be gone. */
+  /** The version of this node's entry at which the other end suspects this node of being gone. */
   readonly suspected?: EntryVersion;
   /** The protocol violation that ends the session, if any. */
   readonly refuse?: string;
@@ -29,13 +29,15 @@ export interface SyncStep {
 const nothing: SyncStep = { entries: [] };
 
 /**
- * A synchronisation of two catalogs: each side sends the digests of its buckets, lists the versions in
- * those that differ, and sends the entries that the other lacks. Both sides do the same, concurrently.
+ * Synchronises two catalogs. Each side sends the digests of its buckets, lists the versions in the
+ * buckets that differ, and sends the entries that the other side lacks. Both sides do the same,
+ * concurrently.
  *
  * Invariants:
- * 1. At the end, each side has received all entries that only the other had when the session began.
- * 2. Nothing is sent that the other listed in the same or a newer version.
- * 3. The other end can send a limited amount only: by the size and order of messages, and `idsMax`.
+ * 1. At the end, each side has received all entries that only the other side had when the session
+ *    began.
+ * 2. No entry is sent that the other side has listed in the same or a newer version.
+ * 3. What the other end can send is limited by the size and order of messages, and by `idsMax`.
  */
 export class SyncSession {
   readonly #source: SyncSource;
@@ -50,7 +52,7 @@ export class SyncSession {
   readonly #differing = new Set<number>();
   #idsLeft: number;
   #entriesLeft: number;
-  /** The peers that the other end lacks; the last is sent first. */
+  /** The peers whose entries the other end lacks. They are sent from the end of the list. */
   readonly #toSend: PeerId[] = [];
   #sentLast = false;
 
@@ -60,7 +62,10 @@ export class SyncSession {
       readonly role: "opener" | "responder";
       /** The number of ids and of entries that the other end may send. */
       readonly idsMax: number;
-      /** The version as of which we suspect the other end to be gone, if that is the reason of the session. */
+      /**
+       * The version at which we suspect the other end of being gone, if that is the reason for the
+       * session.
+       */
       readonly suspected?: EntryVersion | undefined;
     },
   ) {
@@ -97,7 +102,7 @@ export class SyncSession {
     }
   }
 
-  /** The next message to send, `undefined` where there is none now. */
+  /** Returns the next message to send, or `undefined` if there is nothing to send now. */
   next(): SyncMessage | undefined {
     const queued = this.#outbox.shift();
     if (queued !== undefined) return queued;
@@ -115,7 +120,8 @@ export class SyncSession {
     if (this.#ownDigests === undefined) this.#sendHello();
     const theirs = decodeSummary(message.summary);
     const ids: EntryId[] = [];
-    // A catalog has at least the entry of its node: without any, the other end does not want to compare.
+    // A catalog always has at least the entry of its own node, so an empty summary means that the
+    // other end does not want to compare.
     for (const [bucket, own] of theirs.size === 0 ? [] : (this.#ownDigests ?? [])) {
       const other = theirs.get(bucket);
       if (other === own) continue;
@@ -181,7 +187,10 @@ export class SyncSession {
   }
 }
 
-/** The first message of either side; `suspected`: the version as of which it takes the other one for gone. */
+/**
+ * The first message of either side. `suspected` is the version at which the sender suspects the
+ * other end of being gone.
+ */
 export function hello(
   entry: Uint8Array,
   summary: Uint8Array,
@@ -194,8 +203,8 @@ export function hello(
 }
 
 /**
- * The answer of a busy node to the hello of a newcomer: the entries of some peers, which have more time for it. Then the
- * session has to be refused.
+ * A busy node's answer to the hello of a newcomer. It holds the entries of some peers that have
+ * more time for the newcomer. The caller must then refuse the session.
  */
 export function referral(source: SyncSource, some: readonly PeerId[]): readonly SyncMessage[] {
   return [
@@ -205,7 +214,10 @@ export function referral(source: SyncSource, some: readonly PeerId[]): readonly 
   ];
 }
 
-/** Takes as many peers from the end of a list as have entries that fit into one message, and returns these. */
+/**
+ * Removes peers from the end of a list for as long as their entries fit into one message, and
+ * returns those entries.
+ */
 function takeEntries(source: SyncSource, peers: PeerId[]): Uint8Array[] {
   const entries: Uint8Array[] = [];
   let bytes = 0;

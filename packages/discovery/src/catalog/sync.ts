@@ -61,7 +61,7 @@ interface Conversation {
 }
 
 /**
- * Synchronises the catalog with other peers: on request, and periodically with a random one. Each
+ * Synchronises the catalog with other peers, on request and periodically with a random peer. Each
  * session has its own deadline.
  */
 export class CatalogSync {
@@ -132,7 +132,8 @@ export class CatalogSync {
   }
 
   /**
-   * Sends the current local entry to a peer in a session of its own; resolves when the peer answers.
+   * Sends the current local entry to a peer in a separate session, and resolves when the peer
+   * answers.
    *
    * @throws `UNAVAILABLE`.
    */
@@ -364,7 +365,8 @@ export class CatalogSync {
       const { random } = this.#context;
       for (const peer of sample(random, [...this.#store.catalog.peers.keys()], 1)) {
         this.want(peer);
-        // A sync with a partial catalog only checks that its node is alive, so a full one is compared too.
+        // A sync with a partial catalog only checks that its node is alive, so also compare with a
+        // full catalog.
         if (this.#isPartial || !this.#store.isPartial(peer)) continue;
         for (const full of sample(random, [...this.#store.fullPeers()], 1)) this.want(full);
       }

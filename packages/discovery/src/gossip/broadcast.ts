@@ -16,7 +16,7 @@ interface Neighbour {
    * True if entries are sent to this neighbour immediately, and false if it only gets their ids.
    */
   isEager: boolean;
-  /** Ids to send to it, by peer: only the newest of each. */
+  /** The ids to send to this neighbour, by peer. Only the newest version of each peer is kept. */
   readonly pendingIds: Map<PeerId, EntryVersion>;
 }
 
@@ -28,15 +28,16 @@ interface Missing {
 }
 
 /**
- * The broadcast of entries to all nodes, after Plumtree (Leitao, Pereira, Rodrigues, SRDS 2007,
- * section 3): entries are pushed along a tree, and their ids to all other neighbours. An id whose entry
- * does not arrive repairs the tree. The newest entry of a peer replaces its older ones, so the catalog
- * is the only store.
+ * Broadcasts entries to all nodes, following Plumtree (Leitao, Pereira, Rodrigues, SRDS 2007,
+ * section 3). Entries are pushed along a tree, and their ids are sent to all other neighbours. If
+ * an id arrives but its entry does not, the tree is repaired. The newest entry of a peer replaces
+ * its older entries, so the catalog is the only store.
  *
  * Invariants:
- * 1. On a connected graph of neighbours without loss, every entry reaches every node.
- * 2. An entry is never sent back to its sender, and an id at most once to a neighbour.
- * 3. Memory is bounded: `missingMax` ids, and one id for each peer and neighbour.
+ * 1. If the graph of neighbours is connected and no message is lost, every entry reaches every
+ *    node.
+ * 2. An entry is never sent back to its sender, and an id is sent to each neighbour at most once.
+ * 3. Memory is bounded by `missingMax` ids, plus one id for each peer and neighbour.
  */
 export class Broadcast {
   readonly #neighbours = new Map<PeerId, Neighbour>();
@@ -139,7 +140,7 @@ export class Broadcast {
     if (neighbour !== undefined) neighbour.isEager = false;
   }
 
-  /** Sends a neighbour the id later, instead of the entry now: its link is full. */
+  /** Queues the id for a neighbour whose link is too full to take the entry now. */
   defer(to: PeerId, id: EntryId, nowMs: number, delayMs: number = gossipLimits.lazyDelayMs): void {
     this.#neighbours.get(to)?.pendingIds.set(id.peer, id.version);
     this.#sendIdsAtMs = Math.min(this.#sendIdsAtMs, nowMs + delayMs);

@@ -43,9 +43,9 @@ export interface Dissemination {
   depart(): void;
   /** Passes on the id of an entry that did not arrive by gossip. */
   synced(id: EntryId, from: PeerId): void;
-  /** Tells others, but not `from`, that `by` cannot reach some peers. */
+  /** Tells all other nodes except `from` that `by` cannot reach some peers. */
   suspect(suspected: readonly EntryId[], by: PeerId, from?: PeerId): void;
-  /** Closes all links, after what was sent. */
+  /** Closes all links once their pending messages have been sent. */
   close(): void;
 }
 
@@ -98,7 +98,7 @@ export class Gossip implements Dissemination {
     this.#arm();
   }
 
-  /** Tells the neighbours, but not `from`, that `by` cannot reach some peers. */
+  /** Tells all neighbours except `from` that `by` cannot reach some peers. */
   suspect(suspected: readonly EntryId[], by: PeerId, from?: PeerId): void {
     if (suspected.length === 0) return;
     const ids = encodeEntryIds(suspected);
@@ -107,7 +107,7 @@ export class Gossip implements Dissemination {
     }
   }
 
-  /** Closes all links, after what was sent. */
+  /** Closes all links once their pending messages have been sent. */
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -236,7 +236,7 @@ export class Announcer {
   #timer: Timer | undefined;
   #announcedAtMs = Number.NEGATIVE_INFINITY;
   #supersededAtMs = Number.NEGATIVE_INFINITY;
-  /** The time of the next repetition, monotonic ms. */
+  /** The time of the next repetition, in monotonic milliseconds. */
   #repeatAtMs = 0;
   #isDue = false;
   #closed = false;
@@ -244,7 +244,7 @@ export class Announcer {
   constructor(init: {
     readonly clock: Clock;
     readonly random: Random;
-    /** The interval from now on, which may change. */
+    /** Returns the current interval, which may change. */
     readonly intervalMs: () => number;
     /** Announces the entry. With `anew`, it gets a new version even if it has not changed. */
     readonly announce: (options: { readonly anew: boolean }) => void;

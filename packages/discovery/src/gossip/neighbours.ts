@@ -61,7 +61,7 @@ export class Neighbours {
     return this.#view.neighbours;
   }
 
-  /** True for a peer that violated the protocol lately. */
+  /** True for a peer that has recently violated the protocol. */
   isBanned(peer: PeerId): boolean {
     return this.#view.isBanned(peer, this.#now());
   }
@@ -113,7 +113,7 @@ export class Neighbours {
     this.fill();
   }
 
-  /** Ends all links, once what was sent has gone. */
+  /** Closes all links once their pending messages have been sent. */
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -248,7 +248,7 @@ export type NeighbourResponse =
       readonly accept: true;
       /** True if the new link replaces another link to the same peer. */
       readonly replaces: boolean;
-      /** The neighbour that is dropped for it, if any. */
+      /** The neighbour that is dropped to make room, if any. */
       readonly evicted: PeerId | undefined;
     }
   | { readonly accept: false; readonly reason: "full" | "duplicate" | "banned" };
@@ -269,14 +269,15 @@ interface Backoff {
 const backoffsMax = 1_024;
 
 /**
- * The active view of HyParView (Leitao, Pereira, Rodrigues, DSN 2007, section 4): few, symmetric,
- * random neighbours. The passive view is the catalog, which every node has complete. So a new node
- * picks its neighbours itself, and neither forwarded joins nor shuffles are needed.
+ * The active view of HyParView (Leitao, Pereira, Rodrigues, DSN 2007, section 4), which is a small
+ * set of random, symmetric neighbours. The passive view is the catalog, of which each of these
+ * nodes has a complete copy. So a new node picks its neighbours itself, and neither forwarded joins
+ * nor shuffles are needed.
  *
  * Invariants:
- * 1. There are never more neighbours than `neighboursMax`, pending requests included.
+ * 1. There are never more than `neighboursMax` neighbours, including pending requests.
  * 2. A node without neighbours is accepted by every peer that has not banned it.
- * 3. Where two peers open links to each other at the same time, both keep the link of the peer with
+ * 3. If two peers open links to each other at the same time, both keep the link of the peer with
  *    the smaller id.
  */
 export class ActiveView {
@@ -302,7 +303,7 @@ export class ActiveView {
     return this.#slots.get(peer)?.state === "neighbour";
   }
 
-  /** True for a peer that violated the protocol lately. */
+  /** True for a peer that has recently violated the protocol. */
   isBanned(peer: PeerId, nowMs: number): boolean {
     const backoff = this.#backoffs.get(peer);
     return backoff?.isBan === true && backoff.untilMs > nowMs;

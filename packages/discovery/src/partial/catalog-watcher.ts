@@ -15,23 +15,29 @@ export const fullSeedsRemedy =
 
 /** The callbacks of a {@link CatalogWatcher}. */
 export interface WatcherListener {
-  /** The source has answered all that it was asked. */
+  /** The source has answered all questions. */
   answered(): void;
-  /** The source has removed a peer, which it could not reach at a version. */
+  /** The source has removed a peer, because it could not reach the peer at this version. */
   removed(id: EntryId): void;
   /** A new source does not know a peer of the catalog, which may have gone meanwhile. */
   unknown(peer: PeerId): void;
-  /** True for a connected peer whose clock differs too much: it may refuse the entries of others. */
+  /**
+   * True for a connected peer whose clock differs too much, so that it may refuse the entries of
+   * others.
+   */
   hasOtherClock(peer: PeerId): boolean;
 }
 
 /**
- * A partial catalog: the node takes no part in the gossip, but has a link to one source. That sends it the entries that
- * it selects, and announces its own. After the watches of Kubernetes: a list first, then the changes.
+ * Keeps a partial catalog. The node takes no part in the gossip, but has a link to one source. The
+ * source sends it the entries that it selects, and announces the node's own entry. Like a watch in
+ * Kubernetes, the link delivers a list first and then the changes.
  *
  * Invariants:
- * 1. Each entry in the catalog is selected, so the source tells of its changes. Others are dropped within a second.
- * 2. A selector counts as answered only by the present source, and not by one that may have just restarted.
+ * 1. Each entry in the catalog is selected, so the source reports its changes. Other entries are
+ *    dropped within a second.
+ * 2. A selector counts as answered only if the current source has answered it, and that source has
+ *    not just restarted.
  */
 export class CatalogWatcher implements Dissemination {
   readonly announcer: Announcer;
@@ -41,7 +47,9 @@ export class CatalogWatcher implements Dissemination {
   readonly #listener: WatcherListener;
   /** The selectors, and whether the source has answered each. */
   readonly #wanted = new Map<string, boolean>();
-  /** The peers that are selected by id, with the time until which they are, monotonic ms. */
+  /**
+   * The peers that are selected by id, each with the monotonic time at which the selection ends.
+   */
   readonly #peers = new Map<PeerId, number>();
   /** Peers with the full catalog, for when the source is lost. */
   readonly #spares = new Set<PeerId>();
@@ -53,7 +61,10 @@ export class CatalogWatcher implements Dissemination {
   #unconfirmed = new Set<PeerId>();
   #hasSource = false;
   #hadSource = false;
-  /** The time until which the answers of a source that has just started are not complete, monotonic ms. */
+  /**
+   * The monotonic time until which the answers of a source that has just started do not count as
+   * complete.
+   */
   #doubtsUntilMs: number | undefined;
   #withoutSourceSinceMs: number;
   #problem: Disposable | undefined;
@@ -127,7 +138,7 @@ export class CatalogWatcher implements Dissemination {
     this.neighbours.send({ kind: "entry", entry: this.#store.signLeave().bytes });
   }
 
-  /** Passes nothing on: the source has the entries of others by gossip. */
+  /** Passes nothing on, because the source gets the entries of other nodes by gossip. */
   synced(): void {}
 
   suspect(suspected: readonly EntryId[]): void {
@@ -145,7 +156,8 @@ export class CatalogWatcher implements Dissemination {
 
   #opened(): void {
     this.neighbours.send({ kind: "entry", entry: this.#store.own });
-    // Those that have gone or changed since the last source told of them match nothing else.
+    // Select the known peers by id, because a peer that has left or changed since the last source
+    // reported it may match no other selector.
     this.#unconfirmed = new Set(this.#store.catalog.peers.keys());
     for (const peer of this.#unconfirmed) this.wantPeer(peer);
     this.#unsent = [...this.#wanted.keys()];

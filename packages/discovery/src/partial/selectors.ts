@@ -1,25 +1,28 @@
 import type { Digest, PeerId } from "@mosaik/primitives";
 import type { PeerEntry } from "../discovery.ts";
 
-/** The texts by which a node with a partial catalog says which entries it needs. */
+/** The strings with which a node with a partial catalog says which entries it needs. */
 export const selectors = {
   all: "all",
   peer: (peer: PeerId): string => `peer ${peer}`,
   tag: (tag: string): string => `tag ${tag}`,
   offer: (kind: string, id: Digest): string => `offer ${id} ${kind}`,
-  /** The peers with more offers of a kind than their entries hold: they may have any id. */
+  /**
+   * Selects the peers that have more offers of a kind than their entries list. They may offer any
+   * id.
+   */
   more: (kind: string): string => `more ${kind}`,
 } as const;
 
 const known = new WeakMap<PeerEntry, readonly string[]>();
 
-/** True for an entry that one of some selectors selects. */
+/** True if any of the wanted selectors matches an entry. */
 export function isSelected(entry: PeerEntry, wanted: Pick<ReadonlySet<string>, "has">): boolean {
   const own = known.get(entry) ?? selectorsOf(entry);
   return own.some((selector) => wanted.has(selector));
 }
 
-/** The peer of a selector that selects one by its id. */
+/** Returns the peer that a selector names, if it selects a peer by id. */
 export function selectedPeer(selector: string): PeerId | undefined {
   return /^peer ([0-9a-f]{64})$/.exec(selector)?.[1] as PeerId | undefined; // it has the form of an id
 }

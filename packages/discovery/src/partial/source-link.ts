@@ -3,7 +3,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { viewLimits, watchLimits } from "../config.ts";
 import { type WatchLink, type WatchMessage, WatchProtocol } from "../wire.ts";
 
-/** Calls of a {@link SourceLink}. */
+/** The callbacks of a {@link SourceLink}. */
 export interface SourceListener {
   /** The peers with the full catalog that this node knows. */
   candidates(): Iterable<PeerId>;
@@ -20,7 +20,10 @@ interface Backoff {
   readonly isBan: boolean;
 }
 
-/** The link of a node with a partial catalog to its source, a random node with the full one. Replaced when it ends. */
+/**
+ * The link from a node with a partial catalog to its source, which is a random node with the full
+ * catalog. The link is replaced when it ends.
+ */
 export class SourceLink {
   readonly #context: ServiceContext;
   readonly #listener: SourceListener;
@@ -34,17 +37,17 @@ export class SourceLink {
     this.#listener = listener;
   }
 
-  /** The source, if there is one. */
+  /** The current source, or an empty list if there is no source. */
   get all(): PeerId[] {
     return this.#link === undefined ? [] : [this.#link.peer];
   }
 
-  /** Sends a message; ignored without a source. */
+  /** Sends a message. It does nothing if there is no source. */
   send(message: WatchMessage): void {
     this.#link?.send(message);
   }
 
-  /** Asks a peer to be the source, if there is none. */
+  /** Asks a peer to be the source, unless there is a source already. */
   fill(): void {
     if (this.#link !== undefined || this.#isOpening || this.#closed) return;
     const nowMs = this.#context.clock.monotonic();
@@ -55,7 +58,7 @@ export class SourceLink {
     for (const peer of sample(this.#context.random, ready, 1)) void this.#open(peer);
   }
 
-  /** Ends the link, so that everything is asked again on the next one. */
+  /** Ends the link, so that everything is requested again on the next link. */
   renew(): void {
     this.#link?.close("done");
   }
@@ -65,12 +68,12 @@ export class SourceLink {
     return (this.#backoffs.get(peer)?.untilMs ?? 0) > this.#context.clock.monotonic();
   }
 
-  /** True for a peer that violated the protocol lately. */
+  /** True for a peer that has recently violated the protocol. */
   isBanned(peer: PeerId): boolean {
     return this.#backoffs.get(peer)?.isBan === true && this.isWaitedFor(peer);
   }
 
-  /** Refuses a peer that violated the protocol for a while. */
+  /** Bans a peer for a while, because it has violated the protocol. */
   ban(peer: PeerId, reason: "forged" | "protocol-violation"): void {
     const { clock, log } = this.#context;
     log.warn("a peer violated the protocol: it is refused for a minute", { peer, reason });
@@ -79,7 +82,7 @@ export class SourceLink {
     if (this.#link?.peer === peer) this.#link.close(reason);
   }
 
-  /** Handles that a peer is back which was unreachable: it may be the source. */
+  /** Called when an unreachable peer is back, so that it may become the source. */
   reunite(peer: PeerId): void {
     this.resetBackoff(peer);
     this.fill();
@@ -90,7 +93,7 @@ export class SourceLink {
     if (!this.isBanned(peer)) this.#backoffs.delete(peer);
   }
 
-  /** Ends the link, once what was sent has gone. */
+  /** Closes the link once its pending messages have been sent. */
   close(): void {
     this.#closed = true;
     this.#link?.close("going-away");

@@ -37,12 +37,12 @@ interface Watcher {
 }
 
 /**
- * The source of nodes with partial catalogs: sends each the entries that it selects, and their changes, and takes
- * their announcements into the gossip.
+ * Acts as the source for nodes with partial catalogs. It sends each of them the entries that it
+ * selects and their changes, and feeds their announcements into the gossip.
  *
  * Invariants:
- * 1. A `watch` message is answered after all entries that it selects.
- * 2. What waits for a slow watcher is at most one id for each peer: the newest state is sent.
+ * 1. A `watch` message is answered only after all entries that it selects have been sent.
+ * 2. At most one id per peer is queued for a slow watcher, because only the newest state is sent.
  */
 export class WatchServer {
   readonly #context: ServiceContext;
@@ -73,7 +73,7 @@ export class WatchServer {
     this.#nextSpread.schedule();
   }
 
-  /** Ends all links, after what has changed. */
+  /** Sends the pending changes, and closes all links. */
   close(): void {
     this.#served[Symbol.dispose]();
     this.#spread();
@@ -197,7 +197,10 @@ export class WatchServer {
     }
   }
 
-  /** Takes as many due peers as fit into a message: their entries or leave messages, or else their last versions. */
+  /**
+   * Takes as many due peers as fit into a message. Each is sent as its entry or leave message, or
+   * otherwise as its last version.
+   */
   #takeDue(watcher: Watcher): { readonly entries: Uint8Array[]; readonly gone: EntryId[] } {
     const { link, due, told, announced } = watcher;
     const [entries, gone]: [Uint8Array[], EntryId[]] = [[], []];

@@ -137,7 +137,7 @@ export async function signTicket(
 
 const algorithm = "EdDSA";
 
-/** The public key of an issuer as a JWK set, from its peer id, which is that key. */
+/** Returns the public key of an issuer as a JWK set. The issuer's peer id is that key. */
 export function issuerKeySet(issuer: PeerId): JSONWebKeySet {
   const x = base64url.encode(decodeHex(issuer));
   return { keys: [{ kty: "OKP", crv: "Ed25519", alg: algorithm, kid: issuer, x }] };

@@ -100,7 +100,7 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
     ...(audience !== undefined && { audience }),
   };
 
-  /** What a ticket gives to its holder; `undefined` if it is not valid. */
+  /** Returns what a ticket grants its holder, or `undefined` if the ticket is not valid. */
   const read = async (
     ticket: string,
     holder: TicketHolder,

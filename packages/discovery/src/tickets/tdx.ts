@@ -201,9 +201,10 @@ const validity = v.object({
 });
 
 /**
- * Checks all certificate chains up to the root, with the revocation lists, and the times of everything that is
- * published. `@phala/dcap-qvl` 0.3 checks neither signatures nor times of revocation lists. Returns the time at which
- * the first of them expires.
+ * Checks all certificate chains up to the root against the revocation lists, and checks the
+ * validity periods of all published data. `@phala/dcap-qvl` 0.3 checks neither the signatures nor
+ * the validity periods of revocation lists. Returns the earliest time at which any of the checked
+ * data expires.
  */
 async function checkCertificates(
   evidence: Uint8Array,
@@ -266,7 +267,8 @@ async function checkCertificates(
       const message = `the certificate ${subjects[index]} is refused: ${resultMessage}`;
       throw new MosaikError("VERIFICATION_FAILED", message, { detail });
     }
-    // Any other certificate of the vendor, such as that of a machine, must not sign what is published.
+    // No other certificate of the vendor, such as a machine's certificate, may sign the published
+    // data.
     const isSigner = index === 0 || commonNameOf(chain.at(-1)) === "Intel SGX TCB Signing";
     if (!isSigner)
       throw new MosaikError("VERIFICATION_FAILED", "the collateral has another signer");
@@ -351,7 +353,7 @@ function moduleStatus(report: TDReport10, { tcb_info: text }: TdxCollateral): st
   return listed.tcbLevels.find(({ tcb }) => tcb.isvsvn <= update)?.tcbStatus ?? "OutOfDate";
 }
 
-/** Loads what only this verifier needs, when it is needed. */
+/** Lazily loads the packages that only this verifier needs. */
 async function load(): Promise<[typeof import("@phala/dcap-qvl"), typeof import("pkijs")]> {
   try {
     // The comments keep bundlers from failing over optional packages that are not installed.
