@@ -11,7 +11,7 @@ export { checkGrants } from "./access/grants.ts";
 export { type Revocation, signRevocation, ticketId } from "./access/revocations.ts";
 export { endOf } from "./access/rules.ts";
 export { fromBase64Url } from "./base64url.ts";
-// For services that tell others how far this node is.
+// For services that let other nodes estimate their round-trip time to this node.
 export {
   decodeCoordinate,
   encodeCoordinate,
@@ -48,7 +48,7 @@ export {
   RelaySection,
 } from "./diagnostics/sections.ts";
 export type { DiagnosticsService, InspectPeerOptions } from "./diagnostics/service.ts";
-// For services that tell a crashed peer from a silent one.
+// For services that distinguish a crashed peer from a silent peer.
 export { wasRefused } from "./failed-dials.ts";
 // For services that send raw data beside messages: the format of data frames.
 export {
@@ -62,7 +62,7 @@ export {
 export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
-// For a rendezvous in public, whose records come from the secret.
+// For a public rendezvous, whose records are derived from the secret.
 export { checkSecrets } from "./secrets.ts";
 // For authors of transports: the port that they implement. `@mosaik/transport/conformance` tests it.
 export type {

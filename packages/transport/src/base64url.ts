@@ -4,7 +4,7 @@ export function toBase64Url(bytes: Uint8Array): string {
   return base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
 }
 
-/** Decodes such text; `undefined` where it is not valid. */
+/** Decodes base64url text. Returns `undefined` if the text is not valid. */
 export function fromBase64Url(text: string): Uint8Array | undefined {
   try {
     const base64 = text.replaceAll("-", "+").replaceAll("_", "/");

@@ -50,8 +50,9 @@ export const connectionDefaults: Required<ConnectionTuning> = {
 };
 
 /**
- * Of two peers, the peer with the greater id waits this long for the other to dial, in milliseconds. Too small: peers
- * that dial each other at the same time connect twice. Too large: the links of that peer open late.
+ * Of two peers, the peer with the greater id waits this long for the other to dial, in
+ * milliseconds. If it is too short, peers that dial each other at the same time connect twice. If
+ * it is too long, the links of the waiting peer open late.
  */
 export const simultaneousDialMs = 150;
 
@@ -98,8 +99,8 @@ export const linkBacklogBytesMax = 16 * 1024 * 1024;
 export const nodeCloseMsDefault = 25_000;
 
 /**
- * When each step of `node.close()` must have ended, as a share of `timeoutMs`. A step that hangs still leaves time to
- * those after it, and a step that ends early passes its time on.
+ * When each step of `node.close()` must have ended, as a share of `timeoutMs`. A step that hangs
+ * still leaves time for the later steps, and a step that ends early passes its time on.
  */
 export const closeShares = {
   /** The functions of `beforeClose()`. */
@@ -113,10 +114,13 @@ export const closeShares = {
   all: 1,
 } as const;
 
-/** The least time that a closing node gives its storages and sockets, however short its deadline is. */
+/**
+ * The minimum time that a closing node gives its storages and sockets, however short its deadline
+ * is.
+ */
 export const closeStorageMs = 1_000;
 
-/** Time that the other end of a closed link has to receive what was sent. */
+/** How long the other end of a closed link has to receive what was sent, in milliseconds. */
 export const linkCloseTimeoutMs = 5_000;
 
 /** The delays between attempts to replace a relayed connection with a direct connection. */
@@ -124,23 +128,37 @@ export const upgradeBackoff = { firstMs: 2_400, longestMs: 300_000, jitter: 1 / 
 
 /** Limits of the check whether other nodes can dial this node. */
 export const reachabilityLimits = {
-  /** Peers that are asked. One may be in the same local network, which says nothing of others. */
+  /**
+   * How many peers are asked. A single peer may be in the same local network, and would then prove
+   * nothing about other peers.
+   */
   asksMax: 4,
-  /** Time for an answer, ms: more than a dial takes. */
+  /** How long to wait for an answer, in milliseconds. It is longer than a dial takes. */
   answerMs: 10_000,
-  /** Peers that this node dials at once because they asked. More are refused. */
+  /** How many peers this node dials at a time at their request. Further requests are refused. */
   dialsMax: 8,
 } as const;
 
-/** Limits of hole punching: direct connections between two nodes that cannot be dialled. */
+/**
+ * The limits of hole punching, which connects two nodes directly although neither can be dialled.
+ */
 export const holePunchingLimits = {
-  /** Time for one dial with its TLS handshake, ms. A NAT that drops the first packet lets its repetition in after 1 s. */
+  /**
+   * The timeout of one dial with its TLS handshake, in milliseconds. If a NAT drops the first
+   * packet, it lets the retransmission in after one second.
+   */
   dialMs: 3_000,
-  /** Dials at most. A NAT that refuses packets needs several, as both must be under way at the same moment. */
+  /**
+   * The maximum number of dials. A NAT that rejects packets needs several attempts, because both
+   * dials must be under way at the same moment.
+   */
   dialsMax: 8,
-  /** Time for all dials, ms. Only NATs that give each connection another port need more, and never succeed. */
+  /**
+   * The timeout of all dials together, in milliseconds. Only NATs that give each connection a
+   * different port take longer, and they never succeed.
+   */
   totalMs: 7_000,
-  /** Peers that this node answers at once. More are refused. */
+  /** How many peers this node answers at a time. Further peers are refused. */
   peersMax: 8,
 } as const;
 
@@ -155,28 +173,46 @@ export const secretsMax = 4;
 
 /** Limits of what a node spends on its diagnostics. */
 export const diagnosticsLimits = {
-  /** Clients at once, and of one peer. More are refused as `overloaded`. */
+  /**
+   * The maximum number of concurrent clients, in total and from one peer. Further clients are
+   * refused as `overloaded`.
+   */
   clientsMax: 64,
   clientsPerPeerMax: 8,
-  /** Requests of one client in the long run, and at once. More are refused as `busy`. */
+  /**
+   * The sustained rate and the burst of one client's requests. Further requests are refused as
+   * `busy`.
+   */
   requestsPerSecond: 50,
   requestsBurst: 100,
-  /** Requests of one client that are open: followed sections and events, and late answers. */
+  /**
+   * The maximum number of open requests of one client. These are followed sections and events, and
+   * delayed answers.
+   */
   openRequestsMax: 64,
-  /** Bytes of one message: a whole section fits, or must be read in parts. */
+  /** The maximum size of a message, in bytes. A section that does not fit must be read in parts. */
   messageBytesMax: 1_024 * 1_024,
-  /** Sections of a node, and actions. */
+  /** The maximum number of sections of a node, and of its actions. */
   sectionsMax: 256,
-  /** Events that are kept. Too few: a client that connects late sees little; each has some 200 bytes. */
+  /**
+   * How many events are kept. Each takes about 200 bytes. With too few, a client that connects late
+   * sees little.
+   */
   eventsMax: 4_096,
-  /** Problems that the status of a node has. The oldest are dropped. */
+  /** The maximum number of problems in a node's status. The oldest problems are dropped. */
   problemsMax: 64,
   /** Events in one message. */
   eventsAtOnce: 256,
-  /** A section is computed at most this often, ms, and takes at most this share of the time. */
+  /**
+   * The minimum interval between two computations of a section in milliseconds, and the maximum
+   * share of the time that they may take.
+   */
   freshMs: 100,
   shareMax: 0.01,
-  /** All clients together take at most this share of the time, in the long run; and so much at once, ms. */
+  /**
+   * The share of the time that all clients together may take in the long run, and the burst in
+   * milliseconds.
+   */
   answersShareMax: 0.02,
   answersBurstMs: 50,
   /**
@@ -191,13 +227,19 @@ export const diagnosticsLimits = {
    * limit.
    */
   answerCostMaxMs: 5,
-  /** A client that asks too much is told so after this long, ms: an answer at once would invite more. */
+  /**
+   * A client that asks too often is refused only after this many milliseconds, because an immediate
+   * answer would invite more requests.
+   */
   busyMs: 1_000,
-  /** From the opening of a link to the credentials, ms. */
+  /** How long a client has to send its credentials after it has opened a link, in milliseconds. */
   credentialsTimeoutMs: 5_000,
 } as const;
 
-/** Longest time for which an asynchronous rule about peers may be undecided, ms: then the peer is refused. */
+/**
+ * How long an asynchronous rule may take to decide about a peer, in milliseconds. After that, the
+ * peer is refused.
+ */
 export const decidingMsMax = 10_000;
 
 /**
@@ -206,10 +248,13 @@ export const decidingMsMax = 10_000;
  */
 export const decisionsMax = 65_536;
 
-/** Events about connections that were refused. The metric counts all of them. */
+/** The rate limit for events about refused connections. The metric counts all refusals. */
 export const refusalEvents = { perSecond: 1, burst: 50 } as const;
 
-/** Reports of faults in a rule about peers, which is asked often: they must not fill the disk. */
+/**
+ * The rate limit for logging the errors of a rule. Rules are evaluated often, and their errors must
+ * not fill the disk.
+ */
 export const ruleReports = { perSecond: 0.1, burst: 10 } as const;
 
 /**
@@ -224,21 +269,32 @@ export const reviewIntervalMs = 500;
  */
 export const doubtMsMax = 400;
 
-/** Tickets that a node shows, and bytes of each. A ticket with a certificate chain has some 7 KiB. */
+/**
+ * How many tickets a node can show, and the size of each in bytes. A ticket with a certificate
+ * chain has about 7 KiB.
+ */
 export const ticketLimits = { countMax: 8, bytesMax: 8 * 1024 } as const;
 
-/** Bytes of a control message: room for all tickets, and for a batch of revocations. */
+/**
+ * The maximum size of a control message, in bytes. It leaves room for all tickets, and for a batch
+ * of revocations.
+ */
 export const controlBytesMax: number = 72 * 1024;
 
-/** Bytes of an encoded network coordinate: room for one with more dimensions. */
+/**
+ * The maximum size of an encoded network coordinate, in bytes. It leaves room for more dimensions.
+ */
 export const coordinateBytesMax = 64;
 
-/** Messages of a peer that wait while a rule decides about it. More end the connection. */
+/**
+ * How many messages of a peer may wait while a rule decides about it. Further messages end the
+ * connection.
+ */
 export const undecidedMessagesMax = 16;
 
 /**
- * Bans that a node keeps, and revoked tickets: each kind has this many places, so that revoked tickets never stand in
- * the way of a ban. Further ones are refused with an error.
+ * How many bans a node keeps, and how many revoked tickets. Each kind has its own limit, so that
+ * revoked tickets never leave a ban without room. Further revocations are refused with an error.
  */
 export const revocationsMax = 1_024;
 

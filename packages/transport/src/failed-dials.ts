@@ -1,9 +1,12 @@
 import { isMosaikError } from "@mosaik/primitives";
 
-/** An address that was dialled in vain. The error of a dial lists one for each address in `data.attempts`. */
+/**
+ * An address whose dial has failed. The error of a dial lists all such addresses in
+ * `data.attempts`.
+ */
 export interface FailedDial {
   readonly address: string;
-  /** Why it failed, for people. */
+  /** A readable explanation of the failure. */
   readonly reason: string;
   /**
    * `refused`: the machine has answered that the peer does not listen there. `silent`: there was no answer, so the peer
@@ -13,7 +16,7 @@ export interface FailedDial {
   readonly outcome: "refused" | "silent" | "self" | "other";
 }
 
-/** The addresses that a failed dial has tried; none for any other error. */
+/** Returns the addresses that a failed dial has tried, or an empty list for any other error. */
 export function failedDials(error: unknown): readonly FailedDial[] {
   if (!isMosaikError(error, "UNAVAILABLE", "unreachable")) return [];
   return (error.data["attempts"] as readonly FailedDial[] | undefined) ?? []; // as every transport reports them

@@ -66,7 +66,7 @@ export interface FrameSink {
   moved(payload: Uint8Array): void;
 }
 
-/** The maximum payload of each kind of frame, bytes. */
+/** The maximum payload of each kind of frame, in bytes. */
 export type FrameLimits = Readonly<Record<keyof typeof frameKinds, number>>;
 
 /** A reader that splits a stream of chunks into frames. */

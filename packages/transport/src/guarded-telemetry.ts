@@ -84,7 +84,10 @@ class GuardedSpan implements Span {
     return this.#guard("span.traceId", () => this.#span?.traceId);
   }
 
-  /** The function runs exactly once, and its outcome bypasses the span, so that it is not taken for the span's failure. */
+  /**
+   * The function runs exactly once, and its outcome bypasses the span, so that it is not mistaken
+   * for a failure of the span.
+   */
   run<Value>(run: () => Value): Value {
     let outcome: { value: Value } | { error: unknown } | undefined;
     const runOnce = (): NonNullable<typeof outcome> => {

@@ -104,7 +104,7 @@ export class LinkMigrations {
 
 /** The callbacks of an {@link ArrivingChannel}. */
 interface ArrivingChannelOwner {
-  /** The number of bytes that wait has changed by so many. */
+  /** The number of waiting bytes has changed by this amount. */
   kept(bytes: number): void;
   /** The token has arrived. */
   named(token: Uint8Array): void;
@@ -183,7 +183,7 @@ function nameOf(peer: PeerId, token: Uint8Array): string {
 
 /** The connection of a link, as the link uses it. */
 export interface LinkOwner {
-  /** Its round-trip time, milliseconds. */
+  /** Its round-trip time, in milliseconds. */
   readonly rttMs: number;
   /** A link has migrated to this connection. */
   joined(link: MigratableLink): void;

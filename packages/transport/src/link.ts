@@ -49,8 +49,9 @@ export interface FramedLinkInit<Value, Reasons extends ReasonTable> {
 /**
  * A link over a channel.
  *
- * It can migrate to another channel: each end says so in its last frame on the old channel, and reads
- * the new one after the last frame of the other end. Nothing is lost or delivered twice.
+ * It can migrate to another channel. Each end announces the move in its last frame on the old
+ * channel, and starts to read the new channel after the other end's last frame. Nothing is lost or
+ * delivered twice.
  */
 export class FramedLink<Value, Reasons extends ReasonTable>
   implements Link<Value, Reasons>, MigratableLink
@@ -70,7 +71,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   #reader: FrameReader | undefined;
   /** The token of the last migration that this end began. */
   #token: Uint8Array | undefined;
-  /** Bytes of the new channel that arrived before the last frame of the old one. */
+  /** Bytes from the new channel that arrived before the last frame of the old channel. */
   #early: Uint8Array[] = [];
   #earlyBytes = 0;
   #bytesReceived = 0;
@@ -248,7 +249,9 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     this.#switchTo(channel, token, home);
   }
 
-  /** Sends what waits over the old channel, and everything else over the new one. */
+  /**
+   * Sends the waiting bytes over the old channel, and everything after them over the new channel.
+   */
   #switchTo(channel: Channel, token: Uint8Array, home: LinkOwner): void {
     this.#writer.pushLast(frame(frameKinds.moved, token));
     this.#home.left(this);
@@ -321,8 +324,9 @@ export interface LinkWriterOwner {
 }
 
 /**
- * The write queue of a link. The first frame of a turn of the event loop is sent at once, those after it
- * together at the end of the turn. Bytes for which the channel has no room wait here, within limits.
+ * The write queue of a link. The first frame of a turn of the event loop is sent at once, and later
+ * frames are sent together at the end of the turn. If the channel has no room, bytes wait here, up
+ * to a limit.
  */
 export class LinkWriter {
   readonly #owner: LinkWriterOwner;
@@ -404,7 +408,7 @@ export class LinkWriter {
     this.#owner.drained();
   }
 
-  /** Drops what waits, and ignores later frames. */
+  /** Drops the waiting frames, and ignores later frames. */
   close(): void {
     this.#isClosed = true;
     this.#waiting = [];
@@ -419,7 +423,10 @@ export class LinkWriter {
     }
   }
 
-  /** Writes everything that waits: small buffers joined, large ones as they are. */
+  /**
+   * Writes all waiting frames. Small buffers are joined, and large buffers are written without a
+   * copy.
+   */
   #flush(): void {
     const waiting = this.#waiting;
     const sent = this.#sent;

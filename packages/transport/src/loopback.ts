@@ -14,7 +14,7 @@ import {
 export class Loopbacks {
   readonly #peer: PeerId;
   readonly #clock: Clock;
-  /** The links are those of the protocol of that id. */
+  /** The handlers by protocol id. Each handler gets only links of its own protocol. */
   readonly #served = new Map<string, (link: unknown) => void>();
 
   constructor(peer: PeerId, clock: Clock) {
@@ -67,7 +67,10 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   readonly version: number;
   readonly rttMs = 0;
   readonly direction: "inbound" | "outbound";
-  /** Never full: bytes are not copied. Protocols limit what they send by credit. */
+  /**
+   * A loopback link is never full, because bytes are not copied. Protocols use credit to limit what
+   * they send.
+   */
   readonly full = false;
   other: LoopbackEnd<Value, Reasons> | undefined;
   readonly #protocol: Protocol<Value, Reasons>;

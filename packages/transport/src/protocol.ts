@@ -230,7 +230,10 @@ export interface LinkListener<Value> {
 /** The maximum length of a close reason's text, in bytes of UTF-8. */
 export const closeTextBytesMax = 256;
 
-/** The payload of a close frame: the code in two bytes, then the text, cut where it is too long. */
+/**
+ * Encodes the payload of a close frame: the code in two bytes, followed by the text, which is
+ * truncated if it is too long.
+ */
 export function encodeClose(code: number, text: string): Uint8Array {
   const cut = encodeUtf8(text.slice(0, closeTextBytesMax));
   const bytes = cut.byteLength > closeTextBytesMax ? encodeUtf8(text.slice(0, 64)) : cut;
@@ -241,7 +244,10 @@ export function encodeClose(code: number, text: string): Uint8Array {
   return payload;
 }
 
-/** Decodes a close frame of the other end. Never throws: an invalid one is a `protocol-violation`. */
+/**
+ * Decodes a close frame from the other end. It never throws, and treats an invalid frame as a
+ * `protocol-violation`.
+ */
 export function decodeClose(payload: Uint8Array, reasons: ReasonTable): CloseReason {
   const code = ((payload[0] ?? 0) << 8) | (payload[1] ?? 0);
   let text: string;

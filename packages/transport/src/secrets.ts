@@ -2,10 +2,11 @@ import { deriveKey, encodeUtf8 } from "@mosaik/primitives";
 import { secretDigitsMin, secretsMax } from "./config.ts";
 
 /**
- * Checks that a secret looks generated, and returns it: at least 32 hexadecimal digits without an obvious pattern. A
- * peer that a node dials gets a value to test guesses against, so a phrase or a placeholder would not stay secret.
+ * Checks that a secret looks generated, and returns it. It must have at least 32 hexadecimal digits
+ * without an obvious pattern. A peer that a node dials gets a value to test guesses against, so a
+ * phrase or a placeholder would not stay secret.
  *
- * @throws `RangeError`; the message does not have the secret.
+ * @throws `RangeError`, whose message does not contain the secret.
  */
 export function checkGenerated(name: string, secret: string): string {
   const isHexadecimal = secret.length >= secretDigitsMin && /^[0-9a-f]+$/i.test(secret);

@@ -86,7 +86,7 @@ export interface ServiceContext {
   readonly revocations: Watch<readonly string[]>;
   /** True for a ticket that an authority of the network has revoked. */
   isRevoked(ticket: string): boolean;
-  /** Addresses at which other nodes can reach this one. */
+  /** The addresses at which other nodes can reach this node. */
   readonly addresses: Watch<readonly string[]>;
   /** The connected peers. */
   readonly connections: Watch<ReadonlyMap<PeerId, ConnectionInfo>>;

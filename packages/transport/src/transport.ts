@@ -175,10 +175,10 @@ export interface TransportListener {
    */
   exiting?(): void;
   /**
-   * Ensures an admitted connection to a relay, through which another peer is to be dialled. Without this
-   * callback, no peer is dialled through relays.
+   * Ensures that there is an admitted connection to a relay, through which another peer will be
+   * dialled. Without this callback, no peer is dialled through relays.
    *
-   * @throws MosaikError; the reason of `signal` when it aborts.
+   * @throws a `MosaikError`, or the reason of `signal` if it aborts.
    */
   connectTo?(relay: DialTarget, signal: AbortSignal): Promise<void>;
 }
@@ -210,8 +210,9 @@ export interface Connection {
   /**
    * Opens a channel of a protocol.
    *
-   * @throws `UNSUPPORTED` with the detail `protocol`; `UNAVAILABLE` with `connection-lost` or `limited-relay`;
-   * `OVERLOADED` with `no-capacity`; the reason of `signal` when it aborts.
+   * @throws `UNSUPPORTED` with the detail `protocol`, `UNAVAILABLE` with the detail
+   * `connection-lost` or `limited-relay`, or `OVERLOADED` with the detail `no-capacity`.
+   * @throws The reason of `signal` if it aborts.
    */
   open(
     protocol: string,
@@ -298,7 +299,7 @@ export type TransportFactory = (context: TransportContext) => Transport | Promis
 /** The path of a connection: direct, through a relay, or direct by WebRTC (with a relay for signalling). */
 export type ConnectionPath = "direct" | "relay" | "webrtc";
 
-/** Tells the path of a connection from its address. */
+/** Derives the path of a connection from its address. */
 export function pathOf(address: string): ConnectionPath {
   if (/\/webrtc(\/|$)/.test(address)) return "webrtc";
   return address.includes("/p2p-circuit") ? "relay" : "direct";

@@ -20,7 +20,7 @@ export interface Question extends TicketHolder {
 export interface Answer {
   /** The tickets that the rule saw. */
   readonly tickets: readonly string[];
-  /** When the permission ends, in wall-clock milliseconds; 0 for a refusal. */
+  /** When the permission ends, in milliseconds since 1970. It is 0 for a refusal. */
   readonly until: number;
   readonly grants: readonly {
     readonly ticket: string;
@@ -39,7 +39,7 @@ interface Exchange {
   question: Pick<Question, "tickets" | "version"> | undefined;
   /** While the rule is busy, its answer to the previous question. */
   answer: Answer;
-  /** Resolves when the rule has answered; `undefined` if it has. */
+  /** Resolves when the rule has answered. It is `undefined` if no answer is outstanding. */
   pending: Promise<void> | undefined;
 }
 
@@ -59,7 +59,7 @@ export class Answers<Peer extends Question> {
   /** In the order in which the rule was asked. */
   readonly #exchanges = new Map<PeerId, Exchange>();
 
-  /** `answered` is called after each asynchronous answer. */
+  /** @param answered - Called after each asynchronous answer. */
   constructor(rule: Rule<Peer>, clock: Clock, answered: () => void) {
     this.#rule = rule;
     this.#clock = clock;
@@ -67,10 +67,14 @@ export class Answers<Peer extends Question> {
     this.#reports = new TokenBucket({ ...ruleReports, nowMs: clock.monotonic() });
   }
 
-  /** The rule's latest answer about a peer. Faults of the rule go to `log`, unless it `throws` them at once. */
+  /**
+   * Returns the rule's latest answer about a peer. Errors of the rule go to `log`. With `throws`, a
+   * synchronous error is thrown instead.
+   */
   about(peer: Peer, log: Log, throws = false): Answer {
     const last = this.#exchanges.get(peer.peer);
-    // One question at a time: a peer that changes faster than the rule answers could otherwise put off a no for ever.
+    // Ask one question at a time. A peer that changes faster than the rule answers could otherwise
+    // delay a refusal forever.
     if (last !== undefined && (last.pending !== undefined || !hasChanged(peer, last))) {
       return last.answer;
     }
@@ -86,7 +90,10 @@ export class Answers<Peer extends Question> {
     }
   }
 
-  /** Resolves when the rule has answered the latest question about a peer; `undefined` if it has. */
+  /**
+   * Returns a promise that resolves when the rule has answered the latest question about a peer, or
+   * `undefined` if it has answered already.
+   */
   pending(peer: PeerId): Promise<void> | undefined {
     return this.#exchanges.get(peer)?.pending;
   }
@@ -123,7 +130,10 @@ export class Answers<Peer extends Question> {
     return previous;
   }
 
-  /** Forgets the oldest answers above the limit. Those that allow a peer stay, as any number of strangers may ask. */
+  /**
+   * Forgets the oldest answers above the limit. Answers that allow a peer are kept, because any
+   * number of strangers may ask.
+   */
   #makeRoom(): void {
     const now = this.#clock.now();
     for (let left = this.#exchanges.size; this.#exchanges.size > decisionsMax; left--) {

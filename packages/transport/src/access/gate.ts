@@ -28,9 +28,12 @@ export interface Right<Peer = Applicant> {
   readonly grant?: Grant | undefined;
   /** A rule, such as the `allow` of a definition. Pass the same function each time: its answers are cached by it. */
   readonly rule?: Rule<Peer> | undefined;
-  /** Where faults of the rule are logged. Default: the node's log. */
+  /** Where errors of the rule are logged. Default: the node's log. */
   readonly log?: Pick<Logger, "error"> | undefined;
-  /** True to throw what the rule throws instead of logging it: for a rule that was passed with a single call. */
+  /**
+   * If true, errors of the rule are thrown instead of logged. Use it for a rule that was passed to
+   * a single call.
+   */
   readonly throws?: boolean;
 }
 
@@ -60,8 +63,9 @@ export interface Gate {
   /** True if a peer has a right at this moment. Cheap enough for every request. If false, see {@link Gate.pending}. */
   allows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
   /**
-   * After a refusal: a promise if an asynchronous rule is still deciding, as when the peer has just shown a new ticket.
-   * Ask again when it resolves, which takes at most 10 seconds. `undefined` if the refusal stands.
+   * Call this after a refusal. It returns a promise if an asynchronous rule is still deciding, for
+   * example because the peer has just shown a new ticket. Ask again when the promise resolves,
+   * which takes at most 10 seconds. It returns `undefined` if the refusal stands.
    */
   pending<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<void> | undefined;
   /** Like {@link Gate.allows}, but waits for a rule that is still deciding. */
@@ -72,16 +76,17 @@ export interface Gate {
    */
   stillAllows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
   /**
-   * Calls `review` whenever answers may have changed: after a revocation, a change of tickets or a rule's answer, and
-   * twice a second, because tickets expire. End there whatever {@link Gate.stillAllows} refuses.
+   * Calls `review` whenever answers may have changed: after a revocation, a change of tickets or a
+   * rule's answer, and twice a second, because tickets expire. In that callback, stop any work that
+   * {@link Gate.stillAllows} refuses.
    */
   onReview(review: () => void): Disposable;
 }
 
-/** Grants that the configuration of a node gives: by peer id, and under `*` to every admitted peer. */
+/** The grants in a node's configuration, by peer id. The key `*` applies to every admitted peer. */
 export type ConfiguredGrants = Readonly<Record<string, readonly Grant[]>>;
 
-/** The settings and surroundings of a {@link NodeGate}. */
+/** The settings and dependencies of a {@link NodeGate}. */
 export interface GateInit {
   readonly network: NetworkId;
   /** The id of this node. */
@@ -109,7 +114,10 @@ export class NodeGate implements Gate {
   /** The tickets that this node and its connected peers have last shown. */
   readonly #shown = new Map<PeerId, readonly string[]>();
   readonly #answers = new WeakMap<Rule<never>, Answers<Question>>();
-  /** When each of the tickets that a peer shows stops making it an operator. Signatures are verified only once. */
+  /**
+   * For each ticket that a peer shows, the time until which it makes the peer an operator. This
+   * way, signatures are verified only once.
+   */
   readonly #operatorEnds = new Map<PeerId, readonly number[]>();
   readonly #reviewers = new Set<() => void>();
   readonly #nextReview: OncePerTurn;
@@ -142,7 +150,8 @@ export class NodeGate implements Gate {
   }
 
   async decide<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<boolean> {
-    // The rule may be busy with earlier tickets of the peer, and is then asked about the present ones next.
+    // The rule may be busy with earlier tickets of the peer, and is then asked about the current
+    // tickets next.
     while (!this.allows(who, right)) {
       const pending = this.pending(who, right);
       if (pending === undefined) return false;
@@ -202,7 +211,8 @@ export class NodeGate implements Gate {
     );
     if (now >= answer.until) return false;
     if (this.#withoutRevoked(answer.tickets, now) === answer.tickets) return true;
-    // The yes may rest on the ticket that was revoked, and the rule has not yet answered without it.
+    // The permission may depend on the ticket that was revoked, and the rule has not yet answered
+    // without it.
     answer.doubtedAt ??= clock.monotonic();
     return clock.monotonic() - answer.doubtedAt < doubtMs;
   }

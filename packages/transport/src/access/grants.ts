@@ -39,7 +39,10 @@ export type Grant =
   | "operate:node"
   | "*";
 
-/** What each `ACTION:KIND:` gives: itself, and the actions that it includes. */
+/**
+ * The actions that each `ACTION:KIND:` prefix grants, which are its own action and the actions that
+ * it includes.
+ */
 const included: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries(actionsByKind).flatMap(([kind, actions]) =>
     Object.entries<readonly string[]>(actions).map(([action, others]) => [
@@ -62,7 +65,10 @@ const wholeGrants: Readonly<Record<string, readonly string[]>> = {
   "*": [],
 };
 
-/** All that a grant gives, with the actions that it includes. Empty if the text is not a grant. */
+/**
+ * Returns everything that a grant permits, including implied actions. The result is empty if the
+ * text is not a grant.
+ */
 function expand(grant: string): readonly string[] {
   const others = Object.hasOwn(wholeGrants, grant) ? wholeGrants[grant] : undefined;
   if (others !== undefined) return [grant, ...others];
@@ -78,7 +84,7 @@ function expand(grant: string): readonly string[] {
 function withSubjects(name: string): readonly string[] {
   const slash = name.indexOf("/");
   if (slash < 0) return [name.endsWith("*") ? name : `${name}/*`];
-  // A grant is a prefix and not a pattern, so one with ">" would silently give nothing.
+  // A grant is a prefix and not a pattern, so a grant with ">" would silently permit nothing.
   return name.includes(">") ? [] : [name, name.slice(0, slash + 1)];
 }
 
@@ -105,7 +111,10 @@ export function missingGrant(grant: Grant): MosaikError {
   return new MosaikError("NOT_ALLOWED", message, { detail: "grant", data: { grant } });
 }
 
-/** Grants in a form that is quick to search. Unknown ones, as a later release may issue them, give nothing. */
+/**
+ * A set of grants that is quick to search. Unknown grants, which a later release may issue, permit
+ * nothing.
+ */
 export class GrantSet {
   readonly #exact = new Set<string>();
   readonly #prefixes: string[] = [];

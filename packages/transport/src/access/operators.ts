@@ -32,11 +32,13 @@ const claimsSchema = v.object({
 });
 
 /**
- * Until when a ticket of an authority makes a peer an operator, in milliseconds since 1970; 0 if it does not. The ticket
- * must name the peer and the network, and grant `operate:node`.
+ * Returns the time until which an authority's ticket makes a peer an operator, in milliseconds
+ * since 1970, or 0 if it does not. The ticket must name the peer and the network, and grant
+ * `operate:node`.
  *
- * This gives operators to networks that have no `admit`. It reads the tickets of `issueTicket()` without a JWT
- * library, because those are asynchronous, and because every node and page would have to load one.
+ * This lets networks without `admit` have operators. It reads the tickets of `issueTicket()`
+ * without a JWT library, because those libraries are asynchronous, and because every node and page
+ * would have to load such a library.
  */
 export function operatorUntil(ticket: string, peer: PeerId, trusted: Authorities): number {
   const [header = "", payload = "", signed = "", ...rest] = ticket.split(".");

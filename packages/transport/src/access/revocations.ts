@@ -72,7 +72,10 @@ export function ticketId(ticket: string): Digest {
   return digest("mosaik/ticket", ticket.slice(0, end));
 }
 
-/** What became of a revocation. It is `refused` if it is not from an authority, or is meant for another network. */
+/**
+ * The outcome of adding a revocation. It is `refused` if it is not from an authority, or is meant
+ * for another network.
+ */
 export type RevocationOutcome = "added" | "known" | "ended" | "refused" | "no-room";
 
 interface Held {
@@ -82,11 +85,14 @@ interface Held {
 }
 
 /**
- * The revocations that a node obeys: those that an authority of its network has signed. Each node passes them on.
+ * The revocations that a node enforces, which must be signed by an authority of its network. Each
+ * node passes them on.
  *
  * Invariants:
- * 1. The order in which they arrive does not matter: of two about the same peer or ticket, the later one counts.
- * 2. None is forgotten before its end. If `revocationsMax` of its kind are held, a further one is refused.
+ * 1. The order in which they arrive does not matter. Of two revocations for the same peer or
+ *    ticket, the later revocation counts.
+ * 2. No revocation is forgotten before it ends. Once `revocationsMax` revocations of one kind are
+ *    held, further revocations of that kind are refused.
  */
 export class Revocations {
   readonly #network: NetworkId;
@@ -172,7 +178,10 @@ export class Revocations {
     return isInForce ? revocation.until : undefined;
   }
 
-  /** Drops the revocations that have ended, and returns whether there is room for another one of a kind. */
+  /**
+   * Drops the revocations that have ended, and returns whether there is room for another revocation
+   * of this kind.
+   */
   #makeRoom(kind: Revocation["kind"], nowMs: number): boolean {
     let count = 0;
     for (const [key, { revocation }] of this.#held) {
@@ -200,7 +209,7 @@ function isLater(one: Held, other: Held): boolean {
   return order === 0 ? compareBytes(one.signed, other.signed) > 0 : order > 0;
 }
 
-/** The signature of signed bytes, which stands after the 32 bytes of the signer. */
+/** Returns the signature in signed bytes, which follows the 32 bytes of the signer. */
 function signatureOf(signed: Uint8Array): string {
   return encodeHex(signed.subarray(32, 96));
 }

@@ -16,7 +16,7 @@ export interface TicketGrants {
   readonly ticket: string;
   /** When the ticket expires, in milliseconds since 1970. */
   readonly until: number;
-  /** Grants such as `read:collection:prices`. Unknown ones are ignored. */
+  /** Grants such as `read:collection:prices`. Unknown grants are ignored. */
   readonly grants: readonly string[];
 }
 
@@ -47,7 +47,10 @@ export interface Rule<Peer> {
  */
 export type TicketRule = Rule<TicketHolder>;
 
-/** When a rule's answer ends, in wall-clock milliseconds: 0 for a refusal, `undefined` if it is not a decision. */
+/**
+ * Returns when a rule's answer expires, in milliseconds since 1970. It returns 0 for a refusal, and
+ * `undefined` if the answer is not a decision.
+ */
 export function endOf(answer: unknown): number | undefined {
   if (answer === true) return Number.POSITIVE_INFINITY;
   if (answer === false) return 0;

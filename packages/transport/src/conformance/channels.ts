@@ -173,10 +173,10 @@ export function flowTests(fact: DeclareTest): void {
 }
 
 const blockBytes = 64 * 1024;
-/** A channel that takes more than this before it is full has no bound. */
+/** A channel that accepts more bytes than this before it is full counts as unbounded. */
 const takenBytesMax = 32 * 2 ** 20;
 
-/** Writes a copy: what is written belongs to the channel. */
+/** Writes a copy, because the written bytes belong to the channel. */
 function writeCopy(channel: Channel, chunk: Uint8Array | undefined): void {
   if (chunk !== undefined) channel.write(chunk.slice());
 }
@@ -191,7 +191,10 @@ function writeUntilFull(channel: Channel): number {
   throw new Error("the channel is never full");
 }
 
-/** Writes whenever there is room until there has been none for a while; returns how many bytes. */
+/**
+ * Writes whenever there is room, until the channel has been full for a while. Returns the number of
+ * bytes written.
+ */
 async function writeUntilStuck(fixture: Fixture, channel: Channel): Promise<number> {
   let sent = 0;
   for (let roomAt = fixture.clock.monotonic(); fixture.clock.monotonic() < roomAt + 400; ) {
@@ -216,7 +219,7 @@ function chunksOf(fixture: Fixture, total: number): Uint8Array[] {
   return chunks;
 }
 
-/** Small sizes as often as large ones. */
+/** Returns a random size. Small sizes are as likely as large sizes. */
 function randomSize(random: Random): number {
   return randomInteger(random, 1, 2 ** randomInteger(random, 0, 16));
 }

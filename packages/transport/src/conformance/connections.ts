@@ -345,7 +345,7 @@ function transportEnds(fact: DeclareTest): void {
   });
 }
 
-/** Counts, for each connection, how often it told of its end. */
+/** Counts how often each connection has reported its end. */
 function countCloses(connections: readonly Connection[]): number[] {
   const counts = connections.map(() => 0);
   connections.forEach((connection, index) => {
@@ -356,7 +356,7 @@ function countCloses(connections: readonly Connection[]): number[] {
   return counts;
 }
 
-/** Waits until both ends were told of the end, and checks that it was once. */
+/** Waits until both ends have been notified of the end, and checks that each was notified once. */
 async function bothEnded(fixture: Fixture, { nearTap, farTap }: TappedPair): Promise<void> {
   await fixture.until(() => nearTap.ends > 0 && farTap.ends > 0, "both ends are told of the end");
   await fixture.pause(20);

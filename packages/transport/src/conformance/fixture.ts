@@ -119,13 +119,13 @@ export class Fixture {
     return { near, far: itemOf(to.opened, before).channel };
   }
 
-  /** As `open`, with listeners at both ends. */
+  /** Like `open`, but with recording listeners at both ends. */
   async openTapped(connection: Connection, to: StartedTransport): Promise<TappedPair> {
     const { near, far } = await this.open(connection, to);
     return { near, far, nearTap: this.listener(near), farTap: this.listener(far) };
   }
 
-  /** Listens to a channel, recording. */
+  /** Attaches a recording listener to a channel. */
   listener(channel: Channel): RecordingListener {
     const listener = new RecordingListener();
     channel.listen(listener);
@@ -158,7 +158,7 @@ export class Fixture {
   }
 }
 
-/** An item that must be there. */
+/** Returns the item at an index, which must exist. */
 export function itemOf<Item>(items: readonly Item[], index: number): Item {
   const item = items[index];
   if (item === undefined) throw new Error(`nothing at ${index} of ${items.length}`);
@@ -174,9 +174,9 @@ export class RecordingListener implements ChannelListener {
   count = 0;
   /** The number of `drained` calls. */
   drains = 0;
-  /** The number of `ended` calls; at most one is correct. */
+  /** The number of `ended` calls. More than one call is a bug. */
   ends = 0;
-  /** The names of calls after `ended`; none is correct. */
+  /** The names of the callbacks that were called after `ended`. Any such call is a bug. */
   readonly callsAfterEnded: string[] = [];
 
   /** All received bytes, in order. */

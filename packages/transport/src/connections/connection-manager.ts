@@ -45,7 +45,10 @@ const noRoomMessage =
 
 type Accept = (managed: ManagedConnection, channel: Channel) => void;
 
-/** The connections of a node: one to each peer if possible, created when a link needs it. */
+/**
+ * Manages the connections of a node. It keeps one connection to each peer if possible, and creates
+ * it when a link needs it.
+ */
 export class ConnectionManager {
   readonly #transport: Transport;
   readonly #environment: ConnectionEnvironment;
@@ -55,7 +58,10 @@ export class ConnectionManager {
   readonly #retired = new Set<ManagedConnection>();
   readonly #gate: NodeGate;
   readonly #revocations: Revocations;
-  /** The connections of each peer until the transport has closed them: links deliver while a connection closes. */
+  /**
+   * The connections of each peer, until the transport has closed them. Links still deliver while a
+   * connection closes.
+   */
   readonly #unclosed = new Map<PeerId, Set<ManagedConnection>>();
   readonly #halfOpen = new HalfOpen<Connection>();
   readonly #dialling = new Map<string, Promise<ManagedConnection>>();
@@ -260,7 +266,7 @@ export class ConnectionManager {
     this.#environment.log.warn(message, { count });
   }
 
-  /** Dials a target, without admission. @throws as `Transport.dial` does. */
+  /** Dials a target, without admission. @throws the errors of `Transport.dial`. */
   dialOnly(target: DialTarget): Promise<Connection> {
     return dialWithTimeout(this.#transport, target, this.#environment);
   }
@@ -324,9 +330,10 @@ export class ConnectionManager {
   }
 
   /**
-   * Connects to the first of some addresses that answers, which the node then uses as a seed.
+   * Connects to the first of these addresses that answers. The node then uses that address as a
+   * seed.
    *
-   * @throws as `ServiceContext.connect` does, for the last address.
+   * @throws the error of `ServiceContext.connect` for the last address.
    */
   async connectToSeed(addresses: readonly string[], given?: AbortSignal): Promise<PeerId> {
     const { signal: closing } = this.#environment;
@@ -385,12 +392,15 @@ export class ConnectionManager {
     this.#open.close();
   }
 
-  /** The connections to admitted peers, one for each. */
+  /** The connections to admitted peers, one for each peer. */
   #all(): readonly ManagedConnection[] {
     return [...this.#admitted.values()].flatMap(([first]) => first ?? []);
   }
 
-  /** Adds revocations, ends what they forbid, and passes on those that came from a peer and are new. */
+  /**
+   * Adds revocations, ends whatever they forbid, and passes on the new revocations that came from a
+   * peer.
+   */
   #obey(signed: readonly Uint8Array[], from?: ManagedConnection): readonly RevocationOutcome[] {
     const { clock, log } = this.#environment;
     const outcomes = signed.map((each) => this.#revocations.add(each, clock.now()));
@@ -638,9 +648,9 @@ export class ConnectionManager {
 }
 
 /**
- * Dials with the timeout of the node's options.
+ * Dials with the timeout from the node's options.
  *
- * @throws as `Transport.dial` does.
+ * @throws the errors of `Transport.dial`.
  */
 async function dialWithTimeout(
   transport: Transport,

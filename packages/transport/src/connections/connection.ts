@@ -75,7 +75,7 @@ export class ManagedConnection implements LinkOwner {
   #liveness: Liveness | undefined;
   #isResponsive = true;
   #heardAt = 0;
-  /** Bytes that its open links have received. */
+  /** The number of bytes that its open links have received. */
   #bytesReceived = 0;
   #timer: Timer | undefined;
   #lingering: Timer | undefined;
@@ -151,7 +151,7 @@ export class ManagedConnection implements LinkOwner {
     return this.#environment.clock.monotonic() - this.#emptySince;
   }
 
-  /** Facts for services and diagnostics. */
+  /** The state of the connection, for services and diagnostics. */
   get info(): ConnectionInfo {
     const { peer, direction, address, isFromHere = false } = this.connection;
     const [roundTrip, peerClock] = [this.#roundTrip, this.#peerClock];
@@ -188,7 +188,10 @@ export class ManagedConnection implements LinkOwner {
     } else channel.abort();
   }
 
-  /** Opens a link of the newest version that the other end speaks. @throws as `Connection.open` does. */
+  /**
+   * Opens a link with the newest version that the other end speaks. @throws the errors of
+   * `Connection.open`.
+   */
   async open<Value, Reasons extends ReasonTable>(
     protocol: Protocol<Value, Reasons>,
     signal: AbortSignal,
@@ -273,7 +276,10 @@ export class ManagedConnection implements LinkOwner {
     this.#control?.send({ kind: "tickets", tickets });
   }
 
-  /** Passes revocations on. Resolves with the number that the peer obeys, 0 if it does not answer. */
+  /**
+   * Passes revocations on. Resolves with how many of them the peer enforces, or with 0 if it does
+   * not answer.
+   */
   async revoke(revocations: readonly Uint8Array[]): Promise<number> {
     let count = 0;
     for (let at = 0; at < revocations.length; at += revocationsAtOnce) {
@@ -584,7 +590,7 @@ export interface ConnectionEnvironment {
   readonly coordinates: CoordinateEstimator;
   /** Aborts when the network closes. */
   readonly signal: AbortSignal;
-  /** True if another peer can be admitted, for which an unused connection may end. */
+  /** True if another peer can be admitted. An unused connection may be closed to make room. */
   makeRoom(): boolean;
   /** The peer was admitted. */
   admitted(session: ManagedConnection): void;
@@ -609,9 +615,9 @@ export interface ConnectionEnvironment {
 }
 
 /**
- * Opens a channel of the newest version of a protocol that the other end speaks.
+ * Opens a channel with the newest version of a protocol that the other end speaks.
  *
- * @throws as `Connection.open` does.
+ * @throws the errors of `Connection.open`.
  */
 async function openNewest(
   connection: Connection,

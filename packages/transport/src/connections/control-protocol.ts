@@ -24,7 +24,7 @@ export type ControlMessage =
       readonly proof: Uint8Array;
       readonly tickets?: readonly string[] | undefined;
     }
-  /** The acceptor does so too. Both are admitted. */
+  /** The acceptor gives its own proof and shows its tickets. Both ends are then admitted. */
   | {
       readonly kind: "welcome";
       readonly proof: Uint8Array;
@@ -39,7 +39,10 @@ export type ControlMessage =
   /** The sender has timed out the connection, and keeps it only for links that are finishing their work. */
   | { readonly kind: "retire" }
   | { readonly kind: "ping"; readonly id: number }
-  /** `now`: the wall clock of the peer, milliseconds. `coordinate`: its network coordinate, if it has moved. */
+  /**
+   * `now` is the sender's wall clock in milliseconds. `coordinate` is its network coordinate, if
+   * that has moved.
+   */
   | {
       readonly kind: "pong";
       readonly id: number;
@@ -47,7 +50,10 @@ export type ControlMessage =
       readonly coordinate?: Uint8Array | undefined;
     };
 
-/** The control protocol: one link for each connection, opened by the dialler, for admission and pings. */
+/**
+ * The control protocol handles admission and pings. Each connection has one such link, which the
+ * dialler opens.
+ */
 export const ControlProtocol = defineProtocol<ControlMessage>("control", {
   version: 1,
   runOnLimitedConnection: true,

@@ -1,49 +1,64 @@
 import { type PeerId, seededRandom } from "@mosaik/primitives";
 
 /**
- * A position in a space whose distances are round-trip times: two nodes know from their coordinates how far
- * apart they are, without a connection. All in milliseconds but `error`.
+ * A position in a space whose distances are round-trip times. Two nodes can tell from their
+ * coordinates how far apart they are, without a connection. All fields except `error` are in
+ * milliseconds.
  */
 export interface NetworkCoordinate {
   readonly position: readonly number[];
-  /** The node's own part of every round trip, such as that of its access line. */
+  /** The node's own contribution to every round trip, such as the latency of its access line. */
   readonly height: number;
-  /** Correction for routes that do not fit into the space; half of it at each end. */
+  /** A correction for routes that do not fit into the space. Each end contributes half of it. */
   readonly adjustment: number;
   /** Expected relative error, from 0 to {@link errorMax}. */
   readonly error: number;
 }
 
 /**
- * Dimensions of the space. With more, nodes that measure few others take longer to find their place: with four, those
- * of one region seemed 25 ms apart after three minutes instead of 16.
+ * The number of dimensions of the space. With more dimensions, nodes that measure few peers take
+ * longer to find their position. With four, the nodes of one region seemed 25 ms apart after three
+ * minutes, instead of 16 ms.
  */
 const dimensions = 2;
-/** Error of a node that has measured nothing. */
+/** The error of a node that has measured nothing. */
 const errorMax = 1.5;
-/** Error up to which a coordinate is of use to others. */
+/** The largest error at which a coordinate is useful to other nodes. */
 const settledError = 0.5;
-/** Part of a difference by which one measurement moves the node, and the error. */
+/** The fraction of a difference by which one measurement changes the position and the error. */
 const sensitivity = 0.25;
-/** Shortest round trip, ms: a clock that reads the same twice would make relative errors infinite. */
+/**
+ * The shortest round trip, in milliseconds. Two equal clock readings would otherwise make relative
+ * errors infinite.
+ */
 const rttMinMs = 0.01;
-/** Smallest height, ms: two nodes never have the same coordinate. */
+/** The smallest height in milliseconds, so that two nodes are never at a distance of 0. */
 const heightMin = 0.01;
-/** Largest value of a coordinate, ms: no round trip on Earth takes as long. */
+/** The largest value in a coordinate, in milliseconds. No round trip on Earth takes as long. */
 const valueMax = 100_000;
-/** Distance from the origin at which the pull towards it is one millisecond: it stops a drift of the whole network. */
+/**
+ * The distance from the origin at which the pull towards the origin is one millisecond. This pull
+ * keeps the whole network from drifting.
+ */
 const gravityMs = 2_000;
-/** Measurements of one peer of which the shortest counts: the others waited for a busy processor. */
+/**
+ * The number of recent measurements of one peer. Only the shortest counts, because the others may
+ * have waited for a busy processor.
+ */
 const samplesMax = 4;
-/** Measurements over which the adjustment is the mean. */
+/** The number of measurements over which the adjustment is averaged. */
 const adjustmentsMax = 20;
 /**
- * Peers whose last measurement is remembered, and how many of these count again with each new one: a node measures few
- * peers at a time, which alone would allow several places.
+ * For how many peers the last measurement is remembered, and how many of those measurements are
+ * applied again with each new measurement. A node measures only a few peers at a time, and these
+ * alone would allow several positions.
  */
 const rememberedMax = 32;
 const repeatedMax = 4;
-/** Measurements after which one of a peer is forgotten: about ten minutes. */
+/**
+ * A peer's measurement is forgotten after this many further measurements, which is about ten
+ * minutes.
+ */
 const forgottenAfter = 2_000;
 /** Numbers in an encoded coordinate. */
 const numbers = dimensions + 3;
@@ -52,17 +67,18 @@ const numbers = dimensions + 3;
 const coordinateBytes: number = 4 * numbers;
 
 /**
- * The network coordinate of this node, moved by each measured round trip (Vivaldi, Dabek et al. 2004, with
- * height; adjustment after Lee et al. 2006; the shortest of the last samples after Ledlie et al. 2007).
+ * The network coordinate of this node, which each measured round trip moves. It uses Vivaldi with
+ * height (Dabek et al. 2004), the adjustment of Lee et al. 2006, and the shortest of the last
+ * samples as in Ledlie et al. 2007.
  *
  * Invariants:
  * 1. The same measurements in the same order give the same coordinate.
  * 2. A measurement moves the node by a quarter of the difference at a time, whatever a peer says.
  */
 export class CoordinateEstimator {
-  /** The coordinate now. */
+  /** The current coordinate. */
   current: NetworkCoordinate;
-  /** The coordinate, once it is of use to others. */
+  /** The coordinate, once it is accurate enough to be useful to other nodes. */
   settled: NetworkCoordinate | undefined;
   /** The last measurements, the newest last. */
   readonly #remembered = new Map<PeerId, Measurement>();
@@ -96,8 +112,8 @@ export class CoordinateEstimator {
   }
 
   /**
-   * True if estimates that others make from an earlier coordinate of this node, or without one, are notably
-   * wrong by now: by a fifth and a millisecond.
+   * True if the estimates that other nodes make from an earlier coordinate of this node, or without
+   * any coordinate, are now noticeably wrong. That means wrong by a fifth and by a millisecond.
    */
   isOutdated(earlier: NetworkCoordinate | undefined): boolean {
     const now = this.settled;
@@ -130,7 +146,10 @@ export class CoordinateEstimator {
   }
 }
 
-/** The last round trips to a peer, milliseconds, the shortest of them, and its coordinate at that time. */
+/**
+ * The last round trips to a peer in milliseconds, the shortest of them, and the peer's coordinate
+ * at that time.
+ */
 interface Measurement {
   readonly rttsMs: readonly number[];
   readonly rttMs: number;
@@ -138,14 +157,17 @@ interface Measurement {
   readonly number: number;
 }
 
-/** The estimated round-trip time between two nodes, milliseconds. */
+/** Estimates the round-trip time between two nodes, in milliseconds. */
 export function estimateRoundTripMs(one: NetworkCoordinate, other: NetworkCoordinate): number {
   const distance = distanceOf(one, other);
   const adjusted = distance + one.adjustment + other.adjustment;
   return adjusted > 0 ? adjusted : distance;
 }
 
-/** True if a peer that is `rttMs` away should be told that this node has moved, or is surer of its coordinate. */
+/**
+ * True if a peer that is `rttMs` away should be told that this node has moved, or that its
+ * coordinate has become more accurate.
+ */
 export function hasMoved(from: NetworkCoordinate, to: NetworkCoordinate, rttMs: number): boolean {
   const moved =
     lengthOf(to.position.map((value, at) => value - (from.position[at] ?? 0))) +
@@ -154,7 +176,7 @@ export function hasMoved(from: NetworkCoordinate, to: NetworkCoordinate, rttMs: 
   return moved > 0.05 + 0.02 * rttMs || Math.abs(to.error - from.error) > 0.1;
 }
 
-/** Encodes a coordinate: 32-bit floating-point numbers. */
+/** Encodes a coordinate as 32-bit floating-point numbers. */
 export function encodeCoordinate(coordinate: NetworkCoordinate): Uint8Array {
   const { position, height, adjustment, error } = coordinate;
   const view = new DataView(new ArrayBuffer(coordinateBytes));
@@ -164,7 +186,7 @@ export function encodeCoordinate(coordinate: NetworkCoordinate): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-/** Decodes a coordinate; `undefined` where the bytes are none. */
+/** Decodes a coordinate. Returns `undefined` if the bytes are not a valid coordinate. */
 export function decodeCoordinate(bytes: Uint8Array): NetworkCoordinate | undefined {
   if (bytes.byteLength !== coordinateBytes) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -188,7 +210,9 @@ function distanceOf(one: Place, other: Place): number {
   return lengthOf(apart) + one.height + other.height;
 }
 
-/** Moves a node away from another one by `push` ms, or towards it where negative. */
+/**
+ * Moves a node away from another node by `push` milliseconds, or towards it if `push` is negative.
+ */
 function pushedFrom(own: Place, other: Place, push: number): Place {
   const apart = own.position.map((value, at) => value - (other.position[at] ?? 0));
   const length = Math.max(lengthOf(apart), Number.EPSILON);

@@ -40,7 +40,10 @@ export class HalfOpen<Item> {
   }
 }
 
-/** The host of a multiaddr. For IPv6 its /64 network, since a host has as many addresses there as it likes. */
+/**
+ * Returns the host of a multiaddr. For IPv6 it returns the /64 network, because a host can use any
+ * number of addresses in it.
+ */
 export function hostOf(address: string): string {
   const [, kind = "", host = ""] = address.split("/");
   if (kind !== "ip6") return host;

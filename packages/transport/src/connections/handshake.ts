@@ -2,18 +2,20 @@ import { encodeId, equalBytes, type NetworkId, type PeerId, proveKey } from "@mo
 import type { ControlMessage } from "./control-protocol.ts";
 
 /**
- * The admission handshake: proves that both ends of a connection belong to the same network, before any
- * other message: `hello`, `challenge`, `proof`, `welcome`.
+ * The admission handshake, which proves that both ends of a connection belong to the same network
+ * before any other message is sent. Its messages are `hello`, `challenge`, `proof` and `welcome`.
  *
  * Invariants:
- * 1. A side admits the other only after a proof over both nonces, both authenticated peer ids, the
- *    network and the prover's role: a proof is good for one side of one connection only.
- * 2. The dialler proves first. So a stranger that connects to a node gets nothing that depends on the secret.
+ * 1. A side admits the other only after a proof that covers both nonces, both authenticated peer
+ *    ids, the network and the prover's role. So a proof is valid for only one side of one
+ *    connection.
+ * 2. The dialler proves first. So a stranger that connects to a node gets nothing that depends on
+ *    the secret.
  * 3. Any message out of order ends the handshake.
- * 4. Each side proves its first secret and accepts all of its own, so that a secret can be changed node by
- *    node.
+ * 4. Each side proves its first secret and accepts any of its secrets, so that a secret can be
+ *    rotated node by node.
  *
- * Without a secret the key is derived from empty bytes, and the proof only covers the network id.
+ * Without a secret, the key is derived from empty bytes, and the proof covers only the network id.
  */
 export class Handshake {
   readonly #init: HandshakeInit;
@@ -111,16 +113,22 @@ export interface HandshakeInit {
   readonly remote: PeerId;
   /** 32 fresh random bytes. */
   readonly nonce: Uint8Array;
-  /** Derived from the network's secrets: the first proves, all are accepted. */
+  /**
+   * The keys derived from the network's secrets. The first key makes the proof, and all keys are
+   * accepted.
+   */
   readonly keys: readonly [Uint8Array, ...Uint8Array[]];
   /** The tickets that this end shows. */
   readonly tickets: () => readonly string[];
 }
 
-/** The result of a message: a message to send, and the decision if there is one. */
+/** The result of handling a message: a message to send, and the decision if it has been made. */
 export interface HandshakeStep {
   readonly send?: ControlMessage;
-  /** Both ends know the secret: the tickets that the other one has shown. */
+  /**
+   * The tickets that the other end has shown. It is set once both ends are known to have the
+   * secret.
+   */
   readonly admitted?: readonly string[];
   readonly refuse?: "different-network" | "wrong-secret" | "protocol-violation";
 }

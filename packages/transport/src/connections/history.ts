@@ -25,7 +25,7 @@ const refusalsMax = 64;
 
 type Refusal = Infer<typeof RefusalsSection.value>[number];
 
-/** The diagnostics and metrics of connections: open, attempted and refused ones. */
+/** The diagnostics and metrics of open, attempted and refused connections. */
 export class ConnectionHistory {
   readonly #clock: Clock;
   readonly #diagnostics: Diagnostics;
@@ -126,7 +126,7 @@ export class ConnectionHistory {
     const refusal = { at: this.#clock.now(), peer, address, reason: name, ...more };
     this.#refusals = [...this.#refusals, refusal].slice(-refusalsMax);
     this.#meter.counter(transportMetrics.refused, name).add();
-    // Strangers cause these events: they must displace no others, and not fill the log.
+    // Strangers cause these events, so they must neither displace other events nor fill the log.
     if (!this.#refusalEvents.take(this.#clock.monotonic())) return;
     this.#diagnostics.emit("connection.refused", { peer, address, reason: name });
   }
@@ -159,7 +159,10 @@ function failed(error: unknown): Omit<DialAttempt, "at" | "tookMs"> {
   };
 }
 
-/** The number of targets and of attempts at each that are kept. The least recently dialled target is dropped. */
+/**
+ * How many targets are kept, and how many attempts for each target. The least recently dialled
+ * target is dropped.
+ */
 const targetsMax = 256;
 const attemptsMax = 8;
 

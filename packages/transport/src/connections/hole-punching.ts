@@ -20,7 +20,9 @@ import { replyOf } from "./reply.ts";
 type PunchMessage =
   /** The addresses at which the sender appears to others. The initiator sends its own first. */
   | { readonly kind: "addresses"; readonly addresses: readonly string[] }
-  /** The initiator dials when this arrives: the other end must dial at once. */
+  /**
+   * The initiator dials at the moment when this message arrives, so the receiver must dial at once.
+   */
   | { readonly kind: "dial" };
 
 /** The protocol by which two nodes behind NATs agree on a moment to dial each other. */
@@ -72,7 +74,10 @@ export class HolePunching implements Disposable {
     this.#serving[Symbol.dispose]();
   }
 
-  /** True for the address of a connection that was made by hole punching: others cannot dial it. */
+  /**
+   * True for the address of a connection that was made by hole punching. Other nodes cannot dial
+   * such an address.
+   */
   hasOpened(address: string): boolean {
     return [...this.#opened.values()].includes(address);
   }

@@ -18,7 +18,10 @@ const refusals: readonly (readonly [ErrorCode, ErrorDetail])[] = [
   ["OVERLOADED", "no-capacity"],
 ];
 
-/** The error that says most about why the last dials failed; `undefined` if none did. */
+/**
+ * Returns the most informative error among the last failed dials, or `undefined` if no dial has
+ * failed.
+ */
 export function dialFailure(
   dials: Readonly<Record<string, readonly DialAttempt[]>>,
 ): MosaikError | undefined {
@@ -37,7 +40,8 @@ export function dialFailure(
 /**
  * Waits until a node has joined its network.
  *
- * @throws MosaikError with the reason after `withinMs`; the reason of `signal` when it aborts.
+ * @throws a `MosaikError` that explains the failure after `withinMs`, or the reason of `signal` if
+ * it aborts.
  */
 export async function joinWithin(init: {
   readonly withinMs: number;

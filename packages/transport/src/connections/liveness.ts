@@ -1,15 +1,17 @@
 import { busyMs } from "../config.ts";
 
 /**
- * The liveness of a connection: decides when to send a ping, when the peer is silent for unusually long, and when it
- * counts as dead.
+ * Tracks the liveness of a connection. It decides when to send a ping, when the peer has been
+ * silent for unusually long, and when the peer counts as dead.
  *
  * Invariants:
- * 1. A peer counts as dead only after `silenceMaxMs` in which this process itself was running: a pause
- *    of our own (a stopped process, a long computation) shows as a late tick and restarts the timeout.
+ * 1. A peer counts as dead only after `silenceMaxMs` in which this process itself was running. A
+ *    pause of our own, such as a stopped process or a long computation, shows as a late tick and
+ *    restarts the timeout.
  * 2. At most one ping is outstanding.
- * 3. Nothing ends because a peer is silent: it may only be busy.
- * 4. The ends take turns, as one ping shows to both that the other is alive: who has answered one sends the next.
+ * 3. Nothing ends just because a peer is silent, since it may only be busy.
+ * 4. The ends take turns, because one ping shows both of them that the other is alive. The end that
+ *    has answered a ping sends the next ping.
  */
 export class Liveness {
   readonly #pingIntervalMs: number;

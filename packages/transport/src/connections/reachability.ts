@@ -66,14 +66,15 @@ export interface ReachabilityInit extends ReachabilityPorts {
 }
 
 /**
- * Finds out whether others can dial this node: it asks the first peers on other machines that it has connected to. A
- * node that one of them cannot reach, as it is behind a NAT or a firewall, becomes reachable through relays.
+ * Finds out whether other nodes can dial this node, by asking the first peers on other machines
+ * that it has connected to. If any of them cannot reach the node, because it is behind a NAT or a
+ * firewall, the node becomes reachable through relays.
  */
 export class Reachability implements ReachabilityWatch {
   readonly #init: ReachabilityInit;
   readonly #answers = new Map<PeerId, "asked" | "reached" | "relays" | "failed">();
   readonly #seenAt = new Map<PeerId, string>();
-  /** When the connection on which each peer was asked began. */
+  /** For each peer, the start time of the connection on which it was asked. */
   readonly #askedOn = new Map<PeerId, number>();
   readonly #dialling = new Set<PeerId>();
   readonly #holePunching: HolePunching;

@@ -1,6 +1,9 @@
 import type { Link } from "../protocol.ts";
 
-/** Sends the first message of a link and returns the first one of the other end. @throws if the link ends before. */
+/**
+ * Sends the first message on a link, and returns the first message from the other end. @throws if
+ * the link ends before that.
+ */
 export function replyOf<Message>(
   link: Link<Message>,
   question: Message,

@@ -10,7 +10,7 @@ export class RoundTrip {
     return this.#smoothedMs ?? 0;
   }
 
-  /** The time that an answer takes at most, in all likelihood. */
+  /** The longest time that an answer is likely to take. */
   get longestMs(): number {
     return this.ms + 4 * this.#variationMs;
   }
@@ -24,17 +24,20 @@ export class RoundTrip {
   }
 }
 
-/** The wall clock of a peer, measured by pings; exact to half a round trip. */
+/** The wall clock of a peer as measured by pings, accurate to half a round trip. */
 export class PeerClock {
   readonly #clock: Clock;
-  /** The peer's wall clock less our monotonic one, which no change of our wall clock affects. */
+  /**
+   * The peer's wall clock minus our monotonic clock, so that changes of our own wall clock do not
+   * affect it.
+   */
   #offsetMs: number | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** How far it is ahead of ours, milliseconds. */
+  /** How far the peer's clock is ahead of our clock, in milliseconds. */
   get aheadMs(): number | undefined {
     if (this.#offsetMs === undefined) return undefined;
     return this.#offsetMs - (this.#clock.now() - this.#clock.monotonic());

@@ -7,7 +7,10 @@ interface Counted {
 }
 
 interface Account {
-  /** The traffic of each open link before this connection: it may have migrated to it. */
+  /**
+   * The traffic that each open link had before it used this connection, because it may have
+   * migrated here.
+   */
   readonly open: Map<Counted, LinkTraffic>;
   bytesSent: number;
   bytesReceived: number;
@@ -17,14 +20,14 @@ interface Account {
 export class Traffic {
   readonly #accounts = new Map<string, Account>();
 
-  /** Begins to count a link. */
+  /** Starts counting a link. */
   opened(link: Counted): void {
     const account = this.#accounts.get(link.protocol) ?? { open: new Map(), ...none };
     this.#accounts.set(link.protocol, account);
     account.open.set(link, link.traffic);
   }
 
-  /** Stops to count a link, and keeps its sum. */
+  /** Stops counting a link, and keeps its totals. */
   closed(link: Counted): void {
     const account = this.#accounts.get(link.protocol);
     const before = account?.open.get(link);

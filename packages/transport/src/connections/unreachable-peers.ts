@@ -3,12 +3,15 @@ import { unreachableReportMs } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import { failedDials } from "../failed-dials.ts";
 
-/** The peers of the catalog that do not answer at their addresses. Reports one at a time: it stands for the others. */
+/**
+ * Tracks the peers in the catalog that do not answer at their addresses. It reports one peer at a
+ * time, as an example for the others.
+ */
 export class UnreachablePeers {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #diagnostics: Diagnostics;
-  /** The times of the first failures since the peer was connected, monotonic milliseconds. */
+  /** For each peer, the monotonic time of the first failure since it was last connected. */
   readonly #since = new Map<PeerId, number>();
   #reported: { readonly peer: PeerId; readonly problem: Disposable } | undefined;
 

@@ -21,9 +21,9 @@ export function proofOf(key: Uint8Array, challenge: Challenge): Uint8Array {
   return proveKey(key, 1, challenge);
 }
 
-/** The rules by which a node lets clients read its diagnostics, apart from operators. */
+/** The rules by which a node lets clients other than operators read its diagnostics. */
 export interface AccessRules {
-  /** Without it, no client can enter with a read key. */
+  /** The read key. Without it, no client can get access with a read key. */
   readonly readKey: Uint8Array | undefined;
   /** True if clients on this machine may read without a key. */
   readonly loopback: boolean;
@@ -36,7 +36,10 @@ export interface AccessRules {
  */
 export type Entrance = "same-user" | "read-key" | "same-machine";
 
-/** The entrance that is open to a client, if any. `localKey` is the key of this machine's user. */
+/**
+ * Returns the way in which a client may get access, if any. `localKey` is the key of this machine's
+ * user.
+ */
 export function entranceOf(
   rules: AccessRules,
   client: {

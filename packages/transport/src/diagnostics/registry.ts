@@ -75,7 +75,10 @@ export class DiagnosticsRegistry implements Diagnostics {
     this.#log = init.log;
   }
 
-  /** The same registry for one part of the node: the events it emits are also lines of its log. */
+  /**
+   * Returns a view of the registry for one part of the node, whose events are also written to its
+   * log.
+   */
   scope(log: Logger): DiagnosticsScope {
     return new DiagnosticsScope(this, log);
   }
@@ -135,7 +138,10 @@ export class DiagnosticsRegistry implements Diagnostics {
     return this.#sections.get(name)?.section.isContent === true;
   }
 
-  /** The grant that lets a peer other than an operator ask a section of content this query, if there is such a grant. */
+  /**
+   * Returns the grant that lets a peer other than an operator send this query to a section with
+   * application data, if there is such a grant.
+   */
   grantFor(name: string, query: unknown): Grant | undefined {
     const registered = this.#sections.get(name);
     if (registered?.grantOf === undefined) return undefined;
@@ -156,7 +162,7 @@ export class DiagnosticsRegistry implements Diagnostics {
     return Math.max(0, (limit?.freshUntilMs ?? 0) - this.#clock.monotonic());
   }
 
-  /** Reads a section: its value now, or of a moment ago. */
+  /** Reads a section. The value may have been computed a moment ago. */
   read(name: string, version: number, query: unknown): SectionResponse {
     const registered = this.#sections.get(name);
     if (registered?.section.version !== version) return unknownName("section", name, version);
@@ -206,7 +212,9 @@ export class DiagnosticsRegistry implements Diagnostics {
   }
 }
 
-/** The diagnostics of a node as one of its parts has them: see {@link DiagnosticsRegistry.scope}. */
+/**
+ * The diagnostics of a node, as one of its parts sees them. See {@link DiagnosticsRegistry.scope}.
+ */
 export class DiagnosticsScope implements Diagnostics {
   readonly registry: DiagnosticsRegistry;
   readonly #log: Logger;
@@ -242,7 +250,7 @@ export class DiagnosticsScope implements Diagnostics {
   }
 }
 
-/** Adds the section and the action of a log's namespaces, where the log has any. */
+/** Adds the section and the action for a logger's namespaces, if the logger has namespaces. */
 export function addLogDiagnostics(registry: Diagnostics, log: Logger): void {
   if (!isSwitchable(log)) return;
   registry.addSection(LogsSection, () => ({ namespaces: log.namespaces }));
@@ -256,7 +264,10 @@ function isSwitchable(log: Logger): log is SwitchableLogger {
   return "namespaces" in log;
 }
 
-/** Creates a meter whose numbers are a section; it passes them on to another meter, if given. */
+/**
+ * Creates a meter whose numbers are shown in a section. It also passes them on to `other`, if that
+ * is given.
+ */
 export function createNodeMeter(diagnostics: Diagnostics, other: Meter | undefined): Meter {
   const meter = new InMemoryMeter();
   diagnostics.addSection(MetricsSection, () =>
@@ -311,7 +322,10 @@ export class EventRing {
     return added;
   }
 
-  /** The oldest events after a number, at most `countMax`, and how many before them were dropped. */
+  /**
+   * Returns at most `countMax` of the oldest events after a sequence number, and how many events
+   * before them were dropped.
+   */
   after(
     sequence: number,
     countMax: number,
@@ -325,8 +339,8 @@ export class EventRing {
 }
 
 /**
- * A limit on how often a value is computed: it stays good for a while, longer the more expensive it
- * was, so that all computations together take at most a share of the time.
+ * Limits how often a value is computed. The more expensive a value was, the longer it stays fresh,
+ * so that all computations together take at most a share of the time.
  */
 export class RefreshLimit {
   readonly #freshMs: number;
@@ -334,7 +348,7 @@ export class RefreshLimit {
   #freshUntil = Number.NEGATIVE_INFINITY;
 
   constructor(init: {
-    /** A value stays good for at least this long. */
+    /** A value stays fresh for at least this long. */
     readonly freshMs: number;
     /** The largest share of the time that computing it may take. */
     readonly shareMax: number;
@@ -343,12 +357,12 @@ export class RefreshLimit {
     this.#shareMax = init.shareMax;
   }
 
-  /** True where the value may be computed again. */
+  /** True if the value may be computed again. */
   isDue(nowMs: number): boolean {
     return nowMs >= this.#freshUntil;
   }
 
-  /** The time until which the last value is good. */
+  /** The time until which the last value is fresh. */
   get freshUntilMs(): number {
     return this.#freshUntil;
   }

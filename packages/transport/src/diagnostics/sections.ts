@@ -21,7 +21,7 @@ export const NodeSection = defineSection("node", {
     packages: v.record(text, text),
     /** The runtime: `Node.js/24`, or the user agent of a browser. */
     runtime: text,
-    /** The node's wall clock at the answer and at its start, milliseconds. */
+    /** The node's wall clock now and when it started, in milliseconds since 1970. */
     now: v.number(),
     startedAt: v.number(),
   }),
@@ -47,13 +47,16 @@ export const ConnectionsSection = defineSection("connections", {
       address: text,
       /** Direct, through a relay, or direct by WebRTC. */
       path: v.picklist(["direct", "relay", "webrtc"]),
-      /** Smoothed round-trip time, milliseconds. */
+      /** The smoothed round-trip time, in milliseconds. */
       rttMs: v.number(),
-      /** How far the peer's clock is ahead of the node's, milliseconds; absent before it was measured. */
+      /**
+       * How far the peer's clock is ahead of the node's clock, in milliseconds. It is absent until
+       * it has been measured.
+       */
       clockAheadMs: v.optional(v.number()),
-      /** The time of its admission, wall-clock milliseconds of the node. */
+      /** When the peer was admitted by the node's clock, in milliseconds since 1970. */
       since: v.number(),
-      /** By protocol. */
+      /** The traffic by protocol. */
       protocols: v.record(text, v.object(traffic)),
     }),
   ),
@@ -61,7 +64,7 @@ export const ConnectionsSection = defineSection("connections", {
 
 /** One attempt to connect. */
 const attempt = v.object({
-  /** Wall-clock milliseconds of the node. */
+  /** The time of the attempt by the node's clock, in milliseconds since 1970. */
   at: v.number(),
   tookMs: v.number(),
   /** True if the peer was connected and admitted. */
@@ -112,7 +115,10 @@ export const LogNamespacesAction = defineAction("logs.switch", {
 export const ReachabilitySection = defineSection("reachability", {
   version: 1,
   value: v.object({
-    /** `hidden`: at least one peer cannot dial it, as behind a NAT. `unknown`: no peer of another machine was asked. */
+    /**
+     * `hidden` means that at least one peer cannot dial the node, for example because of a NAT.
+     * `unknown` means that no peer on another machine has been asked.
+     */
     state: v.picklist(["unknown", "direct", "hidden"]),
     /** True if the node has a reservation at a relay, through which all peers can reach it. */
     viaRelays: v.boolean(),

@@ -6,14 +6,17 @@ import { difference, type Plain } from "./delta.ts";
 import type { DiagnosticsRegistry, DiagnosticsResponse } from "./registry.ts";
 import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
 
-/** A request that is not done: a followed section, followed events, or an answer that is due later. */
+/**
+ * An unfinished request, which is a followed section, followed events, or an answer that is due
+ * later.
+ */
 interface OpenRequest {
   timer: Timer | undefined;
   queued: Disposable | undefined;
   listening: Disposable | undefined;
   /** Called when the link has room again. */
   resume: () => void;
-  /** The section that it follows, if it does. */
+  /** The section that the request follows, if any. */
   followed?: SectionRequest;
 }
 
@@ -73,7 +76,8 @@ export class DiagnosticsServer {
     this.#nonce = random.bytes(32);
     const { requestsPerSecond: perSecond, requestsBurst: burst } = diagnosticsLimits;
     this.#requestLimit = new TokenBucket({ perSecond, burst, nowMs: clock.monotonic() });
-    // A node that looks into itself is only late where the whole process is.
+    // A node that inspects itself needs no timeout, because it is late only if the whole process is
+    // late.
     if (link.peer !== this.#context.peer) {
       const { credentialsTimeoutMs } = diagnosticsLimits;
       this.#deadline = clock.after(credentialsTimeoutMs, () => link.close("timeout"));
@@ -367,7 +371,9 @@ export class RequestQueue {
     });
   }
 
-  /** Does the work now where nothing else waits and the budget allows it, else in its turn. */
+  /**
+   * Does the work now if nothing else is waiting and the budget allows it, and otherwise queues it.
+   */
   add(work: () => void): Disposable {
     const turn = (): void => work();
     if (this.#waiting.size === 0 && this.#waitMs() === 0) this.#do(turn);

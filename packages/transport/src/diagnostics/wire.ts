@@ -79,7 +79,7 @@ const schema = v.variant("kind", [
 /** A message of {@link DiagnosticsProtocol}. */
 export type DiagnosticsMessage = v.InferOutput<typeof schema>;
 
-/** The close reasons of the protocol, beside the common ones. */
+/** The close reasons of this protocol, in addition to the common reasons. */
 const reasons = { refused: 100 } as const;
 
 /** The diagnostics protocol: the client opens the link. */

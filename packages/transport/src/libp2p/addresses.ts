@@ -114,7 +114,7 @@ export interface Circuit {
   /** The relay's id in libp2p's format, and its address. */
   readonly relay: string;
   readonly base: string;
-  /** True where both ends connect by WebRTC, and the relay is used for signalling only. */
+  /** True if both ends connect by WebRTC, and use the relay only for signalling. */
   readonly webrtc: boolean;
   /** The id of the peer behind the relay, in libp2p's format. */
   readonly peer: string;

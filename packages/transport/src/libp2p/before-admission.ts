@@ -5,7 +5,10 @@ import { privateFields } from "./private-fields.ts";
 /** Fields of libp2p's connection that its types do not show. */
 interface ConnectionFields {
   readonly muxer: {
-    /** Returns true if the data are needed no more. Everything that the connection receives must pass through it. */
+    /**
+     * Returns true if the data is no longer needed. Everything that the connection receives must
+     * pass through it.
+     */
     onData(data: { readonly byteLength: number }): unknown;
     addEventListener(type: "stream", listener: (event: CustomEvent<Stream>) => void): void;
     removeEventListener(type: "stream", listener: (event: CustomEvent<Stream>) => void): void;
@@ -15,12 +18,15 @@ interface ConnectionFields {
 }
 
 /**
- * Limits what a peer can do on a new connection until it is admitted. Returns the function that ends the limits.
+ * Limits what a peer can do on a new connection until it is admitted. Returns a function that lifts
+ * the limits.
  *
- * - A peer that has connected to this node can open channels of the `open` protocols. To any other it gets the same
- *   answer, whether this node speaks it or not.
- * - The channels of a peer that this node has dialled wait without an answer: it may have admitted this node first.
- * - It can open and send no more than a handshake needs. So thousands of connections take little memory.
+ * - A peer that has connected to this node can open channels of the `open` protocols. For any other
+ *   protocol it gets the same answer, whether or not this node speaks that protocol.
+ * - If this node has dialled the peer, the peer's channels wait without an answer, because the peer
+ *   may have admitted this node first.
+ * - The peer can open and send no more than a handshake needs, so thousands of connections take
+ *   little memory.
  *
  * @throws `INCOMPATIBLE` if the connection lacks a field that the limits are patched into.
  */

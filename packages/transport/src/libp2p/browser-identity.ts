@@ -92,7 +92,10 @@ export async function browserIdentity(
   }
 }
 
-/** Milliseconds to wait for the lock: after a reload, the former page still has it for a moment. */
+/**
+ * How long to wait for the lock, in milliseconds. After a reload, the previous page still holds it
+ * for a moment.
+ */
 const lockTimeoutMs = 500;
 const retryMs = 50;
 
@@ -103,7 +106,10 @@ const held = (secretKey: Uint8Array, kept: boolean, release: () => void): Browse
 
 const randomKey = (): Uint8Array => crypto.getRandomValues(new Uint8Array(32));
 
-/** Acquires a lock of the origin. Returns its release; `undefined` where another page has the lock. */
+/**
+ * Acquires a lock of the origin, and returns a function that releases it. Returns `undefined` if
+ * another page holds the lock.
+ */
 async function hold(name: string): Promise<(() => void) | undefined> {
   const endsAt = clock.monotonic() + lockTimeoutMs;
   for (;;) {

@@ -15,7 +15,10 @@ export const browserPlatform: Platform = {
   onExit,
 };
 
-/** A page that the browser keeps to return to is not exiting. Workers have no such event. */
+/**
+ * A page that the browser keeps in its back/forward cache is not exiting. Workers have no such
+ * event.
+ */
 function onExit(exiting: () => void): Disposable {
   const hide = (event: Event & { readonly persisted?: boolean }): void => {
     if (event.persisted !== true) exiting();
@@ -25,8 +28,8 @@ function onExit(exiting: () => void): Disposable {
 }
 
 /**
- * Refuses local addresses until a seed was one, so that peers cannot make a page scan the network of its
- * user.
+ * Refuses local addresses unless a seed has a local address, so that peers cannot make a page scan
+ * its user's network.
  */
 function reach(): AddressFilter {
   let isLocalNetwork = false;

@@ -40,14 +40,17 @@ export interface CircuitsInit {
   readonly makeWebRtc: WebRtcTransports["signalled"] | undefined;
 }
 
-/** The client side of relays: connections to other peers through them, and own reservations. */
+/**
+ * The client side of relays. It connects to other peers through relays, and holds this node's
+ * reservations.
+ */
 export class Circuits {
   readonly #init: CircuitsInit;
   readonly #transport: Transport;
   readonly #webrtc: Transport | undefined;
   readonly #asked = new WeakSet<LibConnection>();
   readonly #upgradable = new WeakSet<LibConnection>();
-  /** The reservations by relay. A listener without addresses has none now. */
+  /** The reservations by relay. A listener without addresses currently has no reservation. */
   readonly #places = new Map<string, Listener>();
 
   constructor(init: CircuitsInit) {
@@ -164,7 +167,10 @@ export class Circuits {
     return other !== undefined && `${this.#init.node.libp2p.peerId}` > `${other.remotePeer}`;
   }
 
-  /** Waits for the connection that the other end dials; without one, the relayed connection is used. */
+  /**
+   * Waits for the connection that the other end dials. If it does not come, the relayed connection
+   * is used.
+   */
   async #awaitSimultaneousDial(
     relayed: LibConnection,
     signal: AbortSignal,

@@ -51,8 +51,9 @@ function wrap(secured: SecuredConnection): SecuredConnection {
 }
 
 /**
- * Replaces the `send` of a stream by one that collects bytes until the end of the turn or up to a limit.
- * Window updates wait longer. Bytes for which the stream has no room wait here, not in its own buffer.
+ * Replaces the `send` method of a stream with a method that collects bytes until the end of the
+ * turn, or up to a limit. Window updates wait longer. If the stream has no room, bytes wait here
+ * and not in the stream's own buffer.
  */
 export function coalesceWrites(stream: MessageStream): void {
   const send = stream.send.bind(stream);
@@ -94,9 +95,10 @@ const headerBytes = 12;
 const kindAndFlags = 0x00_01_00_00; // version 0, a window update, no flags
 
 /**
- * Window updates that wait for other data. Yamux sends one after every frame: a write, a record and a
- * wake-up at the other end for twelve bytes. Here they are summed up until other data is sent, or until
- * they are large enough. The sender has a window of at least 256 KiB, and does not need them earlier.
+ * Window updates that wait for other data. Yamux sends an update after every frame, which costs a
+ * write, a record and a wake-up at the other end for just twelve bytes. Here the updates are summed
+ * until other data is sent, or until they are large enough. The sender has a window of at least 256
+ * KiB, and does not need them earlier.
  */
 export class WindowUpdates {
   /** Bytes by stream. */
@@ -135,8 +137,8 @@ function encode(stream: number, bytes: number): Uint8Array {
 }
 
 /**
- * A queue of bytes to write, taken out in few pieces: small buffers are joined, large ones are not
- * copied.
+ * A queue of bytes to write, which hands them out in few pieces. Small buffers are joined, and
+ * large buffers are not copied.
  */
 export class WriteQueue {
   #buffers: Uint8Array[] = [];
@@ -155,7 +157,10 @@ export class WriteQueue {
     this.#byteLength += bytes.byteLength;
   }
 
-  /** Removes and returns the next piece, at most `pieceBytesMax`; `undefined` where the queue is empty. */
+  /**
+   * Removes and returns the next piece of at most `pieceBytesMax` bytes. Returns `undefined` if the
+   * queue is empty.
+   */
   take(): Uint8Array | undefined {
     const first = this.#buffers[this.#next];
     if (first === undefined) return undefined;

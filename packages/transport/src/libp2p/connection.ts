@@ -136,7 +136,9 @@ export class Libp2pConnection implements Connection {
     this.#closed();
   }
 
-  /** Ends all channels first: the other end confirms each one when it has received everything. */
+  /**
+   * Ends all channels first. The other end confirms each channel when it has received everything.
+   */
   async #closeInOrder(): Promise<void> {
     if (this.#over) return;
     const cut = this.#init.clock.after(connectionCloseTimeoutMs, () => this.abort());
@@ -173,7 +175,7 @@ export class Libp2pConnection implements Connection {
   }
 }
 
-/** A stream without events and lists of buffers for each part that arrives or is sent. */
+/** A stream that can be read and written without an event and a list of buffers for each chunk. */
 export interface DirectStream {
   /**
    * Sends bytes if that is possible immediately, and otherwise returns `false`. `sent` is called

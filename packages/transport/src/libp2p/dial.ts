@@ -12,7 +12,9 @@ export interface DialFirstOptions<Won> {
   readonly clock: Clock;
   /** Dials one address, until the signal aborts. */
   readonly attempt: (address: string, signal: AbortSignal) => Promise<Won>;
-  /** Called with connections that came after another one had won, or after the abort. */
+  /**
+   * Called with connections that were established after another dial had won, or after the abort.
+   */
   readonly discard: (late: Won) => void;
 }
 
@@ -214,10 +216,11 @@ function textOf(error: unknown): string {
 }
 
 /**
- * The routes to a target, in the order in which they are tried: direct addresses, then one route for
- * each relay, by WebRTC if possible, with all addresses of that relay.
+ * Returns the routes to a target, in the order in which they are tried. Direct addresses come
+ * first. Then comes one route for each relay, by WebRTC if possible, with all addresses of that
+ * relay.
  *
- * @throws `INVALID_CONFIG` where no address is of a known form.
+ * @throws `INVALID_CONFIG` if no address has a known form.
  */
 export function routesTo(target: DialTarget): ReadonlyMap<string, readonly string[]> {
   const direct = new Map<string, readonly string[]>();
@@ -237,7 +240,10 @@ export function routesTo(target: DialTarget): ReadonlyMap<string, readonly strin
   return new Map([...direct, ...relayed]);
 }
 
-/** A target's addresses with the id of the peer that must answer. Invalid ones are ignored. */
+/**
+ * Returns a target's addresses with the id of the peer that must answer. Invalid addresses are
+ * ignored.
+ */
 function dialable(target: DialTarget): string[] {
   const tail = target.peer === undefined ? "" : `/p2p/${toLibPeer(target.peer)}`;
   const addresses = new Set<string>();

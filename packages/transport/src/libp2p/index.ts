@@ -43,7 +43,8 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
     const { listen } = settings;
     const isThisMachineOnly =
       listen.length > 0 ? listen.every(isLocalAddress) : !isProtected && options.mdns === undefined;
-    // One after the other: Deno fails to load modules of Node that two imports need at the same time.
+    // Import these in sequence, because Deno fails to load a Node.js module that two concurrent
+    // imports need.
     const { createLibp2pTransport } = await import("./transport.ts");
     const { nodePlatform } = await import("./node-platform.ts");
     return createLibp2pTransport({ ...settings, isThisMachineOnly }, context, nodePlatform);

@@ -15,7 +15,7 @@ import { lanAddressesMax, lanQueryBackoff } from "./options.ts";
 /** Options of {@link LanDiscovery}. */
 export interface LanDiscoveryInit {
   readonly network: NetworkId;
-  /** Only uses the loopback interface, and takes no answers from other machines. */
+  /** If true, only the loopback interface is used, and answers from other machines are ignored. */
   readonly isThisMachineOnly: boolean;
   /** The addresses of this node, with its id. */
   readonly addresses: () => readonly string[];
@@ -39,7 +39,8 @@ export class LanDiscovery {
     this.#service = serviceTag(init.network);
     // A single digit is a switch: "1" means true.
     const port = Number(/^\d{2,}$/.exec(process.env["MOSAIK_MDNS"] ?? "")?.[0]) || 5353;
-    // bound to no address: one that is bound to the loopback address gets no multicast
+    // Bind to no specific address, because a socket that is bound to the loopback address receives
+    // no multicast.
     const place = init.isThisMachineOnly ? { interface: "127.0.0.1", bind: "0.0.0.0" } : {};
     this.#socket = multicastDns({ port, ...place });
     this.#socket.on("query", ({ questions = [] }) => {
@@ -58,7 +59,10 @@ export class LanDiscovery {
     await new Promise<void>((resolve) => this.#socket.destroy(resolve));
   }
 
-  /** Asks now, and again after growing pauses: packets get lost, and networks join. */
+  /**
+   * Queries now, and again at growing intervals, because packets get lost and networks get
+   * connected.
+   */
   #query(): void {
     this.#socket.query([{ name: this.#service, type: "PTR" }]);
     const delayMs = backoffMs(lanQueryBackoff, ++this.#queries, this.#init.random);
@@ -87,7 +91,8 @@ export class LanDiscovery {
       const text = [record.data].flat().join("");
       return text.startsWith(prefix) ? [text.slice(prefix.length)] : [];
     });
-    // Only its own: otherwise anyone in the LAN could have all nodes dial any address of others.
+    // Accept only the sender's own addresses. Otherwise anyone on the LAN could make all nodes dial
+    // arbitrary addresses.
     const own = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
     const isFromHere = own.some((one) => one.address === address);
     const usable = addresses.filter(
@@ -99,7 +104,7 @@ export class LanDiscovery {
 
 const prefix = "dnsaddr="; // as other programs of libp2p do
 
-/** The DNS name of a network for multicast: nodes of other networks do not answer. */
+/** The mDNS service name of a network. Nodes of other networks do not answer to it. */
 function serviceTag(network: NetworkId): string {
   return `_mosaik-${network.slice(0, 32)}._udp.local`;
 }

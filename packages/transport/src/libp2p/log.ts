@@ -104,7 +104,9 @@ function writer(
   };
 }
 
-/** Checks names, which become regular expressions: only names with a few stars are allowed. */
+/**
+ * Checks the names, which become regular expressions. Only names with a few wildcards are allowed.
+ */
 function checkNamespaces(namespaces: string): void {
   const isFine = namespaces
     .split(",")

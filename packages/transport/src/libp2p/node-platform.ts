@@ -25,7 +25,8 @@ const socketTcp = tcp({ inboundSocketInactivityTimeout: 0, outboundSocketInactiv
 /** The platform of Node: TCP and WebSockets, TLS 1.3 and noise, multicast DNS. */
 export const nodePlatform: Platform = {
   onExit: () => {
-    // Programs close their nodes. Until then the process runs, also while a node that only dials has no connection.
+    // Keep the process alive until the node is closed, even while a node that only dials has no
+    // connection.
     const running = setInterval(() => {}, 2 ** 31 - 1);
     return { [Symbol.dispose]: () => clearInterval(running) };
   },

@@ -28,9 +28,9 @@ import type { Relay, RelayInit } from "./relay.ts";
 /** A libp2p node, as far as it is used here. */
 export interface LibNode {
   readonly libp2p: Libp2p;
-  /** Makes a new connection to an address, whether or not there is one. */
+  /** Makes a new connection to an address, even if a connection exists already. */
   dial(address: string, signal: AbortSignal, from?: DialOrigin): Promise<Connection>;
-  /** The addresses listened on, ports and interfaces resolved. */
+  /** The listening addresses, with their ports and interfaces resolved. */
   listening(): readonly string[];
   /** The components of libp2p. */
   readonly components: LibComponents;
@@ -144,8 +144,8 @@ function muxerLimits(settings: Libp2pSettings): MuxerLimits {
 }
 
 /**
- * A connection gater: limits connections and unfinished handshakes, and accepts Ed25519 keys only. All
- * addresses are allowed, private and loopback ones too.
+ * Creates a connection gater that limits connections and unfinished handshakes, and accepts only
+ * Ed25519 keys. It allows all addresses, including private and loopback addresses.
  */
 function admission(
   settings: Libp2pSettings,
@@ -179,19 +179,23 @@ function admission(
 /** The parts of libp2p that depend on the platform: Node or a browser. */
 export interface Platform {
   transports(settings: Libp2pSettings, log: Logger): Promise<NonNullable<Libp2pInit["transports"]>>;
-  /** The preferred one first. */
+  /** The encrypters, in order of preference. */
   encrypters(): NonNullable<Libp2pInit["connectionEncrypters"]>;
   /** Yamux. */
   muxer(limits: MuxerLimits): NonNullable<Libp2pInit["streamMuxers"]>[number];
-  /** Discovers nodes on the LAN, until it is closed. Absent where that is impossible. */
+  /**
+   * Discovers nodes on the LAN, until it is closed. It is absent on platforms that cannot do that.
+   */
   discovery?(init: LanDiscoveryInit): Promise<{ close(): Promise<void> }>;
-  /** Creates the relay server. Absent where a node cannot listen. */
+  /** Creates the relay server. It is absent on platforms that cannot listen. */
   readonly createRelay?: (init: RelayInit) => Promise<Relay>;
-  /** Watches whether others can dial this node. Absent where a node cannot listen. */
+  /** Watches whether others can dial this node. It is absent on platforms that cannot listen. */
   watchReachability?(init: ReachabilityInit): Promise<ReachabilityWatch>;
-  /** The local port of an outbound connection, if further ones can be dialled from it. */
+  /**
+   * The local port of an outbound connection, if further connections can be dialled from that port.
+   */
   localPort?(connection: Connection): number | undefined;
-  /** Resolves DNS names. Absent where only a dial can. */
+  /** Resolves DNS names. It is absent on platforms that resolve names only as part of a dial. */
   readonly names?: AddressNames;
   /** Creates the filter for addresses of one transport. */
   reach(): AddressFilter;

@@ -141,7 +141,7 @@ export interface Libp2pSettings
 /** Validated limits of a relay. */
 export interface RelaySettings {
   readonly reservationsMax: number;
-  /** Relayed connections of one node, in each direction. */
+  /** The maximum number of relayed connections of one node, in each direction. */
   readonly circuitsPerPeerMax: number;
   /** The limits of each relayed connection, if any. */
   readonly perCircuit: { readonly bytes: number; readonly durationMs: number } | undefined;
@@ -247,10 +247,10 @@ export const relayOnDemand: RelaySettings = {
   bytesPerHourMax: 4 * 1024 ** 3,
 };
 
-/** The time for which `bytesPerHourMax` holds, milliseconds. */
+/** The period to which `bytesPerHourMax` applies, in milliseconds. */
 export const relayPeriodMs = 3_600_000;
 
-/** The longest timer, milliseconds: longer ones fire at once. */
+/** The longest delay of a timer, in milliseconds. Timers with longer delays fire at once. */
 const timerMaxMs = 2 ** 31 - 1;
 
 function limit(name: string, value: number): number {
@@ -258,46 +258,53 @@ function limit(name: string, value: number): number {
   throw new RangeError(`${name} must be a positive integer, got ${value}`);
 }
 
-/** Channels of one connection at once, each way. */
+/** The default limit of concurrent channels on one connection, in each direction. */
 export const channelsMaxDefault = 1024;
 
 /**
- * Channels that a peer can open before it is admitted, and bytes that it can send: a handshake takes one channel, and
- * less than 80 KiB with all tickets.
+ * How many channels a peer can open before it is admitted, and how many bytes it can send. A
+ * handshake takes one channel, and less than 80 KiB with all tickets.
  */
 export const channelsBeforeAdmissionMax = 16;
 export const receivedBeforeAdmissionMax: number = 128 * 1024;
 
-/** Timeout of the TLS handshake, milliseconds. Slow networks need a second. */
+/** The timeout of the TLS handshake, in milliseconds. Slow networks need a second. */
 export const handshakeTimeoutMs = 5_000;
 
-/** Timeout of a dial to one address, milliseconds. */
+/** The timeout of a dial to one address, in milliseconds. */
 export const dialAddressTimeoutMs = 5_000;
 
-/** Delay before the next address is dialled as well, milliseconds (RFC 8305, section 8). */
+/** The delay before the next address is dialled as well, in milliseconds (RFC 8305, section 8). */
 export const dialStaggerMs = 250;
 
 /** The number of addresses of a peer that are dialled. */
 export const dialAddressesMax = 16;
 
-/** Time for the other end to confirm the end of a channel, milliseconds; then it is aborted. */
+/**
+ * How long the other end has to confirm the end of a channel before the channel is aborted, in
+ * milliseconds.
+ */
 export const channelEndTimeoutMs = 5_000;
 
-/** Time to close a connection and its channels, milliseconds; then it is aborted. */
+/**
+ * How long a connection and its channels may take to close before they are aborted, in
+ * milliseconds.
+ */
 export const connectionCloseTimeoutMs = 1_000;
 
-/** Interval at which the addresses of the machine are read again, milliseconds. */
+/** How often the addresses of the machine are read again, in milliseconds. */
 export const addressRefreshMs = 30_000;
 
 /**
- * Small writes are joined to pieces of at most this many bytes: below four TLS records and below
- * one message of noise, which holds 65,519.
+ * Small writes are joined into pieces of at most this many bytes. That is less than four TLS
+ * records, and less than one Noise message, which holds 65,519 bytes.
  */
 export const joinedBytesMax = 65_000;
 
 /**
- * Window updates for at most this many bytes of a stream, and of this many streams, wait until
- * something else is written. A quarter of the smallest window: the sender never gets near its end.
+ * Window updates for at most this many bytes per stream, and for at most this many streams, wait
+ * until something else is written. This is a quarter of the smallest window, so the sender never
+ * comes close to using up its window.
  */
 export const heldWindowBytesMax: number = 64 * 1024;
 export const heldWindowsMax = 64;
@@ -309,18 +316,20 @@ export const heldWindowsMax = 64;
  */
 export const pieceBytesMax = 256 * 1024;
 
-/** A larger WebSocket message ends the connection. A node sends less than 400 KiB in one. */
+/**
+ * A larger WebSocket message ends the connection. A node sends less than 400 KiB in one message.
+ */
 export const webSocketMessageBytesMax = 1024 * 1024;
 
 /**
- * Bytes that a channel without a listener may receive; one with more is aborted. A peer that respects
- * the window of yamux (256 KiB at first) never reaches it.
+ * A channel without a listener is aborted if it receives more than this many bytes. A peer that
+ * respects the yamux window, which starts at 256 KiB, never reaches the limit.
  */
 export const readBufferBytesMax = 1024 * 1024;
 
 /**
- * Bytes that may wait in a channel whose user ignores `full`; one with more is aborted, as it would fill
- * the memory. Far above the largest write of a link.
+ * A channel whose user ignores `full` is aborted if more than this many bytes wait in it, because
+ * it would fill the memory. The limit is far above the largest write of a link.
  */
 export const writeBufferBytesMax = 64 * 1024 * 1024;
 
@@ -332,16 +341,21 @@ export const lanQueryBackoff = {
   jitter: 0.2,
 } as const;
 
-/** Addresses of a node in an answer by multicast DNS, which must fit into a packet. */
+/** How many addresses of a node are listed in an mDNS answer, which must fit into a packet. */
 export const lanAddressesMax = 8;
 
-/** The number of relays with a reservation. One is not enough: it may stop. */
+/**
+ * At how many relays a node keeps a reservation. A single relay is not enough, because it may stop.
+ */
 export const relaysMax = 2;
 
-/** The number of addresses of one relay that are announced: WebSockets first, which all peers can dial. */
+/**
+ * How many addresses of one relay are announced. WebSocket addresses come first, because all peers
+ * can dial them.
+ */
 export const relayAddressesMax = 3;
 
-/** Timeout of an unused inbound connection through a relay or by WebRTC, milliseconds. */
+/** The timeout of an unused inbound connection through a relay or by WebRTC, in milliseconds. */
 export const unusedConnectionMs = 15_000;
 
 /**
@@ -350,12 +364,17 @@ export const unusedConnectionMs = 15_000;
  */
 export const webRtcBufferBytesMax: number = 1024 * 1024;
 
-/** Timeout of a WebRTC connection, milliseconds: less than that of an address. */
+/**
+ * The timeout of a WebRTC connection attempt, in milliseconds. It is shorter than the timeout of a
+ * dial to one address.
+ */
 export const webRtcTimeoutMs = 4_000;
 
-/** Interval of checks whether a WebRTC attempt hangs, and the time after which it does, milliseconds. */
+/**
+ * How often a WebRTC attempt is checked, and after how long it counts as hanging, in milliseconds.
+ */
 export const webRtcLookMs = 50;
 export const webRtcHangsMs = 250;
 
-/** Time after which a relayed connection that was used for signalling is closed, milliseconds. */
+/** How long a relayed connection stays open after it was used for signalling, in milliseconds. */
 export const relayedLingerMs = 2_000;

@@ -3,8 +3,9 @@ import type { Listener, Transport } from "@libp2p/interface";
 import { privateFields } from "./private-fields.ts";
 
 /**
- * Makes a transport listen on ports that no other process has. Workers of `node:cluster` share each port otherwise,
- * even a free one: a peer that dials one of them is connected to any.
+ * Makes a transport listen on ports that it shares with no other process. Otherwise the workers of
+ * `node:cluster` share each port, even port 0, and a peer that dials one worker may be connected to
+ * any of them.
  */
 export function withOwnPorts<Components>(
   create: (components: Components) => Transport,

@@ -20,7 +20,10 @@ export function toLibPeer(peer: PeerId): LibPeerId {
   return peerIdFromPublicKey(publicKeyFromRaw(encodeId(peer)));
 }
 
-/** The id of a libp2p peer, which always has an Ed25519 key: others get no connection. */
+/**
+ * Returns the id of a libp2p peer. The peer always has an Ed25519 key, because peers with other
+ * keys cannot connect.
+ */
 export function fromLibPeer(peer: LibPeerId): PeerId {
   invariant(peer.type === "Ed25519", "only peers with Ed25519 keys are connected");
   return peerId(peer.publicKey.raw);

@@ -10,7 +10,7 @@ import type { LibComponents } from "./components.ts";
 import { type RelaySettings, relayPeriodMs } from "./options.ts";
 import { fromLibPeer } from "./peers.ts";
 
-/** Numbers of a relay. */
+/** The statistics of a relay. */
 export interface RelayCounts {
   reservations: number;
   circuits: number;
@@ -32,7 +32,7 @@ export interface RelayInit {
 export class Relay {
   readonly #init: RelayInit;
   readonly #server: CircuitRelayService & Startable;
-  /** The period for which bytes are counted, from the first one on. */
+  /** The period in which bytes are counted. It begins with the first relayed byte. */
   #period: { readonly endsAtMs: number; readonly end: Timer; bytes: number } | undefined;
   readonly #counts = { circuits: 0, circuitsSoFar: 0, bytes: 0 };
 
@@ -82,7 +82,7 @@ export class Relay {
     return (this.#period?.bytes ?? 0) >= this.#init.settings.bytesPerHourMax;
   }
 
-  /** The components with a registrar that counts circuits. */
+  /** Returns the components with a registrar that counts circuits. */
   #counting(components: LibComponents): LibComponents {
     const { registrar } = components;
     const handle: typeof registrar.handle = (protocols, handler, options) => {
@@ -111,7 +111,9 @@ export class Relay {
     };
   }
 
-  /** Counts a stream. A reservation takes one message; a stream with more is a circuit. */
+  /**
+   * Counts a stream. A reservation takes one message, so a stream with more messages is a circuit.
+   */
   #count(stream: Stream): void {
     const counts = this.#counts;
     const send = stream.send.bind(stream);

@@ -23,11 +23,11 @@ export interface RelayingInit {
   readonly isAdmitted: (peer: LibPeerId) => boolean;
   /** Called when the relayed addresses have changed. */
   readonly changed: () => void;
-  /** Creates the relay server. Absent where a node cannot listen. */
+  /** Creates the relay server. It is absent on platforms that cannot listen. */
   readonly createRelay: ((init: RelayInit) => Promise<Relay>) | undefined;
 }
 
-/** The relay server and client of a node, each loaded when it is needed first. */
+/** The relay server and the relay client of a node. Each is loaded on first use. */
 export class Relaying {
   readonly #init: RelayingInit;
   #connectTo: TransportListener["connectTo"];
@@ -56,7 +56,10 @@ export class Relaying {
     if (relay !== undefined) await this.#serve(relay);
   }
 
-  /** Starts the relay server when a peer needs it first, with a bounded number of places, unless options forbid it. */
+  /**
+   * Starts the relay server with a limited number of reservations when a peer first needs it,
+   * unless the options forbid that.
+   */
   async offer(): Promise<boolean> {
     const { relay, relaysOnDemand } = this.#init.settings;
     if (this.#stopped) return false;
@@ -66,12 +69,12 @@ export class Relaying {
     return this.#offering;
   }
 
-  /** Sets what is called when the own relay has reached its limit of bytes. */
+  /** Sets the function to call when this node's relay has reached its limit of bytes. */
   onExhausted(exhausted: Parameters<RelayControl["onExhausted"]>[0]): void {
     this.#exhausted = exhausted;
   }
 
-  /** Returns `false` where this platform has no relay server. */
+  /** Returns `false` if this platform has no relay server. */
   async #serve(settings: RelaySettings): Promise<boolean> {
     const { node, diagnostics, clock, meter, createRelay } = this.#init;
     const relay = await createRelay?.({
@@ -85,7 +88,7 @@ export class Relaying {
     return true;
   }
 
-  /** Uses a connected peer as a relay, as others cannot dial this node. */
+  /** Uses a connected peer as a relay, because other nodes cannot dial this node. */
   use(relay: LibPeerId): Promise<void> {
     this.#offered.add(relay.toString());
     return this.ask();
@@ -97,7 +100,7 @@ export class Relaying {
     await this.#circuits?.stop();
   }
 
-  /** True where one end of a connection has a reservation at the other. */
+  /** True if one end of a connection has a reservation at the other end. */
   hasPlace(connection: LibConnection): boolean {
     if (this.#relay?.hasPlaceFor(connection.remotePeer)) return true;
     return this.#circuits?.hasPlace(connection) ?? false;

@@ -13,8 +13,9 @@ export function sharedPortOf(connection: Connection): number | undefined {
 }
 
 /**
- * Makes a TCP transport dial other machines from ports that can be used again: Node allows that (`SO_REUSEADDR`) for
- * sockets with a local address only. A NAT then gives the second connection the outer port of the first one.
+ * Makes a TCP transport dial other machines from ports that can be reused. Node.js allows that
+ * (`SO_REUSEADDR`) only for sockets with a local address. A NAT then gives a second connection the
+ * same external port as the first connection.
  */
 export function withSharedPorts<Components>(
   create: (components: Components) => Transport,
@@ -32,7 +33,10 @@ export function withSharedPorts<Components>(
   };
 }
 
-/** The address that stands for all local ones of a family; `undefined` for names and this machine. */
+/**
+ * Returns the wildcard address of the same IP family, or `undefined` for DNS names and for this
+ * machine.
+ */
 function anyAddressLike(address: string): string | undefined {
   if (/^\/(ip4\/127\.|ip6\/::1\/)/.test(address)) return undefined;
   if (address.startsWith("/ip4/")) return "0.0.0.0";
@@ -40,8 +44,9 @@ function anyAddressLike(address: string): string | undefined {
 }
 
 /**
- * An upgrader that notes the local ports of new connections. It also corrects the direction of a connection that was
- * dialled from both ends: libp2p takes it for an outbound one at both, and the two muxers would use the same stream ids.
+ * Wraps an upgrader so that it records the local ports of new connections. It also corrects the
+ * direction of a connection that was dialled from both ends. libp2p treats such a connection as
+ * outbound at both ends, and the two muxers would use the same stream ids.
  */
 function noting(upgrader: Upgrader): Upgrader {
   const upgradeOutbound: Upgrader["upgradeOutbound"] = async (plain, options) => {

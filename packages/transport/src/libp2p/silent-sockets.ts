@@ -5,10 +5,12 @@ import { handshakeTimeoutMs } from "./options.ts";
 import { privateFields } from "./private-fields.ts";
 
 /**
- * Makes a TCP transport take inbound connections with their first bytes. Until then one costs its socket, where libp2p
- * would begin a handshake with timers, signals and listeners.
+ * Makes a TCP transport accept an inbound connection only when its first bytes arrive. Until then
+ * the connection costs only its socket, whereas libp2p would begin a handshake with timers, signals
+ * and listeners.
  *
- * @param silentMax - The number of silent sockets. A further one ends the oldest of the host that has most.
+ * @param silentMax - The maximum number of silent sockets. A further socket ends the oldest socket
+ * of the host that has the most.
  */
 export function withoutSilentSockets<Components>(
   create: (components: Components) => Transport,

@@ -36,11 +36,13 @@ import { loadedOnUse } from "./coalesce.ts";
 import { privateFields } from "./private-fields.ts";
 
 /**
- * TLS 1.3 as libp2p specifies it. On a TCP socket, Node's TLS reads and writes directly, where `@libp2p/tls`
- * passes every record through two more streams in JavaScript. Other connections use `@libp2p/tls`.
+ * TLS 1.3 as libp2p specifies it. On a TCP socket, the TLS of Node.js reads and writes directly,
+ * whereas `@libp2p/tls` passes every record through two more streams in JavaScript. Other
+ * connections use `@libp2p/tls`.
  *
- * All connections of a node use one certificate: to create one for each connection takes longer than the
- * rest of the handshake. It is valid at any time, so that nodes connect whatever their clocks say.
+ * All connections of a node share one certificate, because creating a certificate takes longer than
+ * the rest of the handshake. It is valid at any time, so that nodes connect whatever their clocks
+ * say.
  */
 export function socketTls(): (components: TLSComponents) => ConnectionEncrypter {
   return (components) => {
@@ -74,12 +76,12 @@ export function socketTls(): (components: TLSComponents) => ConnectionEncrypter 
 
 const secureSockets = new WeakMap<MessageStream, TLSSocket>();
 
-/** The socket behind an encrypted stream, where Node's TLS runs directly on TCP. */
+/** Returns the socket behind an encrypted stream, if the TLS of Node.js runs directly on TCP. */
 export function tlsSocketOf(stream: MessageStream): TLSSocket | undefined {
   return secureSockets.get(stream);
 }
 
-/** The TCP socket of a connection, if it has one. */
+/** Returns the TCP socket of a connection, or `undefined` if it does not run on TCP. */
 function socketOf(connection: MessageStream): Socket | undefined {
   const { socket } = connection as { socket?: unknown };
   return socket instanceof Socket ? socket : undefined;

@@ -67,7 +67,7 @@ class Libp2pTransport implements Transport {
   readonly #served = new Set<string>();
   /** The protocols that are for peers before their admission. */
   readonly #open: string[] = [];
-  /** Ends the limits of connections whose peers are not admitted yet. */
+  /** For each connection whose peer is not admitted yet, the function that lifts its limits. */
   readonly #limited = new WeakMap<LibConnection, () => void>();
   readonly #closed = new AbortController();
   readonly #exit: Disposable;
@@ -255,7 +255,8 @@ class Libp2pTransport implements Transport {
   }
 
   #connected(connection: LibConnection): void {
-    // Connections through a relay, and those by WebRTC that they arrange, are between its members.
+    // Connections through a relay, and the WebRTC connections that they set up, are between peers
+    // that the relay has admitted.
     if (pathOf(connection.remoteAddr.toString()) === "direct") {
       try {
         this.#limited.set(connection, limitBeforeAdmission(connection, this.#open));
@@ -312,7 +313,9 @@ class Libp2pTransport implements Transport {
     this.#tell((listener) => listener.opened(adopted, channel));
   }
 
-  /** The wrapper of a libp2p connection, always the same one. */
+  /**
+   * Returns the wrapper of a libp2p connection. The same connection always gets the same wrapper.
+   */
   #adopt(connection: LibConnection): Libp2pConnection {
     const known = this.#connections.get(connection);
     if (known !== undefined) return known;

@@ -5,7 +5,7 @@ import type { Libp2pSettings, WebRtc } from "./options.ts";
 
 type Upgrades = Pick<Upgrader, "createInboundAbortSignal">;
 
-/** The webrtc-direct transport of a node, loaded when it is needed first. */
+/** The webrtc-direct transport of a node, which is loaded on first use. */
 export class WebRtcDirect {
   readonly #node: LibNode;
   readonly #settings: Libp2pSettings;
@@ -19,7 +19,7 @@ export class WebRtcDirect {
   /**
    * Adds the transport to libp2p, once.
    *
-   * @throws `UNAVAILABLE` where this node was made without WebRTC.
+   * @throws `UNAVAILABLE` if this node was created without WebRTC.
    */
   async add(): Promise<void> {
     const { webrtc } = this.#settings;
@@ -43,7 +43,7 @@ export class WebRtcDirect {
     const { direct } = await webrtc.load();
     const upgrader = bounded(components.upgrader, this.#settings.handshakesMax);
     const parts: object = Object.create(components, { upgrader: { value: upgrader } });
-    // both sides of the conversion are libp2p's: its types do not show in ours
+    // Both sides of this cast belong to libp2p, whose types we keep out of ours.
     const transport = direct(parts as never) as Transport;
     await start(transport);
     components.transportManager.add(transport);
@@ -52,8 +52,9 @@ export class WebRtcDirect {
 }
 
 /**
- * Limits unfinished handshakes, as one UDP packet from anywhere begins one: a further one aborts the
- * oldest. libp2p requests an abort signal for each.
+ * Limits the number of unfinished handshakes, because a single UDP packet from anywhere starts a
+ * handshake. At the limit, a new handshake aborts the oldest. libp2p requests an abort signal for
+ * each handshake.
  */
 function bounded(upgrader: Upgrades, handshakesMax: number): Upgrades {
   const running = new Set<AbortController>(); // oldest first

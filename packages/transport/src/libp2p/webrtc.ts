@@ -114,7 +114,8 @@ export async function createWebRtcCertificate(): Promise<WebRtcCertificate> {
     certificateLifespan: certificateMs,
     certificateRenewalThreshold: certificateMs - dayMs, // a later one is beyond what timers take
   });
-  // it makes one as it starts, in a field that its types do not show, and looks for a former one first
+  // The transport creates a certificate when it starts, and keeps it in a field that its types do
+  // not show. It first looks for a stored certificate.
   const components = { logger: defaultLogger(), datastore: nothingKept };
   const maker: Transport & { certificate?: WebRtcCertificate } = make(components as never);
   await start(maker);

@@ -5,8 +5,9 @@ import { circuitOf, isWebSocket } from "./addresses.ts";
 import type { Libp2pSettings } from "./options.ts";
 
 /**
- * WebSockets for a node that does not listen on any: loaded with the first one that it dials. Node's HTTP, on which
- * they rest, takes a tenth of the time in which a node starts.
+ * The WebSocket transport for a node that does not listen on WebSockets. It is loaded on the first
+ * WebSocket dial, because it depends on the HTTP module of Node.js, which takes a tenth of a node's
+ * start time to load.
  */
 export function webSocketsOnDial(
   settings: Libp2pSettings,

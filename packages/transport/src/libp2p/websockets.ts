@@ -7,9 +7,9 @@ import { handshakeTimeoutMs, type Libp2pSettings, webSocketMessageBytesMax } fro
 import { privateFields } from "./private-fields.ts";
 
 /**
- * libp2p's WebSockets with limits and cleanup. Without them, an invalid frame of a peer crashes the
- * process, unknown peers can send messages of 100 MiB, silent ones are never disconnected, and sockets
- * stay open after an abort or a failed dial.
+ * libp2p's WebSockets with limits and cleanup. Without them, an invalid frame from a peer crashes
+ * the process, unknown peers can send messages of 100 MiB, silent peers are never disconnected, and
+ * sockets stay open after an abort or a failed dial.
  */
 export function safeWebSockets(
   settings: Libp2pSettings,
@@ -80,7 +80,7 @@ function minding(upgrader: Upgrader): Upgrader {
 function limit({ server, wsServer }: ListenerFields, socketsMax: number): void {
   server.maxConnections = socketsMax;
   wsServer.options.maxPayload = webSocketMessageBytesMax;
-  // ends what stays silent; a socket that becomes a WebSocket has its timeout taken away
+  // End connections that stay silent. The timeout is removed when a socket becomes a WebSocket.
   server.on("connection", (socket) =>
     socket.setTimeout(handshakeTimeoutMs, () => socket.destroy()),
   );
@@ -102,10 +102,16 @@ function checkOrigins({ wsServer }: ListenerFields, settings: Libp2pSettings, lo
   };
 }
 
-/** Refused origins that are logged, each once: pages can have any number. */
+/**
+ * How many refused origins are logged, each only once. The limit is needed because pages can have
+ * any number of origins.
+ */
 const reportedOriginsMax = 16;
 
-/** True if a page of an origin may connect from an address; `undefined` for programs, which have no origin. */
+/**
+ * True if a page with this origin may connect from an address. The origin is `undefined` for
+ * programs other than browsers.
+ */
 export function mayConnect(
   origin: string | undefined,
   remoteAddress: string | undefined,
@@ -132,7 +138,10 @@ interface ListenerFields extends Listener {
   };
 }
 
-/** The socket under a connection: of `ws` where it listens, of the platform where it dials. */
+/**
+ * The socket under a connection. It comes from `ws` for inbound connections, and from the platform
+ * for outbound connections.
+ */
 interface AnySocket {
   addEventListener(type: "error", listener: () => void): void;
   close(): void;

@@ -14,7 +14,7 @@ import {
 /** The transport of a {@link MemoryConnection}, as the connection uses it. */
 export interface ConnectionOwner {
   readonly peer: PeerId;
-  /** The reason for which an inbound connection is refused, if it is. */
+  /** Returns the reason for refusing an inbound connection, or `undefined` to accept it. */
   refusal(expected: PeerId | undefined): string | undefined;
   connected(connection: MemoryConnection): void;
   serves(protocol: string): boolean;
@@ -40,7 +40,10 @@ export class MemoryConnection implements Connection {
   readonly #owner: ConnectionOwner;
   readonly #channels: ChannelTable;
   readonly #out: Pipe;
-  /** `new`: asked for, not accepted yet. `closing`: we have said `close`. */
+  /**
+   * A `new` connection has been requested but not accepted yet. A `closing` connection has sent
+   * `close`.
+   */
   #state: "new" | "open" | "closing" | "ended" = "new";
   #onClose: (() => void)[] = [];
   #told = false;
@@ -48,7 +51,7 @@ export class MemoryConnection implements Connection {
   #answerDial: (refusal?: string) => void = () => {};
   #forgetDial: () => void = () => {};
 
-  /** Creates both ends of a connection that is still to be requested. Returns the outbound one. */
+  /** Creates both ends of a connection that is still to be requested. Returns the outbound end. */
   static pair(ends: Record<"outbound" | "inbound", ConnectionEnd>): MemoryConnection {
     const inbound: MemoryConnection = new MemoryConnection(ends.inbound, () => outbound);
     const outbound: MemoryConnection = new MemoryConnection(ends.outbound, () => inbound);
@@ -77,9 +80,9 @@ export class MemoryConnection implements Connection {
   }
 
   /**
-   * Requests the connection. Resolves to the reason where it is refused.
+   * Requests the connection. Resolves with the reason if it is refused.
    *
-   * @throws the reason of `signal` when it aborts.
+   * @throws the reason of `signal` if it aborts.
    */
   connect(expected: PeerId | undefined, signal: AbortSignal): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
@@ -104,7 +107,7 @@ export class MemoryConnection implements Connection {
   }
 
   admitted(): void {
-    // its peers are served alike before and after
+    // Peers are served in the same way before and after their admission.
   }
 
   onClose(closed: () => void): void {
@@ -236,7 +239,7 @@ export class ChannelTable {
   readonly #opening = new Map<number, (refusal?: MosaikError) => void>();
   #nextId: number;
 
-  /** @param firstId - 1 at one end and 2 at the other: so their ids differ. */
+  /** @param firstId - 1 at one end and 2 at the other, so that their channel ids differ. */
   constructor(host: ChannelHost, firstId: 1 | 2) {
     this.#host = host;
     this.#nextId = firstId;
@@ -248,7 +251,7 @@ export class ChannelTable {
     };
   }
 
-  /** As {@link Connection.open} says. */
+  /** See {@link Connection.open}. */
   open(protocol: string, signal: AbortSignal): Promise<Channel> {
     if (signal.aborted) return Promise.reject(signal.reason);
     if (this.#channels.size >= channelsMax) return Promise.reject(noCapacity());
@@ -363,8 +366,8 @@ export interface ChannelCarrier {
 }
 
 /**
- * The state of one end. `ending`: this end has sent `end`; `ended`: over, but earlier bytes are still
- * delivered; `aborted`: over, by this end.
+ * The state of one end. `ending` means that this end has sent `end`. `ended` means that the channel
+ * is over, but earlier bytes are still delivered. `aborted` means that this end has aborted it.
  */
 type State = "open" | "ending" | "ended" | "aborted";
 
@@ -441,13 +444,13 @@ export class MemoryChannel implements Channel {
     else this.#drainWaiting = true;
   }
 
-  /** The other end has sent all. */
+  /** The other end has sent everything. */
   receiveEnd(): void {
     if (this.#state === "open") this.#carrier.send({ kind: "end", channel: this.#id });
     this.cut();
   }
 
-  /** Ends the channel, for the other end or a lost connection. */
+  /** Ends the channel because the other end has ended or aborted it, or the connection is lost. */
   cut(): void {
     if (!this.#isOver) this.#finish("ended");
   }

@@ -14,7 +14,7 @@ export class Links {
     this.conditions = { ...idealConditions, ...options };
   }
 
-  /** The latency of bytes that are sent now, milliseconds. */
+  /** The latency of bytes that are sent now, in milliseconds. */
   latencyMs(from: PeerId, to: PeerId): number {
     const { latencyMs } = this.conditions;
     if (typeof latencyMs === "function") return latencyMs(from, to);
@@ -72,8 +72,9 @@ export class Links {
 const nothing = new Uint8Array(0);
 
 /**
- * One direction of a connection: frames arrive in order, each after its latency; those sent at one
- * moment together. While a fault blocks the way it holds them, as TCP does.
+ * One direction of a connection. Frames arrive in order, each after its latency, and frames that
+ * are sent at the same moment arrive together. While a fault blocks the pipe, it holds the frames,
+ * as TCP does.
  */
 export class Pipe {
   readonly from: PeerId;
@@ -191,7 +192,9 @@ class Faults {
     return false;
   }
 
-  /** Separates groups of peers from each other. Peers in no group form one of their own. */
+  /**
+   * Separates groups of peers from each other. The peers that are in no group form one more group.
+   */
   partition(groups: readonly (readonly PeerId[])[]): Disposable {
     const groupOf = new Map<PeerId, number>();
     groups.forEach((group, index) => {
@@ -304,11 +307,16 @@ export interface MemoryNetworkOptions extends Partial<MemoryConditions> {
 
 /** Bytes in flight at which a channel is full: the initial window of yamux. */
 export const channelWindowBytes = 256 * 1024;
-/** Timeout of a dial, milliseconds: as long as TCP's first retries. */
+/** The timeout of a dial in milliseconds, which is as long as TCP's first retries take. */
 export const dialTimeoutMs = 10_000;
-/** Timeout of a close, milliseconds; then the connection is aborted. */
+/** How long a connection may take to close before it is aborted, in milliseconds. */
 export const closeTimeoutMs = 5_000;
-/** Connections of one transport: enough for a full mesh of a thousand nodes, some of them twice. */
+/**
+ * The maximum number of connections of one transport. It is enough for a full mesh of a thousand
+ * nodes, with some duplicate connections.
+ */
 export const connectionsMax = 4096;
-/** Channels of one connection: enough for nodes with a few protocols. */
+/**
+ * The maximum number of channels on one connection. It is enough for nodes with a few protocols.
+ */
 export const channelsMax = 1024;

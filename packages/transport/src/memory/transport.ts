@@ -41,7 +41,7 @@ export class AddressTable {
     return `/memory/${this.#next++}`;
   }
 
-  /** Adds a transport. Returns `false` where its address is in use. */
+  /** Adds a transport. Returns `false` if its address is in use. */
   add(address: string, transport: MemoryTransport): boolean {
     if (this.#transports.has(address)) return false;
     this.#transports.set(address, transport);
@@ -118,7 +118,7 @@ export class MemoryTransport implements Transport, ConnectionOwner {
     return this.#closed;
   }
 
-  /** As when the process dies: no listener is called any more. */
+  /** Simulates the death of the process, after which no listener is called. */
   vanish(): void {
     this.#closed ??= Promise.resolve();
     this.#listener = undefined;
@@ -153,7 +153,7 @@ export class MemoryTransport implements Transport, ConnectionOwner {
     this.#connections.delete(connection);
   }
 
-  /** Tries one address. Returns the connection, or why there is none. */
+  /** Tries one address. Returns the connection, or the reason for the failure. */
   async #attempt(
     address: string,
     expected: PeerId | undefined,

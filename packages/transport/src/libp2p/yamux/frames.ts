@@ -20,9 +20,9 @@ export const flags = { syn: 1, ack: 2, fin: 4, rst: 8 } as const;
 export interface OutgoingFrame {
   readonly type: FrameType;
   readonly flags?: number;
-  /** Its number; 0 for the session. */
+  /** The number of the stream, or 0 for the session. */
   readonly stream: number;
-  /** Of data, their length; of other types, their value. */
+  /** For a data frame, the length of its data. For other types, the value of the frame. */
   readonly length?: number;
   /** `length` bytes, which must not change before the call of `sent`. */
   readonly data?: Uint8Array | undefined;
@@ -31,17 +31,23 @@ export interface OutgoingFrame {
 
 /** The callbacks of a {@link YamuxReader}. */
 export interface YamuxSink {
-  /** The header of a frame of version 0, of any type. The data of a data frame follow. */
+  /**
+   * Called with the header of a frame of version 0, of any type. For a data frame, the data
+   * follows.
+   */
   header(type: number, flags: number, stream: number, length: number): void;
-  /** A part of the data of the last data frame, in order. Returns true if it is needed no more. */
+  /**
+   * Called with the next part of the current data frame. Returns true if the part is no longer
+   * needed.
+   */
   data(part: Uint8Array, isLast: boolean): boolean;
   /** A frame of an unknown version. Nothing after it is read. */
   unknownVersion(version: number): void;
 }
 
 /**
- * A reader that splits a stream of chunks into frames. Headers are read in place, and data are passed on
- * as they arrive: a frame is never collected, whatever its length.
+ * Splits a stream of chunks into frames. Headers are read in place, and data is passed on as it
+ * arrives, so a frame is never buffered, whatever its length.
  */
 export class YamuxReader {
   readonly #sink: YamuxSink;
@@ -59,7 +65,10 @@ export class YamuxReader {
     this.#isOver = true;
   }
 
-  /** Reads a chunk. Its bytes must not change afterwards, unless this returns true: it is needed no more. */
+  /**
+   * Reads a chunk. Returns true if the chunk is no longer needed. Otherwise its bytes must not
+   * change afterwards.
+   */
   push(chunk: Uint8Array): boolean {
     const end = chunk.byteLength;
     let at = 0;
@@ -115,10 +124,16 @@ export interface FrameSocket {
   uncork(): void;
 }
 
-/** Data of at most this many bytes are copied next to their header; longer ones are written as they are. */
+/**
+ * Data of at most this many bytes is copied next to its header. Longer data is written without a
+ * copy.
+ */
 const joinedDataBytesMax = 8 * 1024;
 
-/** Frames are joined in buffers of this size. One is filled over several turns, and again once all of it is sent. */
+/**
+ * Frames are joined in buffers of this size. A buffer is filled over several turns, and is reused
+ * once all of it has been sent.
+ */
 const bufferBytes = 16 * 1024;
 
 /**
@@ -190,13 +205,16 @@ export class YamuxWriter {
 }
 
 /**
- * Bounds for the bytes that wait in a socket, and the time that it may take to write them, ms. Too few: the process at
- * the other end is woken for little each time; too many: pings and small messages are late.
+ * The bounds for the bytes that wait in a socket, and the time that writing them may take, in
+ * milliseconds. With too few bytes, the process at the other end is woken up for little data each
+ * time. With too many, pings and small messages are late.
  */
 const backlogBytes = { min: 256 * 1024, max: 1024 * 1024 } as const;
 const backlogMs = 50;
 
-/** The limit for the bytes that wait in a socket. It follows the speed at which the socket wrote them last. */
+/**
+ * The limit for the bytes that wait in a socket. It adapts to the socket's most recent write speed.
+ */
 export class BacklogLimit {
   readonly #clock: Pick<Clock, "monotonic">;
   #bytes: number = backlogBytes.min;
@@ -222,7 +240,7 @@ export class BacklogLimit {
   }
 }
 
-/** The longest frame that is sent: longer ones would keep other streams waiting. */
+/** The longest frame that is sent. Longer frames would keep other streams waiting. */
 export const dataBytesMax: number = pieceBytesMax;
 
 function readUint32(bytes: Uint8Array, at: number): number {

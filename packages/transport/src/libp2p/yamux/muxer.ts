@@ -23,8 +23,9 @@ import {
 import { YamuxStream } from "./stream.ts";
 
 /**
- * Yamux 1.0 for Node: on a TLS socket with few copies, frames and events; on any other connection, and
- * in browsers, `@libp2p/yamux`. Both speak the same protocol.
+ * Yamux 1.0 for Node.js. On a TLS socket, it uses our own implementation, which needs few copies,
+ * frames and events. Other connections, and browsers, use `@libp2p/yamux`. Both speak the same
+ * protocol.
  */
 export function socketYamux(limits: MuxerLimits): () => StreamMuxerFactory {
   return () => {
@@ -84,7 +85,7 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
     socket.on("drain", () => this.#drained());
     readSocket(socket, (chunk) => {
       countRead(chunk.byteLength);
-      // what arrived before this muxer comes first
+      // Bytes that arrived before this muxer existed must be read first.
       if (connection.readBufferLength === 0) return this.onData(chunk);
       connection.push(chunk);
       return false;
@@ -101,7 +102,7 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
     return this.#backlog.isReachedBy(this.#socket.writableLength);
   }
 
-  /** Tells the streams that wait, not all: there may be a thousand. */
+  /** Notifies only the streams that are waiting, because there may be a thousand streams. */
   #drained(): void {
     this.#backlog.drained();
     const waiting = [...this.#waiting];
@@ -113,7 +114,7 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
     this.#writer.frame(frame);
   }
 
-  /** Reads bytes of the connection. Returns true if they are needed no more. */
+  /** Reads bytes from the connection. Returns true if they are no longer needed. */
   override onData(data: Uint8Array | Uint8ArrayList): boolean {
     if (data instanceof Uint8Array) return this.#reader.push(data);
     for (const chunk of data) this.#reader.push(chunk);
@@ -190,7 +191,7 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
       if (length > 0) stream?.widened(length);
       return stream?.flagged(flag);
     }
-    // data for a stream that has just closed are skipped
+    // Data for a stream that has just closed is skipped.
     this.#target = stream;
     this.#targetFlags = flag;
     if (stream?.expect(length) === false) return this.#violated("more data than the window allows");
@@ -215,7 +216,7 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
     } else this.#violated(`type ${type} without a stream`);
   }
 
-  /** The other end opens a stream. Returns `false` where that ends the session. */
+  /** Handles a stream that the other end opens. Returns `false` if that ends the session. */
   #opened(number: number): boolean {
     if (this.#isClient === (number % 2 === 1)) {
       this.#violated(`stream ${number} has a number of this end`);
@@ -236,10 +237,10 @@ class YamuxMuxer extends AbstractStreamMuxer<YamuxStream> {
 }
 
 /**
- * Reads a socket in place of its listeners for data. Node's handles pass what they read to `push`: taken
- * there, it does not go through the queue, the events and the ticks of a stream, which cost a fifth of
- * the work of a fast reader. What comes as an event all the same is read too. `read` returns true if the chunk is
- * needed no more: its memory is freed.
+ * Reads a socket directly, instead of through its `data` listeners. Node.js handles pass what they
+ * read to `push`. Intercepting it there bypasses the queue, the events and the ticks of a stream,
+ * which cost a fifth of the work of a fast reader. Data that still arrives as an event is read too.
+ * If `read` returns true, the chunk is no longer needed and its memory is freed.
  */
 export function readSocket(socket: TLSSocket, read: (chunk: Uint8Array) => boolean): void {
   const push = socket.push.bind(socket);

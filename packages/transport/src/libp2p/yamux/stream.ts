@@ -24,14 +24,15 @@ export interface YamuxStreamInit extends Omit<AbstractStreamInit, "id" | "maxMes
 }
 
 /**
- * Bytes that the other end may send to a stream that is read directly: they are passed on at once and
- * never wait here, so a large window costs no memory. It covers 320 Mbit/s at 100 ms.
+ * The window of a stream that is read directly, in bytes. Its data is passed on at once and never
+ * waits here, so a large window costs no memory. It covers 320 Mbit/s at 100 ms.
  */
 const directWindowBytes = 4 * 1024 * 1024;
 
 /**
- * A stream of yamux. What has to wait does so in libp2p's own stream, of which this is one; everything
- * else passes by it: from the socket to the reader, and from the writer to the socket.
+ * A yamux stream, which extends libp2p's stream class. Data that has to wait is buffered by that
+ * class. All other data bypasses it, and goes straight from the socket to the reader and from the
+ * writer to the socket.
  */
 export class YamuxStream extends AbstractStream implements DirectStream {
   /** Its number on the wire. */
@@ -43,7 +44,7 @@ export class YamuxStream extends AbstractStream implements DirectStream {
   #window = initialWindowBytes;
   /** Bytes that the other end may still send. */
   #receiveLeft = initialWindowBytes;
-  /** Bytes read that the other end was not told of. */
+  /** The bytes that were read but not yet reported to the other end. */
   #read = 0;
   #isPaused = false;
   #reader: ((bytes: Uint8Array) => boolean) | undefined;
@@ -55,7 +56,7 @@ export class YamuxStream extends AbstractStream implements DirectStream {
     this.#firstFlag = init.direction === "outbound" ? flags.syn : flags.ack;
   }
 
-  /** Tells the other end that the stream opens, unless a frame did. */
+  /** Tells the other end that the stream opens, unless an earlier frame has done so. */
   open(): void {
     if (this.#firstFlag !== 0) this.#write({ type: frameTypes.windowUpdate });
   }
@@ -64,13 +65,15 @@ export class YamuxStream extends AbstractStream implements DirectStream {
     this.#reader = reader;
   }
 
-  /** A data frame begins. Returns `false` where it exceeds the window. */
+  /** Called when a data frame begins. Returns `false` if the frame exceeds the window. */
   expect(length: number): boolean {
     this.#receiveLeft -= length;
     return this.#receiveLeft >= 0;
   }
 
-  /** A part of a data frame arrived. Returns true if it is needed no more. */
+  /**
+   * Called when a part of a data frame has arrived. Returns true if the part is no longer needed.
+   */
   received(part: Uint8Array): boolean {
     this.#read += part.byteLength;
     const isDirect = this.readStatus === "readable" && this.readBuffer.byteLength === 0;
@@ -145,7 +148,7 @@ export class YamuxStream extends AbstractStream implements DirectStream {
   }
 
   override async sendCloseRead(): Promise<void> {
-    // yamux has no frame for it
+    // Yamux has no frame for this.
   }
 
   override sendPause(): void {
