@@ -75,8 +75,9 @@ export const freedValueBytesMin = 32 * 1024;
 export const pendingCallsMax = 65_536;
 
 /**
- * Bytes of encoded inputs that the pending calls of a node may have, and that the running calls of one served function
- * may have. Without it, the limits on the number of calls would allow many gigabytes.
+ * The maximum size of the encoded inputs of a node's pending calls, and of the running calls of one
+ * served function, in bytes. Without this limit, the limits on the number of calls would allow many
+ * gigabytes.
  */
 export const inputBytesMax = 256 * 1024 * 1024;
 
@@ -93,8 +94,9 @@ export const maxConcurrentPerPeerDefault = 4_096;
 export const functionsPerLinkMax = 1_024;
 
 /**
- * Bytes of answers that may wait to be sent to a caller, as many as a link of the transport buffers. Its further calls
- * are refused, and it sends them again once it has read those answers.
+ * How many bytes of answers may wait to be sent to a caller, which is as much as a link of the
+ * transport buffers. Further calls from that caller are refused, and it sends them again once it
+ * has read those answers.
  */
 export const answersBytesMax = 16 * 1024 * 1024;
 
@@ -147,8 +149,8 @@ export const itemsWindowBytes = 1024 * 1024;
  */
 export const smallItemsWindowBytes = 32 * 1024;
 /**
- * Bytes by which the inputs of a served function may exceed their limits. Each call may send one item beyond its window,
- * and a call whose item does not fit even here is ended.
+ * By how many bytes the inputs of a served function may exceed their limits. Each call may send one
+ * item beyond its window. A call whose item does not fit even into this excess is ended.
  */
 export const inputExcessBytesMax = 64 * 1024 * 1024;
 /** How much of the window an item uses in addition to its own bytes. */
@@ -202,7 +204,10 @@ export const silenceMaxMs = 60_000;
 /** How often a caller that makes calls reads the clock of their handler, in milliseconds. */
 export const clockReadIntervalMs = 10_000;
 
-/** The fraction by which the clocks of two machines may drift apart: twice what a cheap crystal does. */
+/**
+ * The fraction by which the clocks of two machines may drift apart. It is twice the drift of a
+ * cheap crystal.
+ */
 export const clockDriftMax = 0.000_2;
 
 /**
@@ -213,8 +218,9 @@ export const clockDriftMax = 0.000_2;
 export const clockDelayMaxMs = 100;
 
 /**
- * Generators of a function that may still be waiting after their streaming calls have ended. With more, the function
- * refuses calls: each generator holds memory, and callers could start any number of them.
+ * How many generators of a function may still be waiting after their streaming calls have ended.
+ * Beyond this, the function refuses calls, because each generator holds memory and callers could
+ * start any number of them.
  */
 export const abandonedMax = 10_000;
 

@@ -349,7 +349,7 @@ export function encodeInput(
 }
 
 /**
- * The items of a streamed input or output.
+ * Returns the items of a streamed input or output.
  *
  * @throws MosaikError with `code` if the value is not an async iterable.
  */

@@ -20,7 +20,10 @@ export class FrameWriter {
   readonly #link: WritableLink;
   #waiting: (Uint8Array | undefined)[] = [];
   #waitingBytes = 0;
-  /** Memory for the next small frames, one behind the other, so that they can be sent without a copy. */
+  /**
+   * The memory for the next small frames. They are laid out back to back, so that they can be sent
+   * without a copy.
+   */
   #memory = new Uint8Array(0);
   #memoryUsed = 0;
   /** For each large frame that has not been passed to the link, the function that returns its memory. */

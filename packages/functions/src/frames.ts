@@ -53,12 +53,12 @@ export type CallRefusal = (typeof refusals)[number];
 
 /** A frame about a call, from one end of a link to the other. `call` is the call's number on the link. */
 export type CallFrame =
-  /** From the caller: runs the function that it has given the number `slot`. */
+  /** From the caller: runs the function that the caller has assigned to `slot`. */
   | {
       readonly kind: "call";
       readonly call: number;
       readonly slot: number;
-      /** Time left, milliseconds. Infinity: no deadline. */
+      /** The remaining time in milliseconds, or `Infinity` if the call has no deadline. */
       readonly timeoutMs: number;
       /** The earliest time on the handler's monotonic clock at which the caller may give up, in milliseconds. */
       readonly deadline: number;
@@ -121,7 +121,7 @@ const kinds = Object.keys(kindNumbers) as CallFrame["kind"][]; // in the order o
 
 /** Kind (1 byte) and number (4 bytes) of a call. */
 const headBytes = 5;
-/** Longest trace context and error code, bytes. */
+/** The maximum size of a trace context or an error code, in bytes. */
 const textBytesMax = 1_024;
 /** Slot (2 bytes), time left (4), deadline (8) and length of the trace context (2). */
 const callFieldsBytes = 16;
@@ -172,7 +172,7 @@ export function encodeCallFrame(frame: CallFrame, allocate: Allocate = allocateN
 }
 
 const none = new Uint8Array(0);
-/** The place of the fields of a frame, which follow its head. */
+/** The offset of the fields of a frame, which follow its head. */
 const fieldsAt = frameHeaderBytes + headBytes;
 
 function encodeCall(frame: CallFrame & { readonly kind: "call" }, allocate: Allocate): Uint8Array {

@@ -81,8 +81,9 @@ export class ItemSender {
   readonly #closed = this.#stopped.promise.then(() => this.#close());
 
   /**
-   * `send` sends an item and returns its encoded size. `end` is called once, when the source has ended:
-   * with the error if it or `send` threw one. The source is not touched until there is credit.
+   * `send` sends an item and returns its encoded size. `end` is called once when the source has
+   * ended, and gets the error if the source or `send` has thrown. The source is not touched until
+   * there is credit.
    */
   constructor(
     source: AsyncIterable<unknown>,
@@ -102,7 +103,10 @@ export class ItemSender {
     );
   }
 
-  /** Adds credit that the other end returned. More than the window would fill the memory of this end. */
+  /**
+   * Adds credit that the other end has returned. Credit beyond the window would let it fill this
+   * end's memory.
+   */
   addCredit(bytes: number): void {
     this.#credit = Math.min(this.#credit + bytes, itemsWindowBytes);
     this.#onCredit?.();
@@ -194,7 +198,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
     return true;
   }
 
-  /** Ends the iteration after the buffered items, with an error if one is given. */
+  /** Ends the iteration after the buffered items, with `end.error` if that is given. */
   end(end: { readonly error?: unknown } = {}): void {
     this.#end ??= end;
     this.#serve();

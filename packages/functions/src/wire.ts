@@ -15,7 +15,10 @@ const bytes = (min: number, max: number) =>
 /** First message from caller to handler: the caller's signed catalog entry, which `allow` needs. */
 const Hello = v.object({ kind: v.literal("hello"), entry: bytes(1, 32 * 1024) });
 
-/** The caller's number for a function on this link, from 0 on. Its calls refer to it. */
+/**
+ * Assigns a number to a function on this link, counting from 0. Calls refer to the function by that
+ * number.
+ */
 const Use = v.object({
   kind: v.literal("use"),
   slot: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(functionsPerLinkMax - 1)),
@@ -24,8 +27,9 @@ const Use = v.object({
 });
 
 /**
- * From handler to caller: the node is closing. It answers the calls that it has and refuses others. The
- * caller closes the link when it has all answers, so that no call is on its way then.
+ * Tells the caller that the handler's node is closing. The handler answers the calls that it has,
+ * and refuses further calls. The caller closes the link once it has all answers, so that no call is
+ * in flight at that point.
  */
 const Leaving = v.object({ kind: v.literal("leaving") });
 
@@ -53,7 +57,7 @@ export const FunctionProtocol = defineProtocol("functions", {
     schema: FunctionMessage,
   }),
   dataBytesMax: valueBytesMax + frameOverheadBytes,
-  /** `no-capacity`: the handler has too many links, and runs no call of this one. */
+  /** `no-capacity` means that the handler has too many links, and runs no call from this link. */
   reasons: { "no-capacity": 200 },
 });
 
@@ -61,8 +65,8 @@ export const FunctionProtocol = defineProtocol("functions", {
 export type FunctionLink = Link<FunctionMessage, (typeof FunctionProtocol)["reasons"]>;
 
 /**
- * Calls `handle` with the frames that arrived together, until it returns false. Returns false if it did,
- * or if a frame is malformed.
+ * Calls `handle` with each of the frames that arrived together, until it returns false. Returns
+ * false if `handle` did, or if a frame is malformed.
  */
 export function readCallFrames(
   frames: Uint8Array,

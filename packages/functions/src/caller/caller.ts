@@ -96,7 +96,7 @@ export interface CallFunction {
  */
 export type PeerResult<Output> = Result<Output, unknown> & { readonly peer: PeerId };
 
-/** A function that this node has called, with its figures. */
+/** A function that this node has called, with its statistics. */
 interface Called {
   readonly handlers: KnownHandlers;
   readonly outcomes: Map<string, number>;
@@ -177,7 +177,10 @@ export class Caller implements CallerContext {
     return Promise.all(results);
   }
 
-  /** Waits until peers have said which nodes serve a function. Returns the request with the time that is left. */
+  /**
+   * Waits until peers have said which nodes serve a function. Returns the request with its
+   * remaining timeout.
+   */
   async #awaitHandlers(request: CallRequest): Promise<CallRequest> {
     const { definition, timeoutMs } = request;
     const { discovery, context } = this.#environment;
@@ -361,7 +364,9 @@ export class Caller implements CallerContext {
     for (const call of calls) call.attempt();
   }
 
-  /** Closes links without calls, and forgets those to peers that no longer serve a function. */
+  /**
+   * Closes links without calls, and forgets the links to peers that no longer serve any function.
+   */
   #closeIdle(): void {
     const handlers = [...this.#called.values()].flatMap((called) => called.handlers.all);
     const needed = new Set(handlers.map(({ link }) => link));
@@ -376,7 +381,7 @@ export class Caller implements CallerContext {
   }
 }
 
-/** The timeout of a call whose options have none, in milliseconds. */
+/** The default timeout of a call, in milliseconds. */
 export function defaultTimeoutMs({ input, output }: AnyFunction): number {
   const isStreamed = itemSchemaOf(input) ?? itemSchemaOf(output);
   return isStreamed ? Number.POSITIVE_INFINITY : timeoutMsDefault;

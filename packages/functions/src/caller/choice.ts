@@ -5,7 +5,7 @@ export interface HandlerLoad {
   readonly peer: PeerId;
   /** The number of calls from this node that the handler has not answered. */
   readonly pending: number;
-  /** Round-trip time, milliseconds. */
+  /** The round-trip time, in milliseconds. */
   readonly rttMs: number;
 }
 

@@ -2,19 +2,20 @@ import { backoffMs } from "@mosaik/primitives";
 import type { CircuitOptions } from "../config.ts";
 
 /**
- * The circuit breaker between a caller and one handler. It only steers calls to other handlers: a call that no other
- * handler can take is sent anyway.
+ * The circuit breaker between a caller and one handler. It only steers calls to other handlers, so
+ * a call that no other handler can take is sent anyway.
  *
  * Invariants:
- * 1. After `failures` failures in a row, no call is allowed for a while: the circuit is open.
- * 2. Then one call is allowed. If it succeeds, all are; if it fails, the next wait is twice as long.
+ * 1. After `failures` consecutive failures, the circuit opens and no call is allowed for a while.
+ * 2. Then one trial call is allowed. If it succeeds, the circuit closes. If it fails, the next wait
+ *    is twice as long.
  */
 export class CircuitBreaker {
   readonly #options: CircuitOptions;
   #failures = 0;
   /** How often the circuit has opened since the last success. */
   #openings = 0;
-  /** Time from which a call is allowed; `undefined` while the circuit is closed. */
+  /** The time from which a trial call is allowed, or `undefined` while the circuit is closed. */
   #openUntil: number | undefined;
   #isTrying = false;
 

@@ -1,15 +1,20 @@
 import { clockDriftMax } from "../config.ts";
 
 /**
- * What a caller knows about the monotonic clock of a handler. A call may wait for any time in a queue or a socket, so
- * the time that is left when it is sent tells the handler too little. The caller states the deadline on the handler's
- * own clock instead, which needs no synchronised clocks.
+ * What a caller knows about the monotonic clock of a handler. A call may wait for any time in a
+ * queue or a socket, so the time that is left when it is sent tells the handler too little. The
+ * caller states the deadline on the handler's own clock instead, which needs no synchronised
+ * clocks.
  *
- * Invariant: a translated time is never later than the true one. A reading was taken before it arrived, so the
- * handler's clock is at least that far. Delays only make a reading too low, so the highest reading counts.
+ * Invariant: a translated time is never later than the true time. A reading was taken before it
+ * arrived, so the handler's clock has advanced at least that far. Delays can only make a reading
+ * too low, so the highest reading counts.
  */
 export class HandlerClock {
-  /** How far the handler's clock was at least ahead of ours at `#readAt`, in milliseconds. */
+  /**
+   * A lower bound for how far the handler's clock was ahead of our clock at `#readAt`, in
+   * milliseconds.
+   */
   #aheadMs = Number.NEGATIVE_INFINITY;
   #readAt = 0;
 

@@ -4,12 +4,15 @@ import { type FunctionLink, FunctionProtocol } from "../wire.ts";
 import { OpenLink } from "./open-link.ts";
 
 type LinkState =
-  /** An attempt is due at `retryAt`, monotonic milliseconds. */
+  /** The next attempt is due at `retryAt`, in monotonic milliseconds. */
   | { readonly state: "closed"; readonly retryAt: number }
   | { readonly state: "opening" }
   | { readonly state: "open"; readonly link: OpenLink };
 
-/** The link from this node to one that serves functions, opened again when needed. All calls to that node share it. */
+/**
+ * The link from this node to a node that serves functions. It is reopened when needed, and all
+ * calls to that node share it.
+ */
 export class HandlerLink {
   readonly peer: PeerId;
   readonly #environment: FunctionsEnvironment;
@@ -70,7 +73,7 @@ export class HandlerLink {
     return this.#state.state === "open" ? this.#state.link.pending : 0;
   }
 
-  /** Round-trip time, milliseconds. */
+  /** The round-trip time, in milliseconds. */
   get rttMs(): number {
     return this.#state.state === "open" ? this.#state.link.rttMs : 0;
   }
@@ -103,7 +106,8 @@ export class HandlerLink {
     const { link } = this.#state;
     if (link.pending > 0) {
       this.#usedAt = now;
-      // A streaming call can keep a link open for days without a new call that would ask for the clock.
+      // A streaming call can keep a link open for days, without any new call that would ask for the
+      // clock.
       link.refreshClock(now);
     } else if (now - this.#usedAt >= idleLinkMs) link.close("idle");
   }
@@ -122,7 +126,7 @@ export class HandlerLink {
       answered: () => {
         this.#failures = 0; // not before: a handler with too many links closes them at once
       },
-      // A retired link lives on with its calls, and closes itself after the last.
+      // A retired link stays open for its calls, and closes itself after the last call.
       retired: (retired) => {
         if (this.#isCurrent(retired)) this.#ended();
       },

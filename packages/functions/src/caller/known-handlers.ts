@@ -19,7 +19,7 @@ import { chooseByKey, chooseByLoad, type HandlerLoad } from "./choice.ts";
 import { CircuitBreaker } from "./circuit-breaker.ts";
 import type { HandlerLink } from "./handler-link.ts";
 
-/** The kind under which the catalog has the functions that a node serves. */
+/** The kind of offer under which the catalog lists the functions that a node serves. */
 export const handlerOffer = "function.handler";
 
 /** A refusal after which the call is not sent to that handler again. */
@@ -81,7 +81,7 @@ export class KnownHandler implements HandlerLoad {
   }
 }
 
-/** The nodes that serve one function, as the catalog has them, and the choice between them. */
+/** The nodes that serve one function according to the catalog, and the choice between them. */
 export class KnownHandlers {
   readonly identity: FunctionIdentity;
   readonly #environment: FunctionsEnvironment;
@@ -91,7 +91,9 @@ export class KnownHandlers {
   /** The handlers that have an open link. */
   #open: readonly KnownHandler[] = [];
   #isStale = true;
-  /** The preferred handlers, by the preference, and the time of their last comparison, monotonic ms. */
+  /**
+   * For each preference, the preferred handlers and the monotonic time of their last comparison.
+   */
   readonly #preferred = new Map<string, Preferred>();
   readonly #preferredBy = new WeakMap<object, Preferred>();
 
@@ -105,7 +107,7 @@ export class KnownHandlers {
     this.#linkTo = linkTo;
   }
 
-  /** The handlers now. */
+  /** The current handlers. */
   get all(): readonly KnownHandler[] {
     this.#followCatalog();
     return this.#all;
@@ -145,7 +147,10 @@ export class KnownHandlers {
     return [...reasons.values()].some(isFinal) ? "refused" : "waiting";
   }
 
-  /** Chooses a handler with an open link, if there is one, and dials those that should get the call. */
+  /**
+   * Chooses a handler with an open link if possible, and dials the handlers that should get the
+   * call.
+   */
   #chooseAmong(able: readonly KnownHandler[], filter: HandlerFilter): KnownHandler | undefined {
     if (filter.key !== undefined) {
       const owner = chooseByKey(filter.key, able.filter(isReachable));
@@ -172,7 +177,9 @@ export class KnownHandlers {
     return reasons;
   }
 
-  /** True if `peers` still allows the handler of a call that is running. @throws what it throws. */
+  /**
+   * True if `peers` still allows the handler of a running call. @throws whatever that rule throws.
+   */
   isWanted({ peer, entry, link }: KnownHandler, { from }: HandlerFilter): boolean {
     if (from === undefined) return true;
     const current = this.all.find((handler) => handler.peer === peer)?.entry ?? entry;
@@ -193,7 +200,7 @@ export class KnownHandlers {
   ): HandlerRefusal | undefined {
     if (only !== undefined && peer !== only) return "not-wanted";
     const earlier = refused?.get(peer);
-    // A handler that serves the function again has another entry.
+    // A handler that has begun to serve the function again has a new catalog entry.
     if (earlier !== undefined && (earlier.reason !== "not-found" || earlier.entry === entry)) {
       return earlier.reason;
     }
@@ -277,13 +284,13 @@ export class KnownHandlers {
   }
 }
 
-/** The catalog entries of the nodes that serve a function, this one included. */
+/** The catalog entries of the nodes that serve a function, including this node. */
 export function handlerEntries(catalog: Catalog, id: FunctionId): readonly PeerEntry[] {
   const others = catalog.offering(handlerOffer, id);
   return catalog.me.offers.get(handlerOffer)?.has(id) ? [...others, catalog.me] : others;
 }
 
-/** Handlers that a preference chose, and the time of the choice, monotonic ms. */
+/** The handlers that a preference has chosen, and the monotonic time of the choice. */
 interface Preferred {
   readonly peers: PreferredPeers;
   atMs: number;

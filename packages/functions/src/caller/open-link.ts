@@ -22,13 +22,19 @@ export interface CallContent {
 
 /** A call as its link sees it. */
 export interface OutgoingCall {
-  /** Monotonic time in milliseconds. Infinity: no deadline. */
+  /** A monotonic time in milliseconds, or `Infinity` if the call has no deadline. */
   readonly deadline: number;
-  /** Called with each frame that the handler sends about the call. Returns false if it may not send it. */
+  /**
+   * Called with each frame that the handler sends about the call. Returns false if the frame
+   * violates the protocol.
+   */
   onFrame(frame: CallFrame): boolean;
   /** Called repeatedly while the handler does not answer pings: it is blocked, or its machine is gone. */
   onSilent?(): void;
-  /** Called if the link ended before the call did. `isSent`: the handler may have got it. */
+  /**
+   * Called if the link has ended before the call. `isSent` is true if the handler may have received
+   * the call.
+   */
   onLost(isSent: boolean): void;
 }
 
@@ -59,13 +65,16 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   readonly #handlerClock = new HandlerClock();
   readonly #calls = new Map<number, StartedCall>();
   readonly #slots = new Map<FunctionId, number>();
-  /** `greeting`: it waits for the handler's clock. `leaving`: it takes no more calls, and closes after the last. */
+  /**
+   * In `greeting`, the link waits for the handler's clock. In `leaving`, it takes no more calls,
+   * and closes after the last call.
+   */
   #state: "greeting" | "ready" | "leaving" = "greeting";
-  /** When the handler's clock was last asked for. Asking for the link was the first time. */
+  /** When the handler's clock was last requested. Opening the link counts as the first request. */
   #askedAt: number;
   #lastCall = 0;
 
-  /** `requestedAt`: the monotonic time at which this node began to open the link. */
+  /** @param requestedAt - The monotonic time at which this node began to open the link. */
   constructor(
     environment: FunctionsEnvironment,
     link: FunctionLink,
@@ -133,12 +142,14 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     if (started !== undefined) started.call = call;
   }
 
-  /** Sends the next item of a call, the end of its items, or credit for those of the handler. */
+  /** Sends the next item of a call, the end of its items, or credit for the handler's items. */
   send(frame: CallFrame & { readonly kind: "item" | "end" | "credit" }): void {
     if (this.#calls.has(frame.call)) this.#writer.push(frame, this.#calls.size);
   }
 
-  /** Ends a call whose caller no longer waits. Returns false if the handler may have got it. */
+  /**
+   * Ends a call whose caller no longer waits. Returns false if the handler may have received it.
+   */
   cancel(number: number): boolean {
     const started = this.#calls.get(number);
     if (started === undefined) return false;
@@ -230,7 +241,10 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     return this.#lastCall;
   }
 
-  /** The number of a function on this link. After the last one, the next calls use a new link. */
+  /**
+   * Returns the number of a function on this link. Once the numbers are used up, further calls use
+   * a new link.
+   */
   #slotOf({ id, codec }: FunctionIdentity): number {
     const known = this.#slots.get(id);
     if (known !== undefined) return known;

@@ -27,14 +27,14 @@ export interface CallerContext {
   wait(call: PendingCall): void;
   /** Called when a handler has failed too often and is avoided for a while. */
   circuitOpened(call: PendingCall, handler: PeerId): void;
-  /** Called once, when the call is settled. `outcome`: `ok`, or the code of the error. */
+  /** Called once, when the call is settled. `outcome` is `ok` or the code of the error. */
   settled(call: PendingCall, outcome: string): void;
 }
 
 /** A call with everything that it was given. */
 export interface CallRequest extends CallContent, HandlerFilter {
   readonly definition: AnyFunction;
-  /** Infinity: no deadline. */
+  /** `Infinity` if the call has no deadline. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   /** The items of a streamed input. */
@@ -52,10 +52,11 @@ interface Attempt {
  * A call that has no answer yet.
  *
  * Invariants:
- * 1. It is settled once, and by its deadline.
- * 2. At most one handler has it at a time, unless the function is idempotent and the others are silent.
- * 3. After a handler may have got it, another one gets it only if the first refused it, or if the
- *    function is idempotent.
+ * 1. It is settled exactly once, and no later than its deadline.
+ * 2. At most one handler has it at a time, unless the function is idempotent and the other handlers
+ *    are silent.
+ * 3. Once a handler may have received it, another handler gets it only if the first handler refused
+ *    it, or if the function is idempotent.
  * 4. It is not sent after its deadline.
  */
 export class PendingCall implements OutgoingCall {
@@ -65,7 +66,7 @@ export class PendingCall implements OutgoingCall {
   /** A monotonic time in milliseconds, or `Infinity` if the call has no deadline. */
   readonly deadline: number;
   readonly #context: CallerContext;
-  /** It covers all attempts, and a streamed output until its last item has arrived. */
+  /** The span covers all attempts, and a streamed output until its last item has arrived. */
   readonly #span: Span | undefined;
   readonly #resolve: (output: unknown) => void;
   /** Once the output is streamed, its reader gets the error. */
@@ -78,9 +79,12 @@ export class PendingCall implements OutgoingCall {
   #silent: Set<Attempt> | undefined;
   /** True once a handler has wrongly refused the call as expired. */
   #wasMisjudged = false;
-  /** The last handler that was lost with the call: it may have run there. */
+  /** The last handler whose link was lost while it had the call. The call may have run there. */
   #lost: PeerId | undefined;
-  /** The size of the encoded input. The request cannot tell it at the end, when a large input has been freed. */
+  /**
+   * The size of the encoded input. It is stored here because a large input has been freed by the
+   * end of the call.
+   */
   readonly inputBytes: number;
   /** The sender of a streamed input. It takes no item until a handler has accepted the call. */
   readonly #input: ItemSender | undefined;
@@ -219,7 +223,7 @@ export class PendingCall implements OutgoingCall {
   }
 
   #onFailed(handler: KnownHandler, reason: CallFailure): void {
-    // A handler that closes in the middle of a call is no different from one that is killed there.
+    // A handler that closes in the middle of a call is treated like a handler that was killed.
     if (reason === "closed" && this.#canRepeat) return this.onLost(true);
     this.#countFailure(handler);
     this.#fail(this.#failed(handler.peer, reason));
@@ -444,7 +448,7 @@ export class PendingCall implements OutgoingCall {
     return this.#unknownOutcome("lost", "the connection to its handler was lost");
   }
 
-  /** The error if no handler has the call. */
+  /** Creates the error for a call that no handler has taken. */
   #unavailable(isLate: boolean): MosaikError {
     const { definition, timeoutMs } = this.request;
     if (this.#lost !== undefined) return this.#lostError();
@@ -476,7 +480,7 @@ const failureTexts: Readonly<Record<Exclude<CallFailure, "closed">, string>> = {
   "not-allowed": "was stopped, because its `allow` no longer allows this node",
 };
 
-/** Counts of each reason: `no-capacity: 2, unreachable: 1`. */
+/** Summarises how often each reason occurs, such as `no-capacity: 2, unreachable: 1`. */
 function summary(refusals: ReadonlyMap<PeerId, HandlerRefusal>): string {
   const counts = new Map<string, number>();
   for (const reason of refusals.values()) counts.set(reason, (counts.get(reason) ?? 0) + 1);

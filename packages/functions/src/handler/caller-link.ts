@@ -25,7 +25,7 @@ interface UsedFunction {
   readonly codec: string;
 }
 
-/** A link from a node that calls functions of this one, with the calls that run for it. */
+/** A link from a node that calls this node's functions, together with its running calls. */
 export class CallerLink implements LinkListener<FunctionMessage> {
   readonly link: FunctionLink;
   readonly #node: ServingNode;
@@ -35,7 +35,9 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   readonly #running = new Map<number, RunningCall>();
   /** The last catalog entry of the caller. */
   #entry: PeerEntry | undefined;
-  /** The latest deadline of any call on this link, answered or not, as monotonic time. */
+  /**
+   * The latest monotonic deadline of any call on this link, whether or not the call was answered.
+   */
   #latestDeadline = Number.NEGATIVE_INFINITY;
   #clockToldAt = Number.NEGATIVE_INFINITY;
 

@@ -1,6 +1,6 @@
 import { invariant, type PeerId } from "@mosaik/primitives";
 
-/** What the calls of a function occupy. */
+/** The resources that the calls of a function use. */
 export interface Load {
   /** Calls that run. */
   running: number;
@@ -14,7 +14,10 @@ export interface Load {
 
 const noLoad: Readonly<Load> = { running: 0, deciding: 0, abandoned: 0, inputBytes: 0 };
 
-/** Counts what calls occupy, in total and for each caller, so that one caller cannot take all of it. */
+/**
+ * Counts the resources that calls use, in total and for each caller, so that one caller cannot take
+ * them all.
+ */
 export class Occupancy {
   readonly #limits: Load;
   readonly #limitsPerPeer: Load;
@@ -49,7 +52,10 @@ export class Occupancy {
     }
   }
 
-  /** Counts that the input of a running call has grown by some bytes, or has shrunk if they are negative. */
+  /**
+   * Records that the input of a running call has grown by `bytes`, or has shrunk if `bytes` is
+   * negative.
+   */
   resize(peer: PeerId, bytes: number): void {
     const ofPeer = this.#byPeer.get(peer);
     invariant(ofPeer !== undefined, "only the input of a running call is resized");

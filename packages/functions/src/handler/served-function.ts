@@ -200,7 +200,10 @@ export class FunctionServer implements ServedFunction {
     return this.close();
   }
 
-  /** Takes calls only from this node from now on, and waits for the running calls, at most `withinMs`. */
+  /**
+   * Accepts only this node's own calls from now on, and waits up to `withinMs` for the running
+   * calls.
+   */
   async drain(withinMs: number): Promise<void> {
     const { closeDeadlineMs, withdrawn } = this.#environment;
     const { id, input, output } = this.definition;
@@ -234,7 +237,7 @@ export class FunctionServer implements ServedFunction {
     if (call.remainingMs === 0) return this.#refuse("expired");
     call.inputBytes = this.#windowBytes ?? call.inputBytes;
     if (!this.#hasRoom(call, "running")) return this.#refuse("no-capacity");
-    // Calls of many requests arrive together. Each one gets an empty context of its own.
+    // Calls of many requests arrive together, so each call gets its own empty context.
     return detached(() => this.#start(call, value, send));
   }
 
@@ -302,7 +305,7 @@ export class FunctionServer implements ServedFunction {
     this.#reviews[Symbol.dispose]();
   }
 
-  /** Waits for the calls that run, and aborts those that take too long. */
+  /** Waits for the running calls, and aborts them if they take too long. */
   async #finish(withinMs: number): Promise<void> {
     if (this.#running.size === 0) return;
     this.#idle ??= Promise.withResolvers();
@@ -340,7 +343,8 @@ export class FunctionServer implements ServedFunction {
       }
       const message = "ended a call, because `allow` no longer allows its caller";
       this.#report(message, { caller: call.caller.peer }, "warn");
-      // In this order: aborting a streaming call would end it as if the function had closed.
+      // The order matters, because aborting a streaming call first would end it as if the function
+      // had closed.
       this.#end(call, send, { kind: "failed", reason: "not-allowed" });
       call.abort("its caller is no longer allowed to make it");
     }
