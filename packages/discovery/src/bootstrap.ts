@@ -253,7 +253,8 @@ export class Bootstrap {
   #isKnown({ peer, addresses, origin, name, selfDials }: Contact): boolean {
     const { peer: local, connections } = this.#context;
     if (peer === local) {
-      // The address may be that of a load balancer, so a node that has met nobody tries it a few more times.
+      // The address may belong to a load balancer, so a node that has met nobody tries it a few
+      // more times.
       const mayLeadElsewhere = origin === "seed" && selfDials < bootstrapLimits.selfDialsMax;
       return !mayLeadElsewhere || connections.value.size > 0 || this.#isOwn(addresses);
     }

@@ -359,7 +359,7 @@ export function itemsIn(
   value: unknown,
   code: ValueErrorCode,
 ): AsyncIterable<unknown> {
-  const result = validate(schema as Schema<AsyncIterable<unknown>>, value); // that of `itemsOf`
+  const result = validate(schema as Schema<AsyncIterable<unknown>>, value); // the schema of `itemsOf`
   if (!result.ok) throw invalid(name, code, result.error);
   return result.value;
 }

@@ -83,7 +83,7 @@ export function writeKey(key: Key, bytes: Uint8Array, offset: number): void {
 
 /** Reads the key that {@link writeKey} has written. */
 export function readKey(bytes: Uint8Array, offset: number, length: number): Key {
-  // Arguments are taken from a plain array several times faster than from a typed one.
+  // Arguments are taken from a plain array several times faster than from a typed array.
   const codes = new Array<number>(length);
   for (let at = 0; at < length; at++) codes[at] = bytes[offset + at] ?? 0;
   return String.fromCharCode(...codes);

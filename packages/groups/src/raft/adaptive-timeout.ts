@@ -30,7 +30,7 @@ export class AdaptiveTimeout {
     this.#core = core;
   }
 
-  /** Records a message of the leader of a term, also of a past one. */
+  /** Records a message from the leader of a term, even if that term is over. */
   heardLeader(term: number, nowMs: number): void {
     this.#beginPeriod(nowMs);
     const contact = this.#contacts.find((one) => one.term === term);

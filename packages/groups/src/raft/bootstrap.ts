@@ -307,7 +307,10 @@ export class GroupBootstrap {
     core.electionDeadlineMs = core.now;
   }
 
-  /** Gives up the proposal in favour of a later one, and waits less than usual before the next. */
+  /**
+   * Gives up the proposal in favour of a later proposal, and waits less than usual before trying
+   * again.
+   */
   #giveUp(core: Core): void {
     this.#round = undefined;
     this.#repeatAtMs = Number.POSITIVE_INFINITY;
@@ -413,7 +416,7 @@ function isGone(core: Core, { members }: Genesis, present: Iterable<MemberId>): 
   return replaced.length * 2 >= members.length || !members.some(isHere);
 }
 
-/** The record that was accepted last: the only one that may have been chosen. */
+/** The record that was accepted last, which is the only record that may have been chosen. */
 function latestOf(answers: Iterable<AcceptedGenesis | undefined>): Genesis | undefined {
   let latest: AcceptedGenesis | undefined;
   for (const one of answers) {
@@ -457,7 +460,7 @@ export function adoptAccepted(core: Core, instance: InstanceId): boolean {
 
 /** The nodes that a member without a leader could start its group again with. */
 export interface Company {
-  /** The number of nodes in sight that can vote, including this one. */
+  /** The number of nodes in sight that can vote, including this node. */
   readonly nodes: number;
   /** True if every named founder is among them, or the founders have no names. */
   readonly hasNamedFounders: boolean;
@@ -510,7 +513,8 @@ export function continueAlone(core: Core, instance: InstanceId, snapshot?: Snaps
   core.durability.appended();
   core.durability.hardChanged();
   core.electionDeadlineMs = core.now;
-  // Followers of the former instance send nothing to this member: they must learn of the new one.
+  // Followers of the former instance send nothing to this member, so they must be told about the
+  // new instance.
   for (const to of core.bonds.keys()) introduce(core, to);
 }
 

@@ -37,7 +37,7 @@ import type { Append, Committed, Follow, Hello, LogCheckpoint, Message } from ".
  * 3. A message shares the bytes that it was read from: commands are not copied.
  */
 
-/** Kinds by their number on the wire: new ones are appended. */
+/** The message kinds by their number on the wire. New kinds must be appended. */
 const messageKinds = [
   "vote-request",
   "vote-reply",
@@ -80,7 +80,7 @@ export const snapshotNumber: number = messageKinds.indexOf("snapshot");
 export const messageKindsMax = 32;
 
 const instanceBytesMax = 128;
-/** Longest member id, bytes. */
+/** The maximum length of a member id, in bytes. */
 export const memberBytesMax = 160;
 const membersMax = 1_024;
 const entriesMax = 16_384;

@@ -173,7 +173,7 @@ export class DurabilityTracker {
     this.#held = waiting;
   }
 
-  /** The whole state, with generations relative to the durable one. */
+  /** The whole state, with generations relative to the durable generation. */
   describe(): readonly unknown[] {
     const since = (generation: number): number => Math.max(0, generation - this.#durable);
     const flight = this.#inFlight;
@@ -192,8 +192,8 @@ export class DurabilityTracker {
   }
 
   /**
-   * Messages that wait for the batch in flight, and for later ones: as sets, except for those that
-   * may be replaced.
+   * Describes the messages that wait for the batch in flight, and the messages that wait for later
+   * batches. Each list is given as a set, except for its last message, which may still be replaced.
    */
   #describeHeld(generation: number): readonly unknown[] {
     const [soon, later]: [Outgoing[], Outgoing[]] = [[], []];
@@ -218,7 +218,9 @@ function putOut(ready: Outgoing[], outgoing: Outgoing): void {
   else ready.push(outgoing);
 }
 
-/** True if a confirmation covers the previous one: one reply per batch. */
+/**
+ * True if a confirmation covers the previous confirmation, so that one reply per batch is enough.
+ */
 function replaces(before: Outgoing | undefined, next: Outgoing): boolean {
   if (before?.to !== next.to) return false;
   const [a, b] = [before.message, next.message];

@@ -28,7 +28,10 @@ export interface RaftInit {
   readonly random: Random;
   /** Stored state; absent for a blank node, which bootstraps a group or joins one. */
   readonly stored: StoredState | undefined;
-  /** The instance that an operator chose for a blank node: it joins that one, and bootstraps none. */
+  /**
+   * The instance that an operator chose for a blank node. The node joins that instance, and never
+   * bootstraps another.
+   */
   readonly joins?: InstanceId | undefined;
   /**
    * True for a blank node whose former data is damaged: the group exists, so it joins it, and never
@@ -47,7 +50,9 @@ export interface RaftInit {
    * Named founders, and this node's place among them. Default: any node may bootstrap the group.
    */
   readonly named?: NamedFounders | undefined;
-  /** The lowest initial term: that of the member which this one replaces. Default: 0. */
+  /**
+   * The lowest initial term, which is the term of the member that this member replaces. Default: 0.
+   */
   readonly term?: number;
   /** Initial reason against a bootstrap. */
   readonly obstacle?: string | undefined;
@@ -111,7 +116,10 @@ export type Input =
   | { readonly kind: "configure"; readonly settings: Partial<GroupSettings> }
   /** A member asks to leave, or withdraws that. */
   | { readonly kind: "leave"; readonly member: MemberId; readonly wish: LeaveRequest }
-  /** Another process may have acted as this member: it may have confirmed more than this one has. */
+  /**
+   * Another process may have acted as this member, and may have confirmed more than this process
+   * has.
+   */
   | { readonly kind: "duplicate-met" }
   /** This member continues the group alone, as a new instance: with its log, or a staged snapshot. */
   | {
@@ -125,11 +133,13 @@ export type Input =
   | {
       readonly kind: "surroundings";
       readonly obstacle: string | undefined;
-      /** The wall clock, ms. */
+      /** The wall clock, in milliseconds since 1970. */
       readonly wallMs: number;
     };
 
-/** A member that asked its leader for a read index, and the term in which it followed that one. */
+/**
+ * A member that asked its leader for a read index, and the term in which it followed that leader.
+ */
 export interface ReadFollower {
   readonly member: MemberId;
   readonly term: number;
@@ -218,7 +228,9 @@ export type RaftEvent =
    * the throttling has ended.
    */
   | { readonly kind: "throttled"; readonly member: MemberId | undefined }
-  /** The stored state is older than what this member has confirmed: it must join as a new one. */
+  /**
+   * The stored state is older than what this member has confirmed, so it must join as a new member.
+   */
   | { readonly kind: "outdated" }
   /** The stored state was a copy, and is known to be current now. */
   | { readonly kind: "copy-accepted" }
@@ -258,7 +270,10 @@ export interface RaftStatus {
   readonly settings: GroupSettings | undefined;
   /** The limits in use: the latest settings in the log replace the own options. */
   readonly limits: RaftLimits;
-  /** True while a change of the voters is not known to be decided: the former ones count too. */
+  /**
+   * True while a change of the voters is not known to be decided, so that the former voters count
+   * too.
+   */
   readonly isChanging: boolean;
   readonly lastIndex: number;
   readonly commit: number;

@@ -222,7 +222,7 @@ function onLogFetchFailed(core: Core, leader: MemberId, fromIndex: number): void
 interface FetchedRange extends CheckpointRange {
   readonly from: number;
   entries: RaftEntry[];
-  /** Size of the received entries, bytes. */
+  /** The size of the received entries, in bytes. */
   got: number;
   provider: MemberId | undefined;
   deadlineMs: number;
@@ -262,7 +262,7 @@ export class LogFetch {
     this.#bytes = checkpoint.ranges.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Requests open ranges from idle providers, and reassigns late ones. */
+  /** Requests open ranges from idle providers, and reassigns overdue ranges. */
   fetch(core: Core): void {
     const end = this.#ranges.at(-1)?.index ?? 0;
     if (core.commit >= end)

@@ -45,9 +45,12 @@ export interface RaftLimits {
    * member is then removed. Default: 10,000.
    */
   readonly demoteAfterMs: number;
-  /** Silence after which one of three durable voters is demoted although no spare replaces it, ms. */
+  /**
+   * How long one of three durable voters may be silent before it is demoted although no spare
+   * replaces it, in milliseconds.
+   */
   readonly demoteThirdAfterMs: number;
-  /** Silence after which a durable learner is removed, ms. */
+  /** How long a durable learner may be silent before it is removed, in milliseconds. */
   readonly removeAfterMs: number;
   /**
    * How long a learner must have been answering before it gets a vote, in milliseconds. This damps
@@ -66,7 +69,7 @@ export interface RaftLimits {
   readonly inflightMessagesMax: number;
   /** The maximum size of the appends in flight to one member, in bytes. Local. */
   readonly inflightBytesMax: number;
-  /** Size of a command, bytes. */
+  /** The maximum size of a command, in bytes. */
   readonly commandBytesMax: number;
   /** Proposed commands that are not committed yet: number and bytes. Local. */
   readonly proposalsMax: number;
@@ -159,7 +162,7 @@ export type GroupSettings = Pick<RaftLimits, (typeof settingNames)[number]>;
 
 type GivenSettings = { readonly [Name in keyof GroupSettings]?: number | undefined };
 
-/** The settings among limits, or given ones, without anything else. */
+/** Picks the group settings out of limits or options, and leaves out everything else. */
 export function settingsOf(limits: GroupSettings): GroupSettings;
 export function settingsOf(limits: GivenSettings): Partial<GroupSettings>;
 export function settingsOf(limits: GivenSettings): Partial<GroupSettings> {
@@ -217,7 +220,10 @@ export const rememberedElections = 60;
  */
 export const observerSendMs = 0.2;
 
-/** Entries in flight to one observer, and per message unless a single one is larger, bytes. */
+/**
+ * How many bytes of entries may be in flight to one observer, and how many go into one message
+ * unless a single entry is larger.
+ */
 export const observerWindowBytes: number = 1_024 * 1_024;
 export const observerMessageBytes: number = 64 * 1_024;
 

@@ -122,7 +122,10 @@ export class Log {
     return index;
   }
 
-  /** The size of the entries after a position, as far as the log has them. Those of evicted entries are estimates. */
+  /**
+   * The size of the entries after a position, as far as the log has them. The sizes of evicted
+   * entries are estimates.
+   */
   bytesAfter(index: number): number {
     let bytes = rangeBytes(this.#entries.slice(Math.max(0, index - this.#evictedIndex)));
     for (const span of this.#spans) {
@@ -262,7 +265,7 @@ export interface HardState {
   readonly mayHaveLostData?: boolean;
 }
 
-/** The number of a proposal: a later one replaces an earlier one. */
+/** The number of a proposal. A later proposal replaces an earlier proposal. */
 export interface Ballot {
   readonly number: number;
   readonly proposer: MemberId;
@@ -438,7 +441,7 @@ export function rangeBytes(entries: readonly RaftEntry[]): number {
   return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 }
 
-/** Number of cached digests: those of the longest checkpoints of a few members. */
+/** How many digests are cached, which is enough for the longest checkpoints of a few members. */
 const keptMax = 64;
 
 /**

@@ -48,12 +48,12 @@ export function successorName(
   return instanceName(bornMs, [drawn, ...ancestors].join("."), isMemoryInstance(previous));
 }
 
-/** True if an instance succeeds another one, directly or not. */
+/** True if an instance succeeds another instance, directly or not. */
 export function isSuccessor(instance: string, other: string): boolean {
   return ancestorsOf(instance).includes(digitsOf(other)) || hasReplaced(instance, other);
 }
 
-/** True if an instance succeeds another one, and a state was restored in between. */
+/** True if an instance succeeds another instance, and a state was restored in between. */
 export function hasReplaced(instance: string, other: string): boolean {
   return ancestorsOf(instance).includes(replacedMark + digitsOf(other));
 }
@@ -124,7 +124,7 @@ export function findMember(config: Configuration, id: MemberId): Member | undefi
   return config.members.find((member) => member.id === id);
 }
 
-/** A copy with `member`, replacing an earlier one with the same id. */
+/** Returns a copy with `member`, which replaces any member with the same id. */
 export function withMember(config: Configuration, member: Member): Configuration {
   const others = config.members.filter((other) => other.id !== member.id);
   return configuration([...others, member], config);
@@ -217,7 +217,7 @@ export class Membership {
     return found;
   }
 
-  /** The sets of voters in use for a commit index: the new ones first. */
+  /** The sets of voters in use for a commit index, with the new voters first. */
   voterSets(commit: number): VoterSets {
     this.#settle(commit);
     return this.#sets;
@@ -344,7 +344,7 @@ export function hasMajority(sets: VoterSets, has: (voter: MemberId) => boolean):
   return sets.some((voters) => isMajority(voters, has));
 }
 
-/** The highest value that a majority of a set has reached; 0 for an empty one. */
+/** The highest value that a majority of a set has reached, or 0 if the set is empty. */
 export function reachedBy(
   voters: readonly MemberId[],
   valueFor: (voter: MemberId) => number,

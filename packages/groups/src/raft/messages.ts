@@ -198,7 +198,7 @@ export interface Committed extends Envelope {
   readonly kind: "committed";
   /** The leader of the term, if the sender knows one. */
   readonly leader: MemberId | undefined;
-  /** Time since the sender heard the leader, ms. */
+  /** The time since the sender last heard from the leader, in milliseconds. */
   readonly silentMs: number;
   /** Number of observers with the sender as their source. */
   readonly observers: number;

@@ -170,8 +170,8 @@ export class ObserverRole {
   }
 
   /**
-   * Chooses another source, the suitable one with the lowest load; the same again if there is no
-   * other.
+   * Switches to the suitable member with the lowest load. It chooses the current source again if no
+   * other member is suitable.
    */
   #choose(core: Core): void {
     const useful = [...this.#candidates.keys()].filter((id) => this.#isUseful(core, id));
@@ -271,7 +271,7 @@ export class ObserverRole {
   }
 }
 
-/** Time after which a silent or unsuitable source is replaced, ms. */
+/** The time after which a silent or unsuitable source is replaced, in milliseconds. */
 function sourceTimeoutMs({ limits }: Core): number {
   return sourceTimeoutElections * limits.electionMinMs;
 }

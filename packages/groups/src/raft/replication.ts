@@ -25,7 +25,10 @@ export class Progress {
   state: ProgressState = "probe";
   match = 0;
   next: number;
-  /** Time of its last reply; before the first one, time when its leader started to track it. */
+  /**
+   * The time of its last reply or, before its first reply, the time at which its leader started to
+   * track it.
+   */
   lastContactMs: number;
   /** Time when it last confirmed an entry, or replied with nothing left to confirm. */
   confirmedMs: number;
@@ -235,7 +238,7 @@ function nextEntries(
 export function onLogRead(core: Core, read: LogRead, entries: readonly RaftEntry[]): void {
   const { role, log, feed } = core;
   const isCompacted = read.from <= log.baseIndex;
-  // Entries with the same position and term are equal, so this proves that they are those of our log.
+  // Entries with the same position and term are equal, so this proves that they belong to our log.
   const isOurs = (entry: RaftEntry, at: number): boolean =>
     entry.index === read.from + at && entry.term === log.termAt(entry.index);
   invariant(isCompacted || (entries.length > 0 && entries.every(isOurs)), "the disk has the log");

@@ -60,7 +60,10 @@ export class Core {
   readonly adaptiveTimeout: AdaptiveTimeout;
   readonly durability: DurabilityTracker;
   readonly bonds = new Map<MemberId, MemberKind>();
-  /** The latest feature level of this member, and those that it has in common with bonded ones. */
+  /**
+   * The latest feature level of this member, and the level that it has in common with each bonded
+   * member.
+   */
   readonly level: number;
   readonly levels = new Map<MemberId, number>();
   /**
@@ -126,7 +129,7 @@ export class Core {
   leader: MemberId | undefined;
   leaderContactMs: number;
   electionDeadlineMs = 0;
-  /** Position of the chosen timeout between the shortest and the longest one, 0 to 1. */
+  /** Where the chosen timeout lies between the shortest and the longest timeout, from 0 to 1. */
   #electionShare = 0;
   helloDeadlineMs = 0;
   bootstrap: GroupBootstrap | undefined;
@@ -520,7 +523,7 @@ export interface Leader {
   heartbeatDeadlineMs: number;
   /** Time of the next check that a majority answers. */
   quorumDeadlineMs: number;
-  /** Reads that wait for the next round, and those in the present one. */
+  /** The reads that wait for the next round, and the reads in the current round. */
   readsWaiting: number[];
   readsInRound: number[];
   round: number;

@@ -7,7 +7,7 @@ export interface ClientReport {
    * - `unused`: it has never needed the shared data.
    * - `served`: a data node answered when it last needed one.
    * - `waiting`: no data node was ready when it last needed one.
-   * - `data-lost`: the data nodes hold another key space than the one that it has used.
+   * - `data-lost`: the data nodes no longer hold the key space that it has used.
    */
   readonly state: "unused" | "served" | "waiting" | "data-lost";
   /** The cause and the remedy, while it is `waiting`. */

@@ -31,7 +31,7 @@ interface Verification {
 interface Saving {
   readonly unsealed: Set<EntryBlock>;
   readonly rows: Map<EntryBlock, Uint8Array>;
-  /** The sum of the checksums in the checkpoint, without those of the unsealed blocks. */
+  /** The sum of the checksums in the checkpoint, not counting the unsealed blocks. */
   sum: number;
 }
 

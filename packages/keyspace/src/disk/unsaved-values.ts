@@ -28,7 +28,7 @@ export class UnsavedValues {
     return this.#byId;
   }
 
-  /** The space that is used up, including that of values which were deleted or have moved. */
+  /** The space that is used up, including the space of values that were deleted or have moved. */
   get bytes(): number {
     return this.#slabs.length * slabBytes - this.#room.byteLength;
   }

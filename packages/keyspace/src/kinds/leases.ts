@@ -50,7 +50,9 @@ export interface LeaseTerms {
   readonly isExclusive: boolean;
 }
 
-/** The value of an entry of {@link leasesCollection}. The version of the entry is that of the last renewal. */
+/**
+ * The value of an entry of {@link leasesCollection}. The entry has the version of the last renewal.
+ */
 export interface StoredLease extends LeaseTerms {
   readonly peer: string;
   /** The version at which it was granted. */

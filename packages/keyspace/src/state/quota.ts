@@ -74,7 +74,7 @@ export class Quota {
     return bytes;
   }
 
-  /** The size that counts against the quota: that of all collections, queues and schedules. */
+  /** The size that counts against the quota, which covers all collections, queues and schedules. */
   get usedBytes(): number {
     return this.storedBytes - this.coordinationBytes;
   }

@@ -395,7 +395,7 @@ export class IncomingStream
 
   countUnreadable(error: unknown): void {
     this.#consumer.stats.countLost(1);
-    if (this.#hasUnreadable) return; // one warning for each subscription: all items may be like this one
+    if (this.#hasUnreadable) return; // warn once per subscription, because all items may be unreadable
     this.#hasUnreadable = true;
     const message = "an item cannot be read and is skipped: use the same definition on both nodes";
     this.#consumer.log.warn(message, { producer: this.peer, error });

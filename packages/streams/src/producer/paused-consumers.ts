@@ -70,7 +70,7 @@ export class PausedConsumers<Stream extends PausableStream> {
     };
     const shared = this.#shared;
     if (this.size === 0 || position < shared.queue.position) {
-      shared.queue.clear(position); // this one has everything that the others have, and more
+      shared.queue.clear(position); // this consumer has everything that the others have, and more
       shared.queue.copy(queue);
     }
     const own = new PausedQueue(queue, shared, () => this.resume(stream));

@@ -323,5 +323,5 @@ function asMapKey(value: unknown): unknown {
   } catch {
     // Only the codec of the stream knows this kind of object.
   }
-  return Symbol("unique"); // no newer item replaces this one, which is the safe side
+  return Symbol("unique"); // no newer item replaces this item, which is the safe choice
 }

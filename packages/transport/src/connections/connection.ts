@@ -119,7 +119,7 @@ export class ManagedConnection implements LinkOwner {
       this.#admit = resolve;
       this.#refuse = reject;
     });
-    this.admitted.catch(() => {}); // an inbound one has no caller that handles it
+    this.admitted.catch(() => {}); // an inbound connection has no caller that handles it
     this.#deadline = clock.after(options.handshakeTimeoutMs, () => {
       if (this.#state === "handshaking") this.#end("timeout", "the handshake took too long");
     });

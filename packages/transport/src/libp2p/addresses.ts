@@ -79,7 +79,7 @@ export function withoutDoubles(listening: readonly string[]): readonly string[] 
 
 /** True if the address has one of the IP addresses of this machine. */
 export function isSameHost(address: string, hosts: readonly string[]): boolean {
-  if (address.includes("/p2p-circuit")) return false; // the address is that of the relay
+  if (address.includes("/p2p-circuit")) return false; // the address belongs to the relay
   const host = /^\/ip[46]\/([^/]+)\//.exec(address)?.[1];
   return host !== undefined && hosts.includes(host);
 }

@@ -112,7 +112,7 @@ export async function createWebRtcCertificate(): Promise<WebRtcCertificate> {
   const { defaultLogger } = await import("@libp2p/logger");
   const make = webRTCDirect({
     certificateLifespan: certificateMs,
-    certificateRenewalThreshold: certificateMs - dayMs, // a later one is beyond what timers take
+    certificateRenewalThreshold: certificateMs - dayMs, // a later renewal would overflow the timer
   });
   // The transport creates a certificate when it starts, and keeps it in a field that its types do
   // not show. It first looks for a stored certificate.
