@@ -1,10 +1,17 @@
 import type { Operation, Values } from "./events.ts";
-import type { Step } from "./final-log.ts";
+import type { FinalLog, Step } from "./final-log.ts";
 import { type Holding, type Journal, overlaps } from "./journal.ts";
-import { accounts, centsOf, openingCents, seatsMax } from "./program.ts";
+import { accounts, centsOf, openingCents, seatsMax, tickEveryMs } from "./program.ts";
 
 /** How far the time of the key space may be from the true time: the skew of good clocks, plus a message's delay. */
 const timeToleranceMs = 150;
+/** How far a schedule may be behind before one job makes up for all missed times, as the guide to cron jobs says. */
+const lateMsMax = 10_000;
+/**
+ * In how many different seconds the data nodes may apply other writes while a time of a schedule is due. Writes that were
+ * waiting can overtake the job after each change of the leader, and a slow disk spreads them over a few seconds.
+ */
+const busySecondsMax = 4;
 
 /**
  * Linearizable keys and strictly serializable transactions, in one pass.
@@ -165,6 +172,45 @@ export function* checkSchedule(journal: Journal, epochMs: number): Generator<str
         yield `one time of the schedule ran twice: ${show(previous)} and ${show(run)}`;
       previous = run;
     }
+  }
+}
+
+/**
+ * `queue.schedule` adds exactly one job for each time, never early, and as soon as the data nodes work. Only if the
+ * schedule is more than ten seconds behind does one job, for the latest time, make up for the missed times.
+ */
+export function* checkScheduledJobs(
+  journal: Journal,
+  log: FinalLog,
+  epochMs: number,
+): Generator<string> {
+  const jobs = log.scheduledJobs();
+  const timeOf = ({ id }: { id: string }): number => Date.parse(id.slice("tick@".length));
+  const latestTime = (ms: number): number => ms - (ms % tickEveryMs);
+  for (const [place, job] of jobs.entries()) {
+    const time = timeOf(job);
+    if (job.id !== `tick@${new Date(latestTime(time)).toISOString()}`)
+      yield `a job was added for a time that the schedule does not have: ${show(job)}`;
+    if (time - epochMs > job.at + timeToleranceMs) yield `a job was added early: ${show(job)}`;
+
+    const previous = jobs[place - 1];
+    const scheduledMs = epochMs + (journal.scheduledAt ?? job.at) + timeToleranceMs;
+    let due: number;
+    if (previous?.epoch === job.epoch) due = timeOf(previous) + tickEveryMs;
+    // A restore takes the schedule back to its state in the backup, so a time may be added again.
+    else if (journal.restores.some(({ from }) => from <= job.at)) continue;
+    // The first time is at the latest the one after the first acknowledged call.
+    else due = Math.min(time, latestTime(scheduledMs) + tickEveryMs);
+
+    const expected = job.proposedMs - due > lateMsMax ? latestTime(job.proposedMs) : due;
+    if (time !== expected)
+      yield `the job for ${new Date(expected).toISOString()} was due, but the schedule added ${show(job)}`;
+
+    const dueAt = Math.max(due - epochMs, previous?.at ?? 0);
+    const busy = [...log.reachedAt.values()].filter((at) => at > dueAt && at < job.at);
+    const busySeconds = new Set(busy.map((at) => Math.floor(at / 1_000))).size;
+    if (busySeconds > busySecondsMax && !overlaps(journal.timeUnknown, dueAt, job.at))
+      yield `the data nodes worked for ${busySeconds} seconds before they added ${show(job)}`;
   }
 }
 

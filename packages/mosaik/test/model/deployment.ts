@@ -118,7 +118,7 @@ export class Deployment {
    */
   addTwin(original: Machine, disk: Original["disk"]): Machine {
     const roles = original.roles.filter(
-      (role) => !["lock", "elect", "schedule", "worker"].includes(role),
+      (role) => !["lock", "elect", "schedule", "worker", "queue-schedule"].includes(role),
     );
     const twin = new Machine(this, this.machines.length, true, roles, { machine: original, disk });
     this.machines.push(twin);

@@ -23,12 +23,39 @@ export interface Operation {
   readonly job?: string;
 }
 
+/** A call on the list, the set or the priority queue. `values` iterates over any of them. */
+export type StructureCall =
+  | { readonly method: "values" | "shift" | "pop" | "popMin" | "popMax" }
+  | { readonly method: "push" | "unshift" | "add" | "delete" | "has"; readonly value: string }
+  | { readonly method: "insert"; readonly index: number; readonly value: string }
+  | {
+      readonly method: "set";
+      readonly priority: number;
+      readonly key: string;
+      readonly value: string;
+    };
+
+/** What such a call has returned. `null` stands for `undefined`, and `"REJECTED"` for an index outside the list. */
+export type StructureResult = string | boolean | readonly string[] | null;
+
+/** A {@link StructureCall} with its outcome. It has a result if the outcome is `ok`. */
+export interface StructureOperation
+  extends Pick<Operation, "calledAt" | "returnedAt" | "outcome" | "error"> {
+  readonly structure: string;
+  readonly call: StructureCall;
+  readonly result?: StructureResult;
+}
+
 /** Something that a program has seen. Times are those of the one clock that the checker trusts, in milliseconds. */
 export type Event = {
   readonly process: number;
 } /** A write begins. If its process dies, this is all that is known of it. */ & (
   | { readonly kind: "call"; readonly id: string; readonly operation: Operation }
   | { readonly kind: "return"; readonly id: string; readonly operation: Operation }
+  /** A call on a structure begins, and is reported again when it has ended. */
+  | { readonly kind: "structure"; readonly id: string; readonly operation: StructureOperation }
+  /** A call of `queue.schedule` has resolved. */
+  | { readonly kind: "scheduled"; readonly at: number }
   /** A lock, a leadership or a scheduled run begins. It was asked for at `askedAt`. */
   | {
       readonly kind: "held";

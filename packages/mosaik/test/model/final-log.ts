@@ -1,7 +1,16 @@
-import { decodeKey, showValue } from "../../../keyspace/src/index.ts";
+import {
+  decodeKey,
+  decodeRankedItem,
+  type Entry,
+  itemPrefix,
+  type Key,
+  showValue,
+} from "../../../keyspace/src/index.ts";
+import { queueKeys } from "../../../keyspace/src/kinds/queue/index.ts";
 import { KeyspaceMachine } from "../../../keyspace/src/state/machine.ts";
 import type { Values } from "./events.ts";
-import { Book, Cache } from "./program.ts";
+import { Book, Cache, Ticks } from "./program.ts";
+import { Line, Members, Ranking, showRanked } from "./structures.ts";
 
 /** The application's data after one write of the log. */
 export interface Step {
@@ -14,6 +23,18 @@ export interface Step {
   readonly state: Values;
 }
 
+/** A job that `queue.schedule` has added. */
+export interface ScheduledJob {
+  readonly id: string;
+  readonly version: number;
+  /** The version at which the key space was last started, restored or recovered. */
+  readonly epoch: number;
+  /** When a data node first applied it. */
+  readonly at: number;
+  /** The time of the data nodes' clock when the leader proposed it, in milliseconds since 1970. */
+  readonly proposedMs: number;
+}
+
 type Recorded = Omit<Step, "state">;
 
 /** The log that is being recorded. Simulations run one after the other. */
@@ -24,8 +45,41 @@ KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command) {
   const { version, epoch } = this.head;
   const result = apply.call(this, command);
   recording?.add(this, version, epoch !== this.head.epoch);
+  if ("wallMs" in command) recording?.addScheduledJobs(this, version, command.wallMs);
   return result;
 };
+
+/** How the entries of a collection appear in a step. An entry without a name is left out. */
+interface Format {
+  readonly collection: { readonly name: string; readonly kind: string; readonly codec: string };
+  nameOf(key: Key): unknown;
+  shownValue(entry: Entry, key: Key): unknown;
+}
+
+const maps: readonly Format[] = [Book, Cache].map((collection) => ({
+  collection,
+  nameOf: decodeKey,
+  shownValue: ({ value }) => showValue(collection.codec, value),
+}));
+
+const structures: readonly Format[] = [
+  {
+    collection: Line,
+    nameOf: (position) => position,
+    shownValue: ({ value }) => showValue(Line.codec, value),
+  },
+  { collection: Members, nameOf: decodeKey, shownValue: (_, key) => decodeKey(key) },
+  {
+    collection: Ranking,
+    // The other entries are the index by priority, which is judged by what the pops and iterations return.
+    nameOf: (key) => (key.startsWith(itemPrefix) ? key : undefined),
+    shownValue: (entry, key) => {
+      const { priority, value } = decodeRankedItem(entry);
+      const item = decodeKey(key.slice(itemPrefix.length));
+      return showRanked({ priority, key: item, value: showValue(Ranking.codec, value) });
+    },
+  },
+];
 
 /**
  * What the data nodes have applied. This is the one place where the simulation looks inside: with the order of the writes
@@ -33,54 +87,55 @@ KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command) {
  */
 export class FinalLog implements Disposable {
   readonly violations: string[] = [];
+  /** For each version, when a data node first reached it. */
+  readonly reachedAt: Map<number, number> = new Map();
   readonly #now: () => number;
-  readonly #steps = new Map<number, Recorded>();
+  readonly #mapSteps = new Map<number, Recorded>();
+  readonly #structureSteps = new Map<number, Recorded>();
+  readonly #scheduledJobs = new Map<number, ScheduledJob>();
 
   constructor(now: () => number) {
     this.#now = now;
     recording = this;
   }
 
-  /** All steps in order, beginning with an empty state. */
+  /** All steps of the maps in order, beginning with an empty state. */
   steps(): Step[] {
-    const steps: Step[] = [{ version: 0, at: 0, cause: "epoch", changes: {}, state: {} }];
-    for (const step of [...this.#steps.values()].sort((a, b) => a.version - b.version)) {
-      const merged = { ...(step.cause === "epoch" ? {} : steps.at(-1)?.state), ...step.changes };
-      const state = Object.fromEntries(
-        Object.entries(merged).filter(([, value]) => value !== null),
-      );
-      steps.push({ ...step, state });
-    }
-    return steps;
+    return withStates(this.#mapSteps);
+  }
+
+  /** All steps of the list, the set and the priority queue in order, beginning with an empty state. */
+  structureSteps(): Step[] {
+    return withStates(this.#structureSteps);
+  }
+
+  /** The jobs that `queue.schedule` has added, in order. */
+  scheduledJobs(): ScheduledJob[] {
+    return [...this.#scheduledJobs.values()].sort((a, b) => a.version - b.version);
   }
 
   /** Notes what a machine has changed after a version. */
   add(machine: KeyspaceMachine, after: number, isNewEpoch: boolean): void {
     const at = this.#now();
-    if (isNewEpoch) {
-      const content = [Book, Cache].flatMap((collection) =>
-        [...machine.view(collection).scan({})].map(([key, { value }]) => [
-          `${collection.name}/${decodeKey(key)}`,
-          showValue(collection.codec, value),
-        ]),
-      );
-      return this.#note({
-        version: machine.head.epoch,
-        at,
-        cause: "epoch",
-        changes: Object.fromEntries(content),
-      });
+    const { version } = machine.head;
+    if (!this.reachedAt.has(version)) this.reachedAt.set(version, at);
+    for (const [formats, steps] of [
+      [maps, this.#mapSteps],
+      [structures, this.#structureSteps],
+    ] as const) {
+      const found = isNewEpoch ? [epochOf(machine, formats)] : writesOf(machine, after, formats);
+      for (const step of found) this.#note(steps, { ...step, at });
     }
-    const logged = [...machine.store.log.after(after)].filter(
-      ({ collection }) => collection.name === Book.name || collection.name === Cache.name,
-    );
-    for (const [version, ofWrite] of Map.groupBy(logged, ({ change }) => change.version)) {
-      const changes = ofWrite.map(({ collection, change }) => [
-        `${collection.name}/${change.kind === "cleared" ? "" : decodeKey(change.key)}`,
-        change.kind === "put" ? showValue(collection.codec, change.entry.value) : null,
-      ]);
-      const cause = ofWrite[0]?.change.kind === "expired" ? "expiry" : "write";
-      this.#note({ version, at, cause, changes: Object.fromEntries(changes) });
+  }
+
+  /** Notes the jobs that a command has added to the scheduled queue. The value of a job is written only once. */
+  addScheduledJobs(machine: KeyspaceMachine, after: number, proposedMs: number): void {
+    for (const { change } of machine.store.log.after(after, Ticks.name, queueKeys.value)) {
+      const { version } = change;
+      if (change.kind !== "put" || this.#scheduledJobs.has(version)) continue;
+      const id = String(decodeKey(change.key.slice(queueKeys.value.length)));
+      const { epoch } = machine.head;
+      this.#scheduledJobs.set(version, { id, version, epoch, at: this.#now(), proposedMs });
     }
   }
 
@@ -88,11 +143,57 @@ export class FinalLog implements Disposable {
     recording = undefined;
   }
 
-  #note(step: Recorded): void {
-    const known = this.#steps.get(step.version);
-    if (known === undefined) return void this.#steps.set(step.version, step);
+  #note(steps: Map<number, Recorded>, step: Recorded): void {
+    const known = steps.get(step.version);
+    if (known === undefined) return void steps.set(step.version, step);
     const [one, other] = [JSON.stringify(known.changes), JSON.stringify(step.changes)];
     if (one !== other)
       this.violations.push(`data nodes differ at version ${step.version}: ${one} and ${other}`);
   }
+}
+
+function epochOf(machine: KeyspaceMachine, formats: readonly Format[]): Omit<Recorded, "at"> {
+  const content = formats.flatMap((format) =>
+    [...machine.view(format.collection).scan({})].flatMap(([key, entry]) =>
+      show(format, key, entry),
+    ),
+  );
+  return { version: machine.head.epoch, cause: "epoch", changes: Object.fromEntries(content) };
+}
+
+function writesOf(
+  machine: KeyspaceMachine,
+  after: number,
+  formats: readonly Format[],
+): Omit<Recorded, "at">[] {
+  const logged = [...machine.store.log.after(after)].flatMap(({ collection, change }) => {
+    const format = formats.find((one) => one.collection.name === collection.name);
+    return format === undefined ? [] : [{ format, change }];
+  });
+  return [...Map.groupBy(logged, ({ change }) => change.version)].map(([version, ofWrite]) => {
+    const changes = ofWrite.flatMap(({ format, change }) =>
+      change.kind === "cleared"
+        ? [[`${format.collection.name}/`, null]]
+        : show(format, change.key, change.kind === "put" ? change.entry : undefined),
+    );
+    const cause = ofWrite[0]?.change.kind === "expired" ? "expiry" : "write";
+    return { version, cause, changes: Object.fromEntries(changes) };
+  });
+}
+
+/** The name and the value of an entry, or of its removal. The result is empty if the format leaves the entry out. */
+function show(format: Format, key: Key, entry: Entry | undefined): unknown[][] {
+  const name = format.nameOf(key);
+  if (name === undefined) return [];
+  return [[`${format.collection.name}/${name}`, entry ? format.shownValue(entry, key) : null]];
+}
+
+function withStates(recorded: ReadonlyMap<number, Recorded>): Step[] {
+  const steps: Step[] = [{ version: 0, at: 0, cause: "epoch", changes: {}, state: {} }];
+  for (const step of [...recorded.values()].sort((a, b) => a.version - b.version)) {
+    const merged = { ...(step.cause === "epoch" ? {} : steps.at(-1)?.state), ...step.changes };
+    const state = Object.fromEntries(Object.entries(merged).filter(([, value]) => value !== null));
+    steps.push({ ...step, state });
+  }
+  return steps;
 }

@@ -1,4 +1,4 @@
-import type { Event, Operation } from "./events.ts";
+import type { Event, Operation, StructureOperation } from "./events.ts";
 
 /** A stretch of time. It has no end while it lasts. */
 export interface Period {
@@ -12,6 +12,9 @@ export type Holding = Extract<Event, { kind: "held" }> & { endedAt: number; isLo
 /** Everything that the programs have reported, and the faults that excuse what would otherwise be a violation. */
 export class Journal {
   readonly operations: Map<string, Operation & { readonly process: number }> = new Map();
+  readonly structureOperations: Map<string, StructureOperation> = new Map();
+  /** When the first call of `queue.schedule` resolved. */
+  scheduledAt: number | undefined;
   readonly holdings: Map<string, Holding> = new Map();
   readonly copies: Extract<Event, { kind: "copy" }>[] = [];
   readonly jobRuns: Extract<Event, { kind: "job-ran" }>[] = [];
@@ -34,6 +37,11 @@ export class Journal {
       case "call":
       case "return":
         return void this.operations.set(event.id, { ...event.operation, process: event.process });
+      case "structure":
+        return void this.structureOperations.set(event.id, event.operation);
+      case "scheduled":
+        this.scheduledAt ??= event.at;
+        return;
       case "held":
         return void this.holdings.set(event.id, {
           ...event,

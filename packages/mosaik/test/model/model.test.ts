@@ -6,7 +6,8 @@ import { simulate } from "./simulation.ts";
 
 // More seeds: pnpm sim data --seeds 200
 describe("data nodes and clients keep their promises", () => {
-  it.each([1, 2, 3])(
+  // Seed 33 isolates and pauses the leader while a queue has a schedule.
+  it.each([1, 2, 3, 33])(
     "under the faults of seed %i",
     async (seed) => {
       const { violations, counts } = await simulate(seed);

@@ -195,4 +195,53 @@ export const mutants: readonly Mutant<Plan>[] = [
       'await client.write(writes.filter(({ collection }) => collection.kind === "queue"));\n await client.write([...fences, ...attempt.checks(), ...writes.filter(({ collection }) => collection.kind !== "queue")], { signal });',
     ],
   ),
+  mutant(
+    "failover-skips-times",
+    "a new leader adds one job for all the times of a schedule that passed during the failover",
+    { roles: ["queue-schedule"], faults: ["isolate-leader", "pause-leader"] },
+    ["if (wallMs - this.nextMs <= scheduleLateMs) return run(this.nextMs);", ""],
+  ),
+  mutant(
+    "stale-leader-fires",
+    "a stalled former leader adds the job of a time that its successor has already added",
+    { roles: ["queue-schedule"], faults: ["isolate-leader", "pause-leader"] },
+    ["if (stored?.version !== version) return;", "if (stored === undefined) return;"],
+  ),
+  mutant(
+    "schedule-starts-over",
+    "storing a schedule again drops the times that are due",
+    { roles: ["queue-schedule"], faults: [...cuts, "pause-leader"] },
+    [
+      "let doneMs = Math.max(stored.doneMs, knownMs ?? 0);",
+      "let doneMs = Math.max(stored.doneMs, knownMs ?? wallMs);",
+    ],
+  ),
+  mutant(
+    "insert-misplaced",
+    "a value that is inserted into the middle of a list lands behind its successor",
+    { roles: ["list"] },
+    [
+      "const spacing = low === undefined || high === undefined ? stride : (high - low) / gaps;",
+      "const spacing = low === undefined || high === undefined ? stride : high - low + 1n;",
+    ],
+  ),
+  mutant(
+    "popped-twice",
+    "a pop returns the last value of a list without removing it",
+    { roles: ["list"] },
+    [
+      "if (item !== undefined) table.delete(item[0]);",
+      "if (item !== undefined && index >= 0) table.delete(item[0]);",
+    ],
+  ),
+  mutant("added-twice", "a set reports a member that it already has as new", { roles: ["set"] }, [
+    "if (table.get(key) !== undefined) continue;",
+    "",
+  ]),
+  mutant(
+    "stale-rank",
+    "an entry of a priority queue keeps its old rank when it gets another priority",
+    { roles: ["priority-queue"] },
+    ["if (rankBefore !== undefined && rankBefore !== rank) table.delete(rankBefore);", ""],
+  ),
 ];

@@ -1,5 +1,5 @@
 import { type Random, randomInteger, sample } from "@mosaik/primitives";
-import { type Role, roles } from "./program.ts";
+import { type Role, roles, sideRoles } from "./program.ts";
 
 /** The faults of the network, the processes, the disks, the clocks and the operator. */
 const faults = [
@@ -58,9 +58,11 @@ export interface Plan {
 /** How long new faults begin, in milliseconds. Each then lasts for its own time. */
 export const stormMs = 5_000;
 
+const mainRoles = roles.filter((role) => !sideRoles.includes(role));
+
 export function drawPlan(random: Random): Plan {
   const between = (min: number, max: number): number => randomInteger(random, min, max);
-  const played = new Set(sample(random, roles, between(2, 3)));
+  const played = new Set(sample(random, mainRoles, between(2, 3)));
   if (played.has("worker")) played.add("transfers");
   if (played.has("watch") || played.has("replica")) played.add("registers");
   const dataNodes = random.next() < 0.25 ? 4 : 3;
@@ -68,12 +70,14 @@ export function drawPlan(random: Random): Plan {
     const isDataNode = process < dataNodes;
     return { isDataNode, roles: [...played].filter(() => !isDataNode || random.next() < 0.25) };
   });
-  return {
+  const conditions = {
     isDurable: random.next() < 0.85,
-    processes,
     faults: random.next() < 0.05 ? [] : sample(random, faults, between(1, 5)),
     faultEveryMs: between(500, 2_000),
     latencyMsMax: random.next() < 0.5 ? 3 : 30,
     snapshotEntries: [10, 40, 40, 10_000][between(0, 3)] ?? 40,
   };
+  const onTheSide = sideRoles.filter(() => random.next() < 0.3);
+  for (const process of processes) if (!process.isDataNode) process.roles.push(...onTheSide);
+  return { ...conditions, processes };
 }

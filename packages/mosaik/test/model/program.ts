@@ -1,13 +1,31 @@
-import { type Clock, type Random, randomInteger, sleep } from "@mosaik/primitives";
-import { defineMap, defineQueue, isMosaikError, type Node, type SharedMap } from "mosaik";
+import { type Clock, type Random, randomInteger, sample, sleep } from "@mosaik/primitives";
+import {
+  defineMap,
+  defineQueue,
+  isMosaikError,
+  type Node,
+  type Queue,
+  type SharedMap,
+} from "mosaik";
 import { z } from "zod";
-import type { Event, Operation, Values } from "./events.ts";
+import type {
+  Event,
+  Operation,
+  StructureCall,
+  StructureOperation,
+  StructureResult,
+  Values,
+} from "./events.ts";
+import { Line, Members, Ranking, showRanked } from "./structures.ts";
 
 /** Entries without a TTL: registers, accounts, a counter, and the last fencing token. */
 export const Book = defineMap("book", { schema: z.union([z.string(), z.number()]) });
 /** Entries with a TTL: cached texts, and seats. */
 export const Cache = defineMap("cache", { schema: z.string() });
 const Receipts = defineQueue("receipts", { schema: z.string() });
+/** The queue of `queue.schedule`. It keeps no completed job, whose id would hide that a time is added again. */
+export const Ticks = defineQueue("ticks", { schema: z.string(), retain: { jobs: 0 } });
+export const tickEveryMs = 1_000;
 
 export const accounts = ["account-a", "account-b", "account-c"] as const;
 /** What an account holds before its first transfer. */
@@ -22,6 +40,10 @@ export const roles = [
   "seats",
   "cache",
   "lock",
+  "list",
+  "set",
+  "priority-queue",
+  "queue-schedule",
   "elect",
   "schedule",
   "watch",
@@ -29,6 +51,9 @@ export const roles = [
   "worker",
 ] as const;
 export type Role = (typeof roles)[number];
+
+/** The roles that share no data with any other. Clients play them in addition to the roles that a seed is about. */
+export const sideRoles: readonly Role[] = ["list", "set", "priority-queue", "queue-schedule"];
 
 /** The part of a node that the program uses. */
 export type Client = Pick<Node, "open" | "transaction" | "lock" | "elect" | "schedule">;
@@ -54,6 +79,9 @@ const refusals = ["UNAVAILABLE", "NO_QUORUM", "CONFLICT", "TIMEOUT", "LEASE_LOST
 /** What an operation knows so far. The code of the operation fills it in. */
 type Draft = { -readonly [Field in keyof Operation]: Operation[Field] };
 
+/** A call on a structure, and the function that makes it. */
+type Choice = readonly [call: StructureCall, run: () => Promise<unknown>];
+
 /** Thrown by a transaction on purpose. */
 class ChangedMyMind extends Error {}
 
@@ -66,6 +94,8 @@ export class Program {
   readonly #loops: Promise<void>[] = [];
   #openedBook: SharedMap<string, string | number> | undefined;
   #openedCache: SharedMap<string, string> | undefined;
+  #openedTicks: Queue<string> | undefined;
+  #hasScheduled = false;
   #count = 0;
 
   constructor(setting: Setting, played: readonly Role[]) {
@@ -78,6 +108,10 @@ export class Program {
       seats: () => this.#seats(),
       cache: () => this.#cache(),
       lock: () => this.#lock(),
+      list: () => this.#list(),
+      set: () => this.#set(),
+      "priority-queue": () => this.#priorityQueue(),
+      "queue-schedule": () => this.#scheduleJobs(),
       elect: () => this.#elect(),
       schedule: () => this.#schedule(),
       watch: () => this.#watch(),
@@ -234,6 +268,105 @@ export class Program {
     );
     end();
     await lock.release();
+  }
+
+  async #list(): Promise<void> {
+    const list = await this.#node.open(Line);
+    await this.#callStructure(Line, () => {
+      const [value, index] = [this.#tag(), 1 + this.#upTo(1)];
+      const insert = () =>
+        list.insert(index, value).catch((error: unknown) => {
+          if (!isMosaikError(error, "REJECTED")) throw error;
+          return error.code;
+        });
+      return [
+        [{ method: "push", value }, () => list.push(value)],
+        [{ method: "unshift", value }, () => list.unshift(value)],
+        [{ method: "insert", index, value }, insert],
+        [{ method: "shift" }, () => list.shift()],
+        [{ method: "pop" }, () => list.pop()],
+        [{ method: "values" }, () => collect(list)],
+      ];
+    });
+  }
+
+  async #set(): Promise<void> {
+    const set = await this.#node.open(Members);
+    await this.#callStructure(Members, () => {
+      const value = `member-${this.#upTo(2)}`;
+      return [
+        [{ method: "add", value }, () => set.add(value)],
+        [{ method: "delete", value }, () => set.delete(value)],
+        [{ method: "has", value }, () => set.has(value)],
+        [{ method: "values" }, () => collect(set)],
+      ];
+    });
+  }
+
+  async #priorityQueue(): Promise<void> {
+    const queue = await this.#node.open(Ranking);
+    await this.#callStructure(Ranking, () => {
+      const [priority, key, value] = [this.#upTo(3), `key-${this.#upTo(4)}`, this.#tag()];
+      const set: Choice = [
+        { method: "set", priority, key, value },
+        () => queue.set(priority, key, value),
+      ];
+      // There are more sets than pops, so that the queue often reaches its capacity.
+      return [
+        set,
+        set,
+        set,
+        [{ method: "popMin" }, () => queue.popMin().then((entry) => entry && showRanked(entry))],
+        [{ method: "popMax" }, () => queue.popMax().then((entry) => entry && showRanked(entry))],
+        [{ method: "values" }, () => collect(queue).then((entries) => entries.map(showRanked))],
+      ];
+    });
+  }
+
+  /** Makes up to three calls at once. Each is drawn from a fresh list of choices. */
+  async #callStructure({ name }: { name: string }, choices: () => Choice[]): Promise<void> {
+    const { process, random, report, now } = this.#setting;
+    const chosen = Array.from({ length: 1 + this.#upTo(2) }, () => sample(random, choices(), 1));
+    const calls = chosen.flat().map(async ([call, run]) => {
+      const id = this.#tag();
+      const begun = { structure: name, call, calledAt: now() };
+      const note = (end: Omit<StructureOperation, keyof typeof begun>): void =>
+        report({ kind: "structure", process, id, operation: { ...begun, ...end } });
+      note({ outcome: "unknown", returnedAt: Number.MAX_VALUE });
+      try {
+        const result = ((await run()) ?? null) as StructureResult;
+        note({ outcome: "ok", result, returnedAt: now() });
+      } catch (error) {
+        const outcome = this.#outcomeOf(error);
+        // A write with an unknown outcome may still take effect after its call has failed.
+        const returnedAt = outcome === "unknown" ? Number.MAX_VALUE : now();
+        note({ outcome, returnedAt, ...(isMosaikError(error) && { error: error.code }) });
+      }
+    });
+    await Promise.all(calls);
+  }
+
+  /** Works on the jobs of a schedule, which it stores at its start and now and then again, as a new process would. */
+  async #scheduleJobs(): Promise<void> {
+    const { process, report, now } = this.#setting;
+    if (this.#openedTicks === undefined) {
+      this.#openedTicks = await this.#node.open(Ticks);
+      this.#openedTicks.work(
+        (_, { id }) => report({ kind: "job-ran", process, job: id, at: now() }),
+        {
+          concurrency: 4,
+        },
+      );
+    }
+    if (this.#hasScheduled && !this.#chance(0.1)) return;
+    try {
+      await this.#openedTicks.schedule("tick", `*/${tickEveryMs / 1_000} * * * * *`, "tick");
+    } catch (error) {
+      if (isMosaikError(error, "UNKNOWN_OUTCOME")) return;
+      throw error;
+    }
+    this.#hasScheduled = true;
+    report({ kind: "scheduled", process, at: now() });
   }
 
   #elect(): Promise<unknown> {
@@ -416,6 +549,12 @@ export class Program {
   #chance(probability: number): boolean {
     return this.#setting.random.next() < probability;
   }
+}
+
+async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
 }
 
 /** The number at the start of the value of an account. */

@@ -7,13 +7,15 @@ import {
   checkJobs,
   checkOrder,
   checkSchedule,
+  checkScheduledJobs,
   isCopyOf,
 } from "./checks.ts";
 import { Deployment } from "./deployment.ts";
 import { FinalLog } from "./final-log.ts";
 import { Nemesis } from "./nemesis.ts";
 import { drawPlan, type Plan } from "./plan.ts";
-import { Book } from "./program.ts";
+import { Book, Ticks } from "./program.ts";
+import { checkStructures } from "./structures.ts";
 
 /** The result of a seed. */
 export interface Outcome {
@@ -52,11 +54,14 @@ export async function simulate(seed: number, trace?: (line: string) => void): Pr
     ...checkExpiry(journal, steps),
     ...checkExclusion(journal),
     ...checkSchedule(journal, epochMs),
+    ...checkScheduledJobs(journal, log, epochMs),
+    ...checkStructures(journal, log.structureSteps()),
     ...checkCopies(journal, steps),
     ...checkJobs(journal, steps, false),
     ...journal.violations,
   ];
-  for (const { outcome, error } of journal.operations.values()) {
+  const operations = [...journal.operations.values(), ...journal.structureOperations.values()];
+  for (const { outcome, error } of operations) {
     deployment.count(error ?? (outcome === "failed" ? "notApplied" : outcome));
     if (error !== undefined && plan.faults.length === 0)
       violations.push(`${error} although there was no fault`);
@@ -65,6 +70,8 @@ export async function simulate(seed: number, trace?: (line: string) => void): Pr
     holdings: journal.holdings.size,
     copies: journal.copies.length,
     jobs: journal.jobRuns.length,
+    scheduledJobs: log.scheduledJobs().length,
+    structureCalls: journal.structureOperations.size,
   });
   return { violations, counts, hash: deployment.hash };
 }
@@ -113,6 +120,22 @@ async function play(deployment: Deployment, log: FinalLog): Promise<void> {
     await expect("the schedule runs", () =>
       holdings().some(({ name, at }) => name === "schedule" && at > calmAt),
     );
+  }
+  const [scheduler] = playing("queue-schedule");
+  const schedules = await (await scheduler?.life?.node.open(Ticks))?.schedules();
+  // A restore loses a schedule that is younger than the backup.
+  const mustExist = journal.scheduledAt !== undefined && journal.restores.length === 0;
+  if (mustExist || schedules?.length === 1) {
+    await expect("the schedule of the queue adds jobs, and all of them have run", () => {
+      const jobs = log.scheduledJobs();
+      const last = jobs.at(-1);
+      const ran = new Set(journal.jobRuns.map(({ job }) => job));
+      return (
+        last !== undefined &&
+        last.at > calmAt &&
+        jobs.every(({ id, epoch, at }) => ran.has(id) || epoch !== last.epoch || at > calmAt)
+      );
+    });
   }
   if (playing("worker").length > 0) {
     await expect(
