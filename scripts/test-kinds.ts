@@ -24,7 +24,7 @@ export const longTests: readonly string[] = globSync(
     "packages/adapters/test/socket.io/processes.test.ts",
     "packages/gateway/test/clients.test.ts",
     "packages/groups/test/{processes/disk-full,storage/kill}.test.ts",
-    "packages/mosaik/test/{problems,reach}.test.ts",
+    "packages/mosaik/test/{presence-processes,problems,reach}.test.ts",
     "packages/mosaik/test/disk/disk.test.ts",
     "packages/mosaik/test/opentelemetry/{alerts,processes}.test.ts",
     "packages/mosaik/test/lifecycle/signals.test.ts",

@@ -238,6 +238,35 @@ describe("while a call waits for a silent handler", () => {
       await blocked;
     }));
 
+  it("a call whose handler is cut off ends at its deadline", () =>
+    inCluster(async (cluster) => {
+      const { server, call } = await startCall(cluster);
+      using _ = cluster.memory.partition([server.peer]);
+      expect(await Promise.race([call, cluster.sleep(119_000)])).toBeUndefined();
+      expect(await cluster.within(1_000, call)).toMatchObject({
+        code: "UNKNOWN_OUTCOME",
+        data: { reason: "timeout" },
+      });
+    }));
+
+  it("an idempotent call whose handler is cut off is answered by another handler within seconds", () =>
+    inCluster(async (cluster) => {
+      const [caller, ...servers] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
+      let runs = 0;
+      for (const server of servers) {
+        server.functions.serve(Look, () => {
+          if (++runs === 1) cluster.memory.partition([server.peer]);
+          return `run ${runs}`;
+        });
+      }
+      await caller.functions.when.available(Look, { atLeast: 2 });
+      expect(await cluster.within(8_000, caller.functions.call(Look, ""))).toBe("run 2");
+    }));
+
   it("a call without a deadline is given up after a minute, at both ends", () =>
     inCluster(async (cluster) => {
       const { caller, server } = await start(cluster);

@@ -247,6 +247,35 @@ describe("a consumer that does not read", () => {
       expect(stuck.stats).toMatchObject({ items, gaps: missed });
     }));
 
+  it.each([
+    ["shorter", 2_000],
+    ["longer", 12_000],
+  ])(
+    "gets an exact gap after a pause of its process that is %s than a connection's timeout",
+    (_, pauseMs) =>
+      inCluster(async (cluster) => {
+        const { producer, reading, stuck, n2 } = await pair(cluster, { itemsMax: 100 });
+        const [got, account] = [readAll(reading), new Account(stuck)];
+        await producer.send(numbered(0));
+        await cluster.until(() => account.book.next === 1);
+        cluster.memory.freeze(n2.peer);
+        n2.clock.pause();
+        for (let number = 1; number < 400; number++) await producer.send(numbered(number));
+        await cluster.until(() => got.length === 400, 100);
+        await cluster.sleep(pauseMs);
+        expect(producer.consumers).toHaveLength(1);
+
+        n2.clock.resume();
+        cluster.memory.thaw(n2.peer);
+        await cluster.until(() => producer.consumers.length === 2, 30_000);
+        await producer.send(numbered(400));
+        await cluster.until(() => account.book.next === 401);
+        const { items, missed } = account.book;
+        expect([account.faults, items + missed]).toEqual([[], 401]);
+        expect(missed).toBeGreaterThan(0);
+      }),
+  );
+
   it("says once that it has lost items", () =>
     inCluster(async (cluster) => {
       const { log, lines } = warnings();

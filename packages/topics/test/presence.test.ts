@@ -124,6 +124,28 @@ test("entries leave during a partition, and return with their ids and present me
   expect(watch.entries()).toMatchObject([{ id: ann.id }]);
 });
 
+// The pauses begin at different moments between two pings.
+for (const idleMs of [100, 1_100, 2_100, 2_900]) {
+  test(`entries leave 5 to 8 seconds into a pause that begins after ${idleMs} ms, and return after it`, async (network) => {
+    const [a, b] = [await network.node(), await network.node()];
+    const ann = await a.presence.track(Online, "room.1", "ann", idle);
+    const watch = await b.presence.watch(Online, "room.1");
+    const lines = record(watch);
+    await network.sleep(idleMs);
+    network.memory.freeze(a.peer);
+    a.clock.pause();
+    await network.sleep(5_000);
+    expect(lines).toEqual(["join ann idle"]);
+    await network.sleep(3_000);
+    expect(lines).toEqual(["join ann idle", "leave ann idle"]);
+
+    a.clock.resume();
+    network.memory.thaw(a.peer);
+    await network.until(() => lines.length === 3, 20_000);
+    expect(watch.entries()).toMatchObject([{ id: ann.id }]);
+  });
+}
+
 test("after a link has overflowed, a watch reports only the difference", async (network) => {
   const tuning = { queueBytes: 200_000 };
   const [a, b] = [await network.node({}, tuning), await network.node({}, tuning)];
