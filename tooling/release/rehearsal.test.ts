@@ -2,11 +2,20 @@
 // to a registry on loopback, and then installs and uses the packages from empty folders, as a new user would.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import {
+  copyFile,
+  mkdir,
+  mkdtemp,
+  readFile,
+  realpath,
+  rename,
+  rm,
+  writeFile,
+} from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { basename, join, posix } from "node:path";
 import { createInterface } from "node:readline";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { bytesOf, installedPackages } from "./src/installed.ts";
 import { publishCopy } from "./src/publish.ts";
 import { type Registry, startRegistry } from "./src/registry.ts";
@@ -164,6 +173,59 @@ describe("mosaik alone, installed by pnpm, which hides the packages below it", (
     const declared = await readFile(join(home, "api.d.mts"), "utf8");
     const packagesNamed = [...declared.matchAll(/import\("([^"/]+)/g)].map(([, name]) => name);
     expect([...new Set(packagesNamed)]).toEqual(["mosaik"]);
+  });
+});
+
+// Without `skipLibCheck`, the compiler also checks every declaration file that a program imports.
+describe("the published declarations, without `skipLibCheck`", () => {
+  // The two major versions are separate implementations, with their own limits for recursive types.
+  const compilers = { typescript6: "6.0.3", typescript7: "7.1.2" };
+  let home = "";
+
+  beforeAll(async () => {
+    const { devDependencies } = JSON.parse(await readFile(join(root, "package.json"), "utf8"));
+    const others = [
+      ...Object.entries(compilers).map(([name, version]) => `${name}@npm:typescript@${version}`),
+      `@types/node@${devDependencies["@types/node"]}`,
+      "@opentelemetry/api", // the optional peer dependency of `mosaik/opentelemetry`
+    ];
+    const add = `pnpm add ${readmePackages} ${others.join(" ")}`;
+    home = await project("declarations", "pnpm init --init-type=module", add);
+    await writeFile(join(home, programFile), program);
+    const manifest = await readFile(join(home, "node_modules/mosaik/package.json"), "utf8");
+    const imports = Object.keys(JSON.parse(manifest).exports)
+      .filter((entry) => entry !== "./package.json")
+      .map((entry, at) => `export * as entry${at} from "${posix.join("mosaik", entry)}";\n`);
+    await writeFile(join(home, "entries.mts"), imports.join(""));
+  }, installMs);
+
+  function typeCheck(compiler: string, ...files: readonly string[]): Promise<string> {
+    const flags = "--noEmit --strict --module nodenext --target esnext --types node".split(" ");
+    const tsc = join(home, "node_modules", compiler, "bin/tsc");
+    return run(process.execPath, [tsc, ...flags, ...files], { cwd: home });
+  }
+
+  it.each(Object.keys(compilers))(
+    "have no error in the README's program or in any entry point of mosaik, according to %s",
+    { timeout: installMs },
+    async (compiler) => {
+      expect(await typeCheck(compiler, programFile, "entries.mts")).toBe("");
+    },
+  );
+
+  it("fail that check if a package below mosaik names a type that it does not declare", {
+    timeout: checkMs,
+  }, async () => {
+    const mosaik = await realpath(join(home, "node_modules/mosaik"));
+    const file = join(mosaik, "../@mosaik/jobs/dist/index.d.ts");
+    // The file is a hard link into pnpm's store, so it is replaced instead of being changed.
+    await rename(file, `${file}.original`);
+    onTestFinished(() => rename(`${file}.original`, file));
+    const original = await readFile(`${file}.original`, "utf8");
+    await writeFile(file, `${original}\ndeclare const planted: Undeclared;\n`);
+    await expect(typeCheck("typescript7", programFile)).rejects.toThrow(
+      /jobs.dist.index\.d\.ts.*Cannot find name 'Undeclared'/,
+    );
   });
 });
 
