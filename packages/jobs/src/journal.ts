@@ -51,6 +51,7 @@ interface Waiter {
  * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
  * 3. The run is suspended when nothing is under way, and the handler awaits a record that has not ended.
  * 4. A signal is handed out only to a wait that is awaited, so a wait that has lost a race can give its signal back.
+ * 5. No signal is handed out while a wait for a signal is being begun, because that wait may find an earlier signal.
  */
 export class Journal {
   readonly #init: JournalInit;
@@ -68,6 +69,9 @@ export class Journal {
   readonly #turn: OncePerTurn;
   /** All outcomes up to this sequence are known. */
   #sequence = 0;
+  /** The number of waits for signals that are being stored, and the sequence in the latest receipt for such a wait. */
+  #opening = 0;
+  #openedSequence = 0;
   /** The time of the key space minus the monotonic time, as of the latest read. */
   #clockOffsetMs: number | undefined;
   /** The monotonic times at which the records that wait for a time are due. */
@@ -92,6 +96,11 @@ export class Journal {
   /** Why the job is undoing its steps, if it is. It is known once the records are loaded. */
   get ending(): Ending | undefined {
     return this.#ending;
+  }
+
+  /** Whether the handler has asked for an outcome that is known, and will get it in one of the next turns. */
+  get isHandingOut(): boolean {
+    return this.#end === undefined && this.#survey().next !== undefined;
   }
 
   /** Reads the records of earlier runs. It keeps trying, and returns early if the run ends. */
@@ -155,11 +164,17 @@ export class Journal {
 
   /** Stores a change with the worker's next write. @throws the reason if the run ends first. */
   async store(change: StepChange): Promise<void> {
+    const opensWait = change.kind === "signal" && change.state === "waiting";
+    if (opensWait) this.#opening++;
     const receipt = await this.#send(change);
     if (receipt[0] === "full") this.failAsFull();
     // The run is stale, and its worker is about to abort it.
     if (receipt.length === 1) return this.busy(this.untilEnded());
     const [outcome, sequence] = receipt;
+    if (opensWait) {
+      this.#opening--;
+      this.#openedSequence = Math.max(this.#openedSequence, sequence);
+    }
     const isWaiting = change.state === "waiting";
     if (isWaiting && change.dueInMs !== undefined && !this.#hasOutcome(change.name)) {
       this.#dueAt.set(change.name, this.#init.client.context.clock.monotonic() + change.dueInMs);
@@ -211,6 +226,11 @@ export class Journal {
     });
     this.#promises.set(name, observed);
     return observed;
+  }
+
+  /** Makes sure that the outcomes which have been asked for so far are never handed out. */
+  dropWaiters(): void {
+    this.#waiters.clear();
   }
 
   /** Whether the handler awaits a step or a wait. */
@@ -289,6 +309,20 @@ export class Journal {
    */
   #advance(): void {
     if (this.#end !== undefined) return;
+    const { next, isAwaiting } = this.#survey();
+    this.#timer?.cancel();
+    if (next !== undefined && !this.#mayBeOvertaken(next.record)) {
+      this.#waiters.delete(next.name);
+      next.waiter.resolve(next.record);
+      this.#turn.schedule();
+    } else if (isAwaiting && this.#busy === 0 && !this.#isReading) {
+      this.#end = "suspended";
+      this.#init.suspend(this.#sequence);
+    } else this.#setTimer();
+  }
+
+  /** Finds the earliest outcome that the handler has asked for, and whether it awaits a record that has not ended. */
+  #survey() {
     let next: { name: Key; record: SeenRecord; waiter: Waiter } | undefined;
     let isAwaiting = false;
     for (const [name, waiter] of this.#waiters) {
@@ -299,15 +333,7 @@ export class Journal {
         if (!this.#isHeldBack(name, record)) next = { name, record, waiter };
       }
     }
-    this.#timer?.cancel();
-    if (next !== undefined && !this.#isExpectedBefore(next.record.sequence)) {
-      this.#waiters.delete(next.name);
-      next.waiter.resolve(next.record);
-      this.#turn.schedule();
-    } else if (isAwaiting && this.#busy === 0 && !this.#isReading) {
-      this.#end = "suspended";
-      this.#init.suspend(this.#sequence);
-    } else this.#setTimer();
+    return { next, isAwaiting };
   }
 
   /** A sleep is held back like a signal, because it would otherwise win a later race against an earlier signal. */
@@ -316,7 +342,10 @@ export class Journal {
     return kind === "sleep" && this.interestIn(name) === "none";
   }
 
-  #isExpectedBefore(sequence: number): boolean {
+  /** Whether another outcome may still turn out to come before that of a record. */
+  #mayBeOvertaken({ kind, sequence }: SeenRecord): boolean {
+    const isOpening = this.#opening > 0 || this.#sequence < this.#openedSequence;
+    if (kind === "signal" && isOpening) return true;
     for (const name of this.#expected) {
       const other = this.#records.get(name)?.sequence ?? 0;
       if (other > 0 && other < sequence) return true;

@@ -32,6 +32,9 @@ export interface FoundStep {
  * Replays a handler against the records of its job, to find the functions of some of its steps.
  * Nothing new starts. A step or wait that had not ended when the job failed or was cancelled never
  * settles, and nothing settles once all wanted steps are found.
+ *
+ * The handler gets the promises of the journal themselves. A wrapper would count as awaiting them, so
+ * waits would settle earlier than in the other runs, and a race could have another winner.
  */
 export class Replay {
   readonly #init: ReplayInit;
@@ -41,8 +44,6 @@ export class Replay {
   readonly #skips: (() => void)[] = [];
   readonly #over = Promise.withResolvers<void>();
   readonly #turn: OncePerTurn;
-  /** The number of recorded outcomes that are on their way to the handler. */
-  #pending = 0;
   #timer: Timer | undefined;
   #isOver = false;
   /** What may have kept the handler from reaching a step: the last step that was skipped, a call that cannot settle, and its error. */
@@ -125,7 +126,8 @@ export class Replay {
       waitForChild: (child) => {
         const record = journal.get(encodeKey(children.nameOf(child)));
         if (this.#isOver || record === undefined || !this.#hadEnded(record)) return this.#refuse();
-        return this.#handOut(run.waitForChild(child));
+        this.#turn.schedule();
+        return run.waitForChild(child);
       },
     };
   }
@@ -143,7 +145,7 @@ export class Replay {
     }
     if (record?.kind !== kind)
       this.#blocked = `it stopped at "${name}", which this job has not recorded as a ${kind}`;
-    return record?.kind === kind && this.#hadEnded(record) ? this.#handOut(recorded()) : never();
+    return record?.kind === kind && this.#hadEnded(record) ? recorded() : never();
   }
 
   /** Whether an earlier run can have acted on the outcome of a record. */
@@ -151,18 +153,6 @@ export class Replay {
     const isUnchecked = kind === "signal" && state === "completed" && attempts === 0;
     if (state === "abandoned") return false;
     return state !== "waiting" && sequence <= this.#init.sequence && !isUnchecked;
-  }
-
-  #handOut<Value>(outcome: Promise<Value>): Promise<Value> {
-    this.#pending++;
-    const passed = outcome.finally(() => {
-      this.#pending--;
-      this.#turn.schedule();
-      return this.#isOver ? never() : undefined;
-    });
-    // It may be rejected before the handler gets to it, which must not crash the process.
-    passed.catch(() => {});
-    return passed;
   }
 
   /** A compensation that waited forever would keep its job from ending. */
@@ -174,7 +164,8 @@ export class Replay {
   /** Decides what to do when the handler has got every recorded outcome that it has asked for. */
   #advance(): void {
     this.#timer?.cancel();
-    if (this.#isOver || this.#pending > 0) return;
+    if (this.#isOver) return;
+    if (this.#init.journal.isHandingOut) return this.#turn.schedule();
     // A step without a record may have been added by a later release, before the steps that are still wanted.
     const skip = this.#skips.shift();
     if (skip === undefined)
@@ -189,6 +180,7 @@ export class Replay {
 
   #stop(): void {
     this.#isOver = true;
+    this.#init.journal.dropWaiters();
     this.#timer?.cancel();
     this.#over.resolve();
   }

@@ -411,6 +411,51 @@ describe("a wait", () => {
     }),
   );
 
+  it.each(["before the job starts", "during a step"])(
+    "that is used in every race does not overtake the earlier signals sent %s",
+    (when) =>
+      withQueue({}, async (queue) => {
+        const job = await queue.add(1);
+        const send = async () => {
+          for (const [at, signal] of [Vote, Vote, Vote, Stop].entries())
+            await queue.signal(job.id, signal, at);
+        };
+        if (when === "before the job starts") await send();
+        queue.work(async (_, run) => {
+          const stop = run.waitForSignal(Stop);
+          if (when === "during a step") await run.step("send", send);
+          const got: unknown[] = [];
+          while (!got.includes(3)) {
+            const vote = run.waitForSignal(Vote, { name: `vote:${got.length}` });
+            got.push((await Promise.race([stop, vote])).value);
+          }
+          await run.sleep("replay", 100);
+          return got;
+        });
+        expect(await queue.waitFor(job)).toEqual([0, 1, 2, 3]);
+      }),
+  );
+
+  it("that was begun before its race has the same rank in the run that compensates", () =>
+    withQueue({}, async (queue, cluster) => {
+      const undone: unknown[] = [];
+      queue.work(async (_, run) => {
+        const waits = [run.waitForSignal(Vote), run.waitForSignal(Stop)];
+        await run.step("send", async () => {
+          await queue.signal(run.id, Stop, 1);
+          await queue.signal(run.id, Vote, 2);
+        });
+        const { value: first } = await Promise.race(waits);
+        await Promise.all(waits);
+        await run.step("book", () => 0, { compensate: () => void undone.push(first) });
+        throw new PermanentError("planned");
+      });
+      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
+        "planned",
+      );
+      expect(undone).toEqual([1]);
+    }));
+
   it("that has lost a race can be awaited again, until a later wait takes its place", () =>
     withQueue({}, async (queue, cluster) => {
       queue.work(async (waitsAgain, run) => {

@@ -79,6 +79,7 @@ export interface JournalHost {
  *
  * 1. A record ends once, and gets the next sequence of its job then. Waits that are due end before anything else does.
  * 2. A job sleeps only if its last run has seen every outcome, and the next outcome wakes it.
+ * 3. The waits whose signals no run has accepted yet are in the order in which those signals have arrived.
  */
 export class Journals {
   readonly #table: Table;
@@ -423,12 +424,12 @@ export class Journals {
     this.#opened.set(id, (this.#opened.get(id) ?? new Set<Key>()).add(name));
   }
 
-  /** Waits that begin together end in the order in which their signals have arrived, so the earliest wins a race. */
+  /** Gives new waits the signals that have come before them, in such an order that the earliest signal wins a race. */
   #takeEarlySignals(id: Key): void {
     const names = this.#opened.get(id);
     if (names === undefined) return;
     this.#opened.delete(id);
-    const taken: { name: Key; step: StepRecord; output: Uint8Array; arrival: number }[] = [];
+    const taken: { name: Key; step: StepRecord; output: Uint8Array | null; arrival: number }[] = [];
     for (const name of names) {
       const step = this.#indexed(id, name);
       if (step.state !== "waiting" || step.target === null) continue;
@@ -440,6 +441,17 @@ export class Journals {
       this.#table.delete(key);
       this.#changeFlow(id, { signals: signals - 1, bytes: bytes - value.byteLength });
       taken.push({ name, step, output: value, arrival: readCounter(key, prefix.length) });
+    }
+    if (taken.length === 0) return;
+    // An older wait may hold a later signal, for example because a loop uses that wait in every race. It ends once more,
+    // or it would win against the earlier signal. Runs hand out no signal while they begin a wait, so none has seen it.
+    const unaccepted = sectionPrefix(this.#flow(id).journal, "unaccepted");
+    const start = unaccepted + counterKey(Math.min(...taken.map(({ arrival }) => arrival)));
+    const later = { ...prefixRange(unaccepted), start };
+    for (const [, { value }] of take(this.#table, later, queueLimits.overtakenWaits)) {
+      const name = decodeData<Key>(value);
+      const step = this.#indexed(id, name);
+      taken.push({ name, step, output: step.output, arrival: step.arrival });
     }
     for (const { name, step, output, arrival } of taken.sort((a, b) => a.arrival - b.arrival))
       this.#end(id, name, step, { state: "completed", output, arrival });
@@ -550,10 +562,15 @@ function sizeOf(name: Key, step: StepRecord | undefined): number {
   return step === undefined ? 0 : name.length + (step.output?.byteLength ?? 0) + step.error.length;
 }
 
-/** The entries by which a waiting record is found. */
+/** The entries by which a record is found while it waits, or holds a signal that no run has accepted. */
 function indexEntries(journal: number, name: Key, step: StepRecord | undefined) {
   const entries: [Key, Uint8Array][] = [];
-  if (step === undefined || step.sequence > 0) return entries;
+  if (step === undefined) return entries;
+  if (step.arrival > 0 && step.attempts === 0) {
+    const key = sectionPrefix(journal, "unaccepted") + counterKey(step.arrival);
+    entries.push([key, encodeData(name)]);
+  }
+  if (step.sequence > 0) return entries;
   if (step.dueAt > 0) {
     entries.push([sectionPrefix(journal, "timer") + counterKey(step.dueAt) + name, nothing]);
   }

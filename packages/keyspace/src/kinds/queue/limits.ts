@@ -50,6 +50,8 @@ export const queueLimits: {
   readonly blamedSteps: number;
   /** The most waits of one job that end together because their time has come. Its run asks for the rest. */
   readonly dueWaits: number;
+  /** The most waits of one job that move behind a new wait, because their signals have arrived later than its signal. */
+  readonly overtakenWaits: number;
   /** The most ancestors of a child that are checked for an unfinished cancellation before the child starts. */
   readonly checkedAncestors: number;
   /** The most entries of journals that one operation deletes. A timer continues with the rest. */
@@ -79,6 +81,7 @@ export const queueLimits: {
   keptSignals: 1_000,
   blamedSteps: 32,
   dueWaits: 32,
+  overtakenWaits: 256,
   checkedAncestors: 16,
   sweptEntries: 4_096,
 };

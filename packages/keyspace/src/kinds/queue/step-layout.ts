@@ -8,6 +8,7 @@
  * | `t` time, name | nothing: the index of the records that wait for a time |
  * | `w` signal, number | the name of a record that waits for the signal |
  * | `i` signal, token | the value of a signal that has arrived early |
+ * | `u` token | the name of a record that has got that signal, which no run has accepted yet |
  * | `b` name | nothing: a failed step that has made the job a dead letter, and that a retry runs again |
  * | `c` | why the job is undoing its steps; see compensation.ts |
  *
@@ -46,7 +47,8 @@ export interface StepRecord {
   readonly number: number;
   /**
    * Its place in the order in which they have ended, from 1; 0 while it waits. A step also gets one when its next attempt
-   * is due. Every run sees the outcomes in this order, so a race has the same winner each time.
+   * is due. Every run sees the outcomes in this order, so a race has the same winner each time. Until a run has accepted
+   * its signal, a wait gets a new place whenever another wait takes a signal that has arrived earlier.
    */
   readonly sequence: number;
   readonly startedAt: number;
@@ -77,6 +79,7 @@ const sections = {
   timer: "t",
   waiter: "w",
   inbox: "i",
+  unaccepted: "u",
   blamed: "b",
   cause: "c",
 } as const;
