@@ -10,8 +10,11 @@ import {
 import type { Journal } from "./journal.ts";
 import {
   type Instruction,
+  type Loop,
   type Plan,
   type QueueName,
+  type Racer,
+  roundName,
   type StepCall,
   undoName,
   type Work,
@@ -35,6 +38,12 @@ export function defineWorkflows(name: QueueName, { forgetsLabels }: Plan) {
 
 /** A queue without workers, in which each transaction leaves the number of its execution. */
 export const Ledger = defineQueue("ledger", { schema: z.number() });
+
+/** A queue without workers, whose jobs occupy the ids of `squatted` children. */
+export const Squatters = defineQueue("squatters", { schema: z.number() });
+
+/** After its sleep or its timeout has won so many rounds, a loop waits only for its signals. */
+const idleRoundsMax = 6;
 
 /** The definition of a signal. */
 export const signalNamed = (name: string) => defineSignal(name, { schema: z.number() });
@@ -101,21 +110,25 @@ export class Handler {
 
   /** Every branch takes the same number of microtasks from its record to its race, so the records alone decide. */
   async #observe(instruction: Instruction): Promise<string> {
-    const { journal } = this.#host;
     const outcome = await this.#perform(instruction).then(
       (value) => (typeof value === "object" ? outcomeOf(value) : (value ?? "done")),
       (error: unknown) => {
         // Once the run is over, all that it has left behind rejects with the reason for that.
         const isOver = this.#hasEnded || this.#run.signal.aborted;
-        const isOwn = !isOver && ["step", "child", "twin"].includes(instruction.kind);
-        if (isOwn && isMosaikError(error) && caughtCodes.includes(error.code)) return error.code;
+        const isCaught = !isOver && catchesErrorsOf(instruction);
+        if (isCaught && isMosaikError(error) && caughtCodes.includes(error.code)) return error.code;
         throw error;
       },
     );
-    const executions = journal.executions.length;
-    journal.observations.push({ ...this.#occasion(instruction.name), outcome, executions });
-    this.#trace(`gets ${outcome} from ${instruction.name}`);
+    this.#note(instruction.name, outcome);
     return instruction.name;
+  }
+
+  #note(name: string, outcome: number | string): void {
+    const { journal } = this.#host;
+    const executions = journal.executions.length;
+    journal.observations.push({ ...this.#occasion(name), outcome, executions });
+    this.#trace(`gets ${outcome} from ${name}`);
   }
 
   // biome-ignore lint/suspicious/noConfusingVoidType: a sleep resolves with void
@@ -141,6 +154,10 @@ export class Handler {
         const queue = defineWorkflows(this.#workflow.queue, this.#host.plan);
         return run.startChild(name, queue, 0, { id: run.id }).then(({ id }) => id);
       }
+      case "squatted":
+        return run.startChild(name, Squatters, 0, { id: name }).then(({ id }) => id);
+      case "loop":
+        return this.#loop(instruction);
       case "child": {
         const child = this.#children.get(instruction.started);
         if (child === undefined) throw new Error(`the plan starts no child ${instruction.started}`);
@@ -159,10 +176,56 @@ export class Handler {
     }
   }
 
+  /** Races the promises of the run themselves, as the guide asks, and notes the outcome of each round. */
+  async #loop(loop: Loop): Promise<void> {
+    const { journal, reach } = this.#host;
+    const { serial } = this.#workflow;
+    const waits = new Map<Racer, Promise<RaceResult>>();
+    for (let round = 0, idleRounds = 0; ; round++) {
+      const name = roundName(loop, round);
+      const isLimited = idleRounds < idleRoundsMax;
+      const racers = loop.racers.filter(({ signal }) => isLimited || signal !== undefined);
+      const waitOf = (racer: Racer): Promise<RaceResult> => {
+        const kept = racer.use === "fresh" ? undefined : waits.get(racer);
+        const wait = kept ?? this.#beginRacer(racer, name, isLimited);
+        waits.set(racer, wait);
+        return wait;
+      };
+      for (const racer of racers) if (racer.use === "early") void waitOf(racer);
+      if (loop.work !== undefined) await this.#step({ kind: "step", name, work: loop.work });
+      await reach(serial, `racing in ${name}`);
+      const result = await Promise.race(racers.map(waitOf));
+      const outcome = typeof result === "object" ? outcomeOf(result) : (result ?? "slept");
+      this.#note(name, outcome);
+      await reach(serial, `after ${name}`);
+      const signal = typeof outcome === "number" ? journal.signals[outcome]?.signal : undefined;
+      if (signal === loop.sends.at(-1)?.signal) return;
+      if (signal === undefined) idleRounds++;
+      for (const racer of racers) {
+        const hasWon = signal === undefined ? racer.ms !== undefined : racer.signal === signal;
+        if (hasWon) waits.delete(racer);
+      }
+    }
+  }
+
+  #beginRacer(racer: Racer, round: string, isLimited: boolean): Promise<RaceResult> {
+    const { signal, ms, isLabelled } = racer;
+    if (signal === undefined) {
+      const sleeping = this.#run.sleep(`${round} sleep`, ms ?? 0);
+      return isLabelled ? sleeping.then(() => "slept") : sleeping;
+    }
+    const waiting = this.#run.waitForSignal(signalNamed(signal), {
+      name: `${round} ${signal}`,
+      timeoutMs: isLimited ? ms : undefined,
+    });
+    return isLabelled ? waiting.then(outcomeOf) : waiting;
+  }
+
   async #startChild(name: string, serial: number): Promise<string> {
     const { plan } = this.#host;
     const queue = defineWorkflows(plan.workflows[serial]?.queue ?? "orders", plan);
-    const id = serial % 2 === 0 ? `child ${serial}` : undefined;
+    // A parent with a generated id gets a new one when its own parent starts over, and its children need new ids too.
+    const id = serial % 2 === 0 ? `child ${serial} of ${this.#run.id}` : undefined;
     const child = await this.#run.startChild(name, queue, serial, {
       id,
       priority: priorityOf(serial),
@@ -203,7 +266,9 @@ export class Handler {
     // It ignores its signal, so that a run which has lost its job still tries to record the step.
     if (work === "slow") await sleep(clock, randomInteger(random, 50, 600));
     await reach(serial, `leaving ${name}`);
-    if (work === "fails" || (work === "flaky" && attempt === 1)) throw new Error("planned");
+    const fails = work === "fails" || (work === "broken" && journal.standstills.length === 0);
+    const isFlaky = work === "flaky" || work === "broken";
+    if (fails || (isFlaky && attempt === 1)) throw new Error("planned");
     return number;
   }
 
@@ -222,6 +287,14 @@ type SignalResult =
   | { readonly timedOut: true }
   | { readonly timedOut: false; readonly value: number };
 type Result = number | string | SignalResult;
+// biome-ignore lint/suspicious/noConfusingVoidType: a sleep resolves with void
+type RaceResult = Result | void;
+
+function catchesErrorsOf(instruction: Instruction): boolean {
+  if (instruction.kind === "step") return instruction.work !== "broken";
+  if (instruction.kind === "child") return instruction.isFatal !== true;
+  return instruction.kind === "twin" || instruction.kind === "squatted";
+}
 
 const outcomeOf = (result: SignalResult): number | string =>
   result.timedOut ? "timed out" : result.value;

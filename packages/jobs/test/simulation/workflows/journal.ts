@@ -46,6 +46,20 @@ export interface TimelineEntry {
   readonly name: string;
   readonly state: string;
   readonly result?: unknown;
+  readonly child?: { readonly id: string };
+}
+
+/** A job that has ended, with its timeline. */
+export interface EndedJob {
+  readonly serial: number;
+  readonly job: JobStatus<number>;
+  readonly timeline: readonly TimelineEntry[];
+}
+
+/** All jobs at a time when none of them was left to run. */
+export interface Standstill {
+  readonly atMs: number;
+  readonly jobs: readonly EndedJob[];
 }
 
 /** Everything that the application has done and seen in one seed. */
@@ -67,6 +81,8 @@ export class Journal {
   readonly commits: number[] = [];
   /** The timelines of the jobs that the queues still had at the end. */
   readonly timelines = new Map<number, readonly TimelineEntry[]>();
+  /** In a seed with retries, the application retries its dead letters after each standstill but the last. */
+  readonly standstills: Standstill[] = [];
   /** What was wrong at once, without a look at the history. */
   readonly violations: string[] = [];
 

@@ -1,16 +1,24 @@
 // What workflows promise, stated over the journal of a seed. Nothing here looks inside the queue.
 import { stepAttempts } from "./handler.ts";
-import { type Execution, isEnd, type Journal } from "./journal.ts";
-import { type Plan, partsOf, type StepCall, undoName, type Workflow } from "./plan.ts";
+import { type Execution, isEnd, type Journal, type SentSignal } from "./journal.ts";
+import { type Plan, partsOf, roundName, type StepCall, undoName, type Workflow } from "./plan.ts";
 
 /** The number of lost runs that makes a job a dead letter. */
-const lossesMax = 5;
+export const lossesMax = 5;
 /** The clock of the key space may lag by this much when a wait begins, in milliseconds. */
 const clockSlackMs = 50;
 
-/** All promises that were broken. */
+/** All promises that were broken in a seed without retries. */
 export function checkJournal(journal: Journal, plan: Plan): string[] {
-  const checks = [checkEnd, checkReplay, checkSteps, checkWaits, checkChildren, checkCompensations];
+  const checks = [
+    checkEnd,
+    checkReplay,
+    checkSteps,
+    checkWaits,
+    checkLoops,
+    checkChildren,
+    checkCompensations,
+  ];
   return [
     ...plan.workflows.flatMap((workflow) =>
       checks
@@ -23,7 +31,8 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
   ];
 }
 
-const stepsOf = (workflow: Workflow): StepCall[] =>
+/** The steps of a workflow, including those in branches. */
+export const stepsOf = (workflow: Workflow): StepCall[] =>
   partsOf(workflow).filter((part) => part.kind === "step");
 
 /** Whether the application or the end of its parent may have cancelled a workflow. */
@@ -39,7 +48,8 @@ function recordedOf(serial: number, name: string, journal: Journal): Execution |
   return typeof result === "number" ? journal.executions[result] : undefined;
 }
 
-function reportsDoubt(error: string | undefined, step: string): boolean {
+/** Whether the error of a job says that a step is in doubt. */
+export function reportsDoubt(error: string | undefined, step: string): boolean {
   return error?.includes(`"${step}" (PermanentError: the step may have had an effect`) === true;
 }
 
@@ -184,6 +194,40 @@ function* checkWaits(workflow: Workflow, journal: Journal, plan: Plan): Generato
           (sent.acknowledgedMs ?? earliestMs) < earliestMs,
       );
     if (isMissed) yield `has timed out in ${name}, although its signal came in time`;
+  }
+}
+
+/**
+ * A loop over races takes the same path in every run. It receives each signal once, and only after all signals that had
+ * been accepted before that signal was sent. The last signal ends the loop, so none can be swallowed unnoticed.
+ */
+function* checkLoops({ serial, instructions }: Workflow, journal: Journal): Generator<string> {
+  for (const loop of instructions.filter((one) => one.kind === "loop")) {
+    const isOwn = (sent: SentSignal): boolean =>
+      sent.serial === serial && loop.racers.some(({ signal }) => signal === sent.signal);
+    const received = new Set<number>();
+    for (let round = 0; ; round++) {
+      const name = roundName(loop, round);
+      const outcomes = new Set(journal.observationsOf(serial, name).map(({ outcome }) => outcome));
+      const [outcome] = outcomes;
+      if (outcome === undefined) break;
+      if (outcomes.size > 1) yield `got both ${[...outcomes].join(" and ")} from the round ${name}`;
+      if (typeof outcome !== "number") continue;
+      const sent = journal.signals[outcome];
+      if (sent === undefined || !isOwn(sent)) return yield `got a wrong signal in ${name}`;
+      if (received.has(outcome)) yield `got the signal ${outcome} twice`;
+      received.add(outcome);
+      // The signals of a loop are sent one after the other. A call that has failed may take effect at any time.
+      const missed = journal.signals.findIndex(
+        (other, value) =>
+          value < outcome &&
+          isOwn(other) &&
+          other.acknowledgedMs !== undefined &&
+          !received.has(value),
+      );
+      if (missed >= 0)
+        yield `got the signal ${outcome} in ${name}, but not yet the earlier signal ${missed}`;
+    }
   }
 }
 

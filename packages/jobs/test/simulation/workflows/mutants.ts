@@ -1,9 +1,16 @@
 import type { Mutant } from "../../../../groups/test/campaign.ts";
 import { mutant } from "../mutants.ts";
-import { type Fault, type Instruction, type Plan, partsOf, type Workflow } from "./plan.ts";
+import {
+  type Fault,
+  type Instruction,
+  type Plan,
+  partsOf,
+  type Racer,
+  type Workflow,
+} from "./plan.ts";
 
 const always = (): boolean => true;
-const isRandom = (plan: Plan): boolean => !plan.isSweep;
+const isRandom = (plan: Plan): boolean => plan.kind === "random";
 const hasWorkflow =
   (wanted: (workflow: Workflow, plan: Plan) => boolean) =>
   (plan: Plan): boolean =>
@@ -14,8 +21,24 @@ const strikes =
   (fault: Fault, ...boundaries: readonly string[]) =>
   (plan: Plan): boolean =>
     plan.strikes.some((strike) => strike.fault === fault && boundaries.includes(strike.boundary));
-const isUndone = (plan: Plan): boolean => plan.isSweep && plan.workflows[0]?.ending !== "returns";
-const isCancelled = (plan: Plan): boolean => plan.isSweep && plan.workflows[0]?.ending === "hangs";
+const isUndone = (plan: Plan): boolean =>
+  plan.kind === "sweep" && plan.workflows[0]?.ending !== "returns";
+const isCancelled = (plan: Plan): boolean =>
+  plan.kind === "sweep" && plan.workflows[0]?.ending === "hangs";
+const hasRacer = (wanted: (racer: Racer) => boolean) =>
+  hasPart((part) => part.kind === "loop" && part.racers.some(wanted));
+const hasLoops = (plan: Plan): boolean => plan.kind === "loops";
+const isRetried = (plan: Plan): boolean => plan.kind === "retries";
+/** Whether a worker is killed in a broken step that has a compensation. */
+const hasDoubt = hasWorkflow((workflow, plan) =>
+  partsOf(workflow).some(
+    (part) =>
+      part.kind === "step" &&
+      part.work === "broken" &&
+      part.compensation !== undefined &&
+      strikes("kill-worker", `leaving ${part.name}`)(plan),
+  ),
+);
 
 /** Bugs that the simulation must find, at least one for each promise of the model. */
 export const mutants: readonly Mutant<Plan>[] = [
@@ -105,6 +128,107 @@ export const mutants: readonly Mutant<Plan>[] = [
       "const [key, { value }] = early;",
     ],
     ["signals: signals - 1, bytes: bytes - value.byteLength", ""],
+  ),
+
+  // Loops over races.
+  mutant("loser-swallows", "an abandoned wait does not give its signal back", hasLoops, [
+    "this.#keepSignal(id, target, arrival, output);",
+    "",
+  ]),
+  mutant("loser-settles", "a wait that has lost a race still gets its signal", hasLoops, [
+    'return this.interestIn(name) !== "awaited";',
+    'return this.interestIn(name) === "none";',
+  ]),
+  mutant(
+    "label-hides-loss",
+    "a wait that enters a race through then() does not notice that it has lost",
+    hasRacer(({ isLabelled }) => isLabelled),
+    ['reaction.derived.interest === "lost"', "false"],
+  ),
+  mutant("returned-signal-last", "a signal that is given back loses its place", hasLoops, [
+    "this.#keepSignal(id, target, arrival, output);",
+    "this.#keepSignal(id, target, this.#context.nextToken(), output);",
+  ]),
+  mutant(
+    "reused-wait-overtakes",
+    "a wait that is used in every race wins against earlier signals",
+    hasRacer(({ use }) => use !== "fresh"),
+    ["overtakenWaits: 256,", "overtakenWaits: 0,"],
+  ),
+  mutant(
+    "hasty-signal",
+    "a run hands out a signal while a new wait may still find an earlier one",
+    hasRacer(({ use }) => use !== "fresh"),
+    ['if (kind === "signal" && isOpening) return true;', ""],
+  ),
+  mutant(
+    "undo-takes-other-path",
+    "the run that compensates settles waits that are not awaited",
+    hasRacer(({ use }) => use !== "fresh"),
+    ["? recorded() : never();", "? recorded().finally(() => {}) : never();"],
+  ),
+
+  // Retries of dead letters.
+  mutant("retry-repeats-steps", "a retry runs the completed steps again", isRetried, [
+    "if (startsOver(job)) {",
+    "if (job.flow.ending === null) {",
+  ]),
+  mutant("retry-keeps-failure", "a retry does not run the failed step again", isRetried, [
+    "if (!hasAttempts(step.kind)) continue;",
+    'if (step.kind !== "compensation") continue;',
+  ]),
+  mutant("retry-keeps-attempts", "a retry does not give a step its attempts back", isRetried, [
+    "endedAt: 0, attempts: 0 } as const;",
+    "endedAt: 0 } as const;",
+  ]),
+  mutant("retry-repeats-caught", "a retry runs a step whose failure was caught", isRetried, [
+    "this.#unhandled = [];\n",
+    "",
+  ]),
+  mutant("retry-skips-failed-child", "a retry leaves out the child that has failed", isRetried, [
+    'if (step.kind === "child") this.#store(journal, name, step, { ...step, attempts: 0 });',
+    "",
+  ]),
+  mutant(
+    "retry-skips-cancelled-child",
+    "a retry leaves out the children that were cancelled with their parent",
+    isRetried,
+    ["this.#host.journals.abandonChild(job, name);", ";"],
+  ),
+  mutant("retried-child-forgets", "a child that is retried loses its steps", isRetried, [
+    "if (startsOver(job)) {",
+    "if (startsOver(job) || job.flow.hasParent) {",
+  ]),
+  mutant("retry-builds-on-undone", "a retry goes on from steps that were undone", isRetried, [
+    "flow.ending === null && flow.hasUndone;",
+    "false;",
+  ]),
+  mutant("retry-keeps-keys", "a job that starts over keeps its idempotency keys", isRetried, [
+    "journalNumber: this.#assignment.journal,",
+    "journalNumber: 0,",
+  ]),
+  mutant("retry-skips-undo", "a retry starts over although a compensation has failed", isRetried, [
+    "flow.ending === null && flow.hasUndone;",
+    "flow.hasUndone;",
+  ]),
+
+  // Steps in doubt, and refused children.
+  mutant("error-ends-doubt", "an ordinary error ends the doubt about a step", hasDoubt, [
+    "...(attempt.isInDoubt && !isPermanent(thrown) && { isInDoubt: true }),",
+    "",
+  ]),
+  mutant("retry-leaves-doubt", "a retry does not finish a step that is in doubt", hasDoubt, [
+    '"compensation" && !step.isInDoubt) continue;',
+    '"compensation") continue;',
+  ]),
+  mutant(
+    "refusal-forgotten",
+    "a child that was refused starts beside its fallback in a later run",
+    hasWorkflow(
+      ({ instructions, ending }) =>
+        ending === "returns" && instructions.some(({ kind }) => kind === "squatted"),
+    ),
+    ["this.#refusals.set(error, change);", ""],
   ),
 
   // No parent waits for ever.

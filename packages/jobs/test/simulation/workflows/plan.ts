@@ -1,7 +1,11 @@
 import { type Random, randomInteger, sample, seededRandom } from "@mosaik/primitives";
 
-/** What the function of a step or a compensation does. `flaky` throws on its first attempt, and `fails` on all. */
-export type Work = "quick" | "slow" | "flaky" | "fails" | "transaction";
+/**
+ * What the function of a step or a compensation does. `flaky` throws on its first attempt, and `fails` on all. `broken`
+ * fails until the application first retries its dead letters, and is flaky from then on. The handler catches the failure
+ * of every step that is not `broken`.
+ */
+export type Work = "quick" | "slow" | "flaky" | "fails" | "broken" | "transaction";
 
 /** A call of `run.step`. */
 export interface StepCall {
@@ -23,16 +27,57 @@ interface SignalWait {
   readonly sendAfterMs: number | undefined;
 }
 
-/** Something that ends with a record of its own. A `child` waits for the child that was started under `started`. */
+/** A call of `run.waitForChild` for the child that was started under the name `started`. */
+interface ChildWait {
+  readonly kind: "child";
+  readonly name: string;
+  readonly started: string;
+  /** Whether the handler lets a failure of the child end the job. */
+  readonly isFatal?: boolean;
+}
+
+/** Something that ends with a record of its own. */
 type Recorded =
   | StepCall
   | SignalWait
-  | { readonly kind: "sleep"; readonly name: string; readonly ms: number }
-  | { readonly kind: "child"; readonly name: string; readonly started: string };
+  | ChildWait
+  | { readonly kind: "sleep"; readonly name: string; readonly ms: number };
 
-/** One line of a workflow. A `stumble` throws once, outside of any step. A `twin` is a child that is refused. */
+/** A participant in the races of a loop. */
+export interface Racer {
+  /** The signal that it waits for. Without a signal, it is a sleep. */
+  readonly signal: string | undefined;
+  /** The time of the sleep, or the timeout of the wait. At most one racer of a loop has it. */
+  readonly ms: number | undefined;
+  /**
+   * A `fresh` wait is begun for each race. The others take part in every race until they win: a `reused` wait is begun
+   * for its first race, and an `early` wait before the step that precedes that race.
+   */
+  readonly use: "fresh" | "reused" | "early";
+  /** Whether it enters the race through `then`. */
+  readonly isLabelled: boolean;
+}
+
+/** A loop over `Promise.race`, which ends when it gets the signal that the application sends last. */
+export interface Loop {
+  readonly kind: "loop";
+  readonly name: string;
+  readonly racers: readonly Racer[];
+  /** The work of the step before each race, if there is such a step. */
+  readonly work: Work | undefined;
+  /** The application sends each signal so long after the previous one was accepted. */
+  readonly sends: readonly { readonly signal: string; readonly afterMs: number }[];
+}
+
+/**
+ * One line of a workflow. A `stumble` throws once, outside of any step. A `twin` is a child that is always refused. A
+ * `squatted` child is refused because another job has its id, and the application removes that job once the handler has
+ * passed the instruction `until`.
+ */
 export type Instruction =
   | Recorded
+  | Loop
+  | { readonly kind: "squatted"; readonly name: string; readonly until: string }
   | { readonly kind: "start"; readonly name: string; readonly child: number }
   | { readonly kind: "all" | "race"; readonly name: string; readonly branches: readonly Recorded[] }
   | { readonly kind: "stumble" | "twin"; readonly name: string };
@@ -80,12 +125,14 @@ export interface Strike {
   readonly serial: number;
   readonly boundary: string;
   readonly fault: Fault;
+  /** How often the application must have retried its dead letters before. Default: 0. */
+  readonly retries?: number;
 }
 
 /** What a seed consists of. */
 export interface Plan {
-  /** Whether it is a seed of the sweep, whose strike must happen. */
-  readonly isSweep: boolean;
+  /** See {@link planOf}. The strike of a `sweep` must happen, and only `retries` retries dead letters. */
+  readonly kind: "sweep" | "random" | "loops" | "retries";
   readonly dataNodes: 1 | 3;
   readonly workers: number;
   /** Whether workers of both releases run side by side until a deploy. */
@@ -99,20 +146,26 @@ export interface Plan {
 /** The name of the record of a step's compensation. */
 export const undoName = (step: string): string => `undo:${step}`;
 
+/** The name of a round of a loop. */
+export const roundName = (loop: Loop, round: number): string => `${loop.name}:${round}`;
+
 /** The instructions of a workflow, with the branches of each after it. */
 export function partsOf({ instructions }: Workflow): Instruction[] {
   return instructions.flatMap((one) => [one, ...("branches" in one ? one.branches : [])]);
 }
 
 /** The places at which a workflow can be struck: around each instruction, and at both ends of each function. */
-function boundariesOf(workflow: Workflow): string[] {
-  const isUndone = workflow.ending !== "returns";
+function boundariesOf(workflow: Workflow, isUndone: boolean): string[] {
+  const rounds = workflow.instructions.flatMap((one) =>
+    one.kind === "loop" ? one.sends.map((_, round) => roundName(one, round)) : [],
+  );
   const functions = partsOf(workflow).flatMap((part) => {
     if (part.kind !== "step" || part.release === 2) return [];
     return part.compensation && isUndone ? [part.name, undoName(part.name)] : [part.name];
   });
   return [
     ...workflow.instructions.map(({ name }) => `before ${name}`),
+    ...rounds.flatMap((name) => [`racing in ${name}`, `after ${name}`]),
     ...functions.flatMap((name) => [`entering ${name}`, `leaving ${name}`]),
     "ending",
   ];
@@ -186,7 +239,7 @@ function tour(ending: Workflow["ending"]): Workflow[] {
 const sweep = (["returns", "step-fails", "hangs"] as const).flatMap((ending) => {
   const workflows = tour(ending);
   return workflows.flatMap((workflow) =>
-    boundariesOf(workflow).flatMap((boundary) =>
+    boundariesOf(workflow, workflow.ending !== "returns").flatMap((boundary) =>
       sweptFaults.map((fault) => ({
         workflows,
         strike: { serial: workflow.serial, boundary, fault },
@@ -194,6 +247,8 @@ const sweep = (["returns", "step-fails", "hangs"] as const).flatMap((ending) => 
     ),
   );
 });
+
+const undisturbed = { parent: undefined, key: undefined, intervention: undefined };
 
 /** Writes random workflows. */
 class Author {
@@ -273,6 +328,107 @@ class Author {
     return serial;
   }
 
+  /** Adds a workflow with a loop. If it throws, the run that looks for its compensation replays the loop too. */
+  writeLoop(): void {
+    const serial = this.#serials++;
+    const instructions: Instruction[] = [this.#loop(), this.#plainStep("quick", "quick")];
+    if (this.#chance(0.3)) {
+      const fallback = this.#plainStep("quick");
+      instructions.push({ kind: "squatted", name: this.#name(), until: fallback.name }, fallback);
+    }
+    instructions.push({ kind: "sleep", name: this.#name(), ms: 300 });
+    const ending = this.#pick("returns", "throws");
+    this.workflows[serial] = { ...undisturbed, serial, queue: "orders", instructions, ending };
+  }
+
+  /**
+   * Adds a workflow that is meant to be retried, with its descendants, and returns its serial number.
+   *
+   * @param isBroken - whether it has a broken step, or waits for a broken child.
+   */
+  writeRetried(parent: number | undefined, depth: number, isBroken: boolean): number {
+    const serial = this.#serials++;
+    const hasCompensations = this.#chance(0.45);
+    const step = (work: Work): StepCall =>
+      this.#plainStep(
+        work,
+        hasCompensations && this.#chance(0.7)
+          ? this.#pick("quick", "slow", "flaky", "transaction", "broken")
+          : undefined,
+      );
+    const instructions: Instruction[] = [];
+    const last: Instruction[] = [];
+    const addChild = (isFatal: boolean, waits: Instruction[]): void => {
+      const name = this.#name();
+      instructions.push({
+        kind: "start",
+        name,
+        child: this.writeRetried(serial, depth + 1, isFatal),
+      });
+      // A failure that was caught counts as handled only once the handler has begun another step.
+      waits.push(step("quick"), { kind: "child", name: this.#name(), started: name, isFatal });
+    };
+    const addSome = (count: number): void => {
+      for (let left = count; left > 0; left--) {
+        const kind = this.#pick("step", "step", "caught", "wait", "child", "child");
+        if (kind === "caught") instructions.push(this.#plainStep("fails"));
+        else if (kind === "wait") instructions.push(this.#signal(this.#name(), false));
+        else if (kind === "child" && depth === 0) addChild(false, this.#pick(instructions, last));
+        else instructions.push(step(this.#pick("quick", "slow", "flaky", "transaction")));
+      }
+    };
+    addSome(randomInteger(this.#random, 1, depth === 0 ? 4 : 2));
+    // A child that sleeps is likely to be cancelled with its parent.
+    if (depth > 0) instructions.push({ kind: "sleep", name: this.#name(), ms: this.#ms(1_500) });
+    if (isBroken && depth < 2 && this.#chance(0.35)) addChild(true, instructions);
+    else if (isBroken) {
+      const branches = [step("broken"), ...(this.#chance(0.3) ? [step("slow")] : [])];
+      instructions.push({ kind: "all", name: this.#name(), branches });
+    }
+    addSome(1);
+    this.workflows[serial] = {
+      ...undisturbed,
+      serial,
+      queue: parent === undefined ? "orders" : this.#pick(...queueNames),
+      parent,
+      instructions: [...instructions, ...last],
+      ending: !isBroken && this.#chance(0.3) ? "throws" : "returns",
+    };
+    return serial;
+  }
+
+  #loop(): Loop {
+    const name = this.#name();
+    const items = [`${name} a`, `${name} b`].slice(0, this.#pick(1, 2));
+    const stop = `${name} stop`;
+    const limit = this.#pick("none", "sleep", "timeout");
+    const signals = [...items, stop, ...(limit === "sleep" ? [undefined] : [])];
+    const limited = limit === "timeout" ? this.#pick(...items, stop) : undefined;
+    const racers = sample(this.#random, signals, signals.length).map((signal): Racer => {
+      const use = this.#pick("fresh", "fresh", "reused", "early");
+      const ms = signal === limited || signal === undefined ? 1 + this.#ms(400) : undefined;
+      // A wait with a `then` counts as awaited until it has lost a race, so an early wait has none.
+      return { signal, ms, use, isLabelled: use !== "early" && this.#chance(0.5) };
+    });
+    const sent = Array.from({ length: randomInteger(this.#random, 2, 7) }, () =>
+      this.#pick(...items),
+    );
+    return {
+      kind: "loop",
+      name,
+      racers,
+      work: this.#pick(undefined, "quick", "slow", "slow"),
+      sends: [...sent, stop].map((signal) => ({
+        signal,
+        afterMs: this.#pick(0, 0, this.#ms(50), this.#ms(700)),
+      })),
+    };
+  }
+
+  #plainStep(work: Work, compensation?: Work): StepCall {
+    return { kind: "step", name: this.#name(), work, compensation };
+  }
+
   #step(): StepCall {
     const work = () => this.#pick("quick", "slow", "flaky", "transaction", "transaction", "fails");
     const compensation = this.#chance(0.5) ? work() : undefined;
@@ -321,14 +477,15 @@ class Author {
 
 /**
  * The plan of a seed. Even seeds go through the sweep, so any 1,000 seeds in a row contain all of it. Odd seeds have
- * random workflows with several faults.
+ * several faults. Half of them have random workflows, a quarter has loops over races, and a quarter has workflows that
+ * become dead letters and are retried.
  */
 export function planOf(seed: number): Plan {
   const random = seededRandom(seed);
   const swept = seed % 2 === 0 ? sweep[(seed / 2) % sweep.length] : undefined;
   if (swept !== undefined) {
     return {
-      isSweep: true,
+      kind: "sweep",
       dataNodes: swept.strike.fault.endsWith("leader") ? 3 : 1,
       workers: 2,
       mixesReleases: false,
@@ -338,13 +495,21 @@ export function planOf(seed: number): Plan {
     };
   }
   const author = new Author(random);
-  for (let left = randomInteger(random, 2, 5); left > 0; left--) author.write(undefined, 0, false);
+  const kind = seed % 8 === 3 ? "loops" : seed % 8 === 7 ? "retries" : "random";
+  for (let left = randomInteger(random, 2, kind === "retries" ? 3 : 5); left > 0; left--) {
+    if (kind === "loops") author.writeLoop();
+    else if (kind === "retries") author.writeRetried(undefined, 0, true);
+    else author.write(undefined, 0, false);
+  }
   const { workflows } = author;
   const places = workflows.flatMap((workflow) =>
-    boundariesOf(workflow).map((boundary) => ({ serial: workflow.serial, boundary })),
+    boundariesOf(workflow, kind === "retries" || workflow.ending !== "returns").map((boundary) => ({
+      serial: workflow.serial,
+      boundary,
+    })),
   );
-  return {
-    isSweep: false,
+  const plan: Plan = {
+    kind,
     dataNodes: random.next() < 0.2 ? 3 : 1,
     workers: randomInteger(random, 1, 3),
     mixesReleases: random.next() < 0.3,
@@ -354,4 +519,20 @@ export function planOf(seed: number): Plan {
       sample(random, faults, 1).map((fault) => ({ ...place, fault })),
     ),
   };
+  if (kind !== "retries") return plan;
+  const strikes = plan.strikes.map((strike) => ({
+    ...strike,
+    retries: randomInteger(random, 0, 1),
+  }));
+  // A broken step that is interrupted and then throws is in doubt.
+  const interruptions = workflows.flatMap((workflow) =>
+    partsOf(workflow)
+      .filter((part) => part.kind === "step" && part.work === "broken" && part.compensation)
+      .map(({ name }): Strike => {
+        return { serial: workflow.serial, boundary: `leaving ${name}`, fault: "kill-worker" };
+      }),
+  );
+  const interrupted = random.next() < 0.5 ? interruptions.slice(0, 1) : [];
+  // The model reads the timelines of all children, so their queue has to keep them.
+  return { ...plan, forgetsLabels: false, strikes: [...strikes, ...interrupted] };
 }

@@ -11,13 +11,15 @@ import {
   type Host,
   Ledger,
   priorityOf,
+  Squatters,
   serialOf,
   signalNamed,
 } from "./handler.ts";
-import { Journal } from "./journal.ts";
+import { type EndedJob, Journal } from "./journal.ts";
 import { checkJournal } from "./model.ts";
 import {
   type Fault,
+  type Loop,
   type Plan,
   partsOf,
   planOf,
@@ -25,12 +27,15 @@ import {
   type Strike,
   type Workflow,
 } from "./plan.ts";
+import { checkRetries } from "./retry-model.ts";
 
 export { planOf };
 
 /** How long the workflows of a seed may take, in milliseconds. */
 const endingMsMax = 120_000;
 const leaseMs = 1_500;
+/** A workflow and two generations of children may each need a retry for their compensations, and one for their steps. */
+const retriesMax = 6;
 /** The errors with which a call may fail while there are faults. */
 const expectedCodes = ["UNAVAILABLE", "NO_QUORUM", "UNKNOWN_OUTCOME"];
 
@@ -65,10 +70,12 @@ export async function simulate(
     compensations: journal.executions.filter(({ undoes }) => undoes !== undefined).length,
     transactions: journal.commits.length,
     signals: journal.signals.length,
+    retries: Math.max(0, journal.standstills.length - 1),
     faults: story.struck.size,
     virtualSeconds: Math.round(cluster.world.elapsedMs / 1_000),
   };
-  return { violations: checkJournal(journal, plan), counts };
+  const check = plan.kind === "retries" ? checkRetries : checkJournal;
+  return { violations: check(journal, plan), counts };
 }
 
 /** A process with a worker for each queue. */
@@ -124,30 +131,16 @@ class Story {
     for (let slot = 0; slot < plan.workers; slot++) void this.#supervise(slot);
     await cluster.sleep(200);
 
+    for (const workflow of plan.workflows) await this.#squat(node, workflow);
     for (const { serial, parent, key } of plan.workflows) {
       if (parent !== undefined) continue;
       const options = { id: `order ${serial}`, priority: priorityOf(serial), key };
       await this.#insist(() => orders.add(serial, options));
       await cluster.sleep(randomInteger(this.#random, 0, 300));
     }
-    const isSettled = (): boolean =>
-      this.#pending.size === 0 &&
-      plan.workflows.every(
-        ({ serial, parent }) =>
-          journal.endOf(serial) !== undefined ||
-          (parent !== undefined && journal.changesOf(serial).length === 0),
-      );
-    for (const endMs = this.#now() + endingMsMax; this.#now() < endMs; await cluster.sleep(250)) {
-      if (!isSettled()) continue;
-      // The watch of the other queue may not have shown a new child yet.
-      const counts = await Promise.all(queues.map((queue) => this.#insist(() => queue.counts())));
-      const isIdle = counts.every(
-        (one) => one.waiting + one.delayed + one.running + one.sleeping === 0,
-      );
-      await cluster.sleep(100);
-      if (isIdle && isSettled()) break;
-    }
-    if (plan.isSweep && this.struck.size === 0)
+    await this.#untilIdle(queues);
+    if (plan.kind === "retries") await this.#retryDeadLetters(orders, queues);
+    if (plan.kind === "sweep" && this.struck.size === 0)
       journal.violations.push("the boundary was never reached");
 
     // The workers close first, so that whatever a stale run still writes is seen below.
@@ -158,6 +151,72 @@ class Story {
       journal.commits.push(value ?? -1);
     await Promise.all(queues.map((queue) => this.#audit(queue)));
     await this.#checkLeftovers();
+  }
+
+  /** Waits until all jobs have ended, and no call or fault is under way. */
+  async #untilIdle(queues: readonly Queue<number, number>[]): Promise<void> {
+    const cluster = this.#cluster;
+    const journal = this.#journal;
+    const isSettled = (): boolean =>
+      this.#pending.size === 0 &&
+      this.#plan.workflows.every(
+        ({ serial, parent }) =>
+          journal.endOf(serial) !== undefined ||
+          (parent !== undefined && journal.changesOf(serial).length === 0),
+      );
+    for (const endMs = this.#now() + endingMsMax; this.#now() < endMs; await cluster.sleep(250)) {
+      if (!isSettled()) continue;
+      // The watch of the other queue may not have shown a new child yet. The parents are counted first, because they
+      // could otherwise start a child and end between the two counts.
+      let unfinished = 0;
+      for (const queue of queues) {
+        const { waiting, delayed, running, sleeping } = await this.#insist(() => queue.counts());
+        unfinished += waiting + delayed + running + sleeping;
+      }
+      await cluster.sleep(100);
+      if (unfinished === 0 && isSettled()) return;
+    }
+  }
+
+  /** Retries the dead letters that have no parent whenever all jobs have ended, until there are none. */
+  async #retryDeadLetters(
+    orders: Queue<number, number>,
+    queues: readonly Queue<number, number>[],
+  ): Promise<void> {
+    const { standstills } = this.#journal;
+    for (;;) {
+      const jobs = (await Promise.all(queues.map((queue) => this.#endedJobs(queue)))).flat();
+      standstills.push({ atMs: this.#now(), jobs });
+      const deadLetters = jobs.filter(
+        ({ serial, job }) =>
+          job.state === "failed" && this.#plan.workflows[serial]?.parent === undefined,
+      );
+      if (deadLetters.length === 0 || standstills.length > retriesMax) return;
+      for (const { serial, job } of deadLetters) {
+        this.#trace(`retry workflow ${serial}`);
+        await this.#insist(async () => {
+          // A call that has failed may have retried the job, which may even have ended again since.
+          if ((await orders.get(job.id))?.version === job.version) await orders.retry(job.id);
+        });
+      }
+      await this.#untilIdle(queues);
+    }
+  }
+
+  /** Occupies the id of each `squatted` child, until the handler has gone on without that child. */
+  async #squat(node: Client, { serial, instructions }: Workflow): Promise<void> {
+    const journal = this.#journal;
+    for (const { name, until } of instructions.filter((one) => one.kind === "squatted")) {
+      const squatters = await node.open(Squatters);
+      await squatters.add(0, { id: name });
+      const leave = async (): Promise<void> => {
+        const isNeeded = (): boolean =>
+          journal.observationsOf(serial, until).length === 0 && !journal.endOf(serial);
+        while (isNeeded() && !this.#isOver) await this.#cluster.sleep(50);
+        await this.#insist(() => squatters.remove(name));
+      };
+      this.#track(leave());
+    }
   }
 
   #now(): number {
@@ -222,7 +281,11 @@ class Story {
         if (await queue.signal(id, signalNamed(signal), value)) sent.acknowledgedMs = this.#now();
       });
     };
+    const sendInOrder = async ({ sends }: Loop): Promise<void> => {
+      for (const { signal, afterMs } of sends) await send(signal, afterMs);
+    };
     for (const part of partsOf(workflow)) {
+      if (part.kind === "loop") this.#track(sendInOrder(part));
       if (part.kind === "signal" && part.sendAfterMs !== undefined)
         this.#track(send(part.signal, part.sendAfterMs));
     }
@@ -296,12 +359,15 @@ class Story {
 
   async #reach(process: Process, serial: number, boundary: string): Promise<void> {
     for (const strike of this.#plan.strikes) {
-      const isDue = strike.serial === serial && strike.boundary === boundary;
+      const isDue =
+        strike.serial === serial &&
+        strike.boundary === boundary &&
+        (strike.retries ?? 0) <= this.#journal.standstills.length;
       if (!isDue || this.struck.has(strike) || process.state === "killed") continue;
       this.struck.add(strike);
       this.#trace(`fault: ${strike.fault} at "${boundary}" of workflow ${serial}`);
       // A fault that comes a little later meets the write that follows the boundary, or its answer.
-      const isLate = !this.#plan.isSweep && this.#random.next() < 0.5;
+      const isLate = this.#plan.kind !== "sweep" && this.#random.next() < 0.5;
       const inflict = () => this.#inflict(strike.fault, process);
       this.#track(
         isLate ? this.#cluster.sleep(randomInteger(this.#random, 1, 25)).then(inflict) : inflict(),
@@ -315,7 +381,11 @@ class Story {
   async #inflict(fault: Fault, process: Process): Promise<void> {
     const cluster = this.#cluster;
     // Most faults outlast the lease, so that the job runs elsewhere while its first run is still alive.
-    const ms = randomInteger(this.#random, this.#plan.isSweep ? 2 * leaseMs : 200, 4 * leaseMs);
+    const ms = randomInteger(
+      this.#random,
+      this.#plan.kind === "sweep" ? 2 * leaseMs : 200,
+      4 * leaseMs,
+    );
     const own = [process.node.peer];
     switch (fault) {
       case "kill-worker":
@@ -393,17 +463,23 @@ class Story {
     await Promise.race([closing.then(() => process.node.close()), this.#cluster.sleep(5_000)]);
   }
 
+  async #endedJobs(queue: Queue<number, number>): Promise<EndedJob[]> {
+    const states = ["completed", "failed", "cancelled"] as const;
+    const lists = states.map((state) => this.#insist(() => collect(queue.jobs(state))));
+    const reads = (await Promise.all(lists)).flat().map(async (job) => {
+      const timeline = await this.#insist(() => queue.steps(job.id));
+      return { serial: serialOf(job.priority), job, timeline };
+    });
+    return Promise.all(reads);
+  }
+
   /** Reads the timelines of the jobs that a queue still has, and removes the jobs. */
   async #audit(queue: Queue<number, number>): Promise<void> {
-    for (const state of ["completed", "failed", "cancelled"] as const) {
-      const jobs = await this.#insist(() => collect(queue.jobs(state)));
-      const audits = jobs.map(async ({ id, priority }) => {
-        const timeline = await this.#insist(() => queue.steps(id));
-        this.#journal.timelines.set(serialOf(priority), timeline);
-        await this.#insist(() => queue.remove(id));
-      });
-      await Promise.all(audits);
-    }
+    const removals = (await this.#endedJobs(queue)).map(({ serial, job, timeline }) => {
+      this.#journal.timelines.set(serial, timeline);
+      return this.#insist(() => queue.remove(job.id));
+    });
+    await Promise.all(removals);
   }
 
   /** This alone looks inside a data node: an empty queue may keep only its head and its timer. */
