@@ -8,13 +8,11 @@ import { inBackground, whenOpen } from "../shared-data.ts";
 import { Totals } from "../totals.ts";
 import type { RoleContext, Work } from "./role.ts";
 
-/** How much is kept of each stream; the oldest go. */
+/** How many items of each stream are kept. Beyond that, the oldest are dropped. */
 const keptMax = 10_000;
 
 /** Writing a report takes this long. */
 const writingMs = 1_500;
-/** The job of a recorder that has died runs elsewhere after this time. */
-const leaseMs = 2_000;
 
 /** Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Writes reports and digests. */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
@@ -37,21 +35,16 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   );
   followLatest(node, (latest) => reporter.shares(latest));
   whenOpen(node, Reports, (reports) =>
-    reports.work(
-      async ({ from, to }, { progress, signal }) => {
-        progress(name);
-        await pause(writingMs, undefined, { signal });
-        return {
-          recorder: name,
-          readings: readings.filter(({ at }) => at >= from && at < to).length,
-        };
-      },
-      { leaseMs },
-    ),
+    reports.work(async ({ from, to }, { progress, signal }) => {
+      progress(name);
+      await pause(writingMs, undefined, { signal });
+      return {
+        recorder: name,
+        readings: readings.filter(({ at }) => at >= from && at < to).length,
+      };
+    }),
   );
-  whenOpen(node, Digests, (digests) =>
-    digests.work((span, run) => writeDigest(name, span, run), { leaseMs }),
-  );
+  whenOpen(node, Digests, (digests) => digests.work((span, run) => writeDigest(name, span, run)));
   return { close: () => {} };
 }
 
