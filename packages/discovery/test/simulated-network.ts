@@ -38,6 +38,8 @@ export interface NodeInit {
   readonly isListening?: boolean;
   /** If it is set, the transport discovers the first node after this time, as by mDNS. With 0, while it starts. */
   readonly discoversAfterMs?: number;
+  /** What its peers may do. Default: everything. */
+  readonly grants?: ComposeNodeOptions<ServiceFactories>["grants"];
   readonly meter?: Meter;
   readonly tracer?: Tracer;
   readonly log?: Logger;
@@ -86,6 +88,7 @@ export class SimulatedNetwork {
       uptimeMs = 0,
       isListening = true,
       discoversAfterMs,
+      grants,
       meter,
       tracer,
       log,
@@ -107,6 +110,7 @@ export class SimulatedNetwork {
       tuning: { system: { clock, random, ed25519: cachingEd25519 } },
       services,
       telemetry: () => ({ meter, tracer }),
+      ...(grants && { grants }),
       ...(log && { log }),
     });
     this.#nodes.set(network.peer, network);

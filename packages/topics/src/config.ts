@@ -13,7 +13,8 @@ export interface TopicsTuning {
   readonly peerWaitMs?: number | undefined;
   /**
    * Replaces `peerWaitMs` while the first link to a peer is still being set up, unless that peer
-   * appears to be paused, dead or unreachable. In milliseconds. Default: 15,000.
+   * appears to be paused, dead or unreachable. It also applies while the entries of a large presence
+   * list are still arriving. In milliseconds. Default: 15,000.
    */
   readonly connectWaitMs?: number | undefined;
   /**
@@ -98,8 +99,8 @@ export const registrarRetry: BackoffPolicy & { readonly failuresMax: number } = 
 };
 
 /**
- * How often a wait that has outlasted `peerWaitMs` checks that its peers are still connecting, and after how many failed
- * attempts a peer counts as out of reach. One is too few, because a dial can time out on a busy machine.
+ * How often a wait for peers checks whether it should go on, and after how many failed attempts to connect a peer counts
+ * as out of reach. One is too few, because a dial can time out on a busy machine.
  */
 export const connectChecks = { intervalMs: 100, failuresMax: 2 } as const;
 
@@ -117,6 +118,12 @@ export const openWithinMs = 15_000;
 
 /** The limits of a presence entry. Every watching node keeps a copy, and gets the whole entry with each update. */
 export const presenceLimits = { keyLengthMax: 1_024, metadataBytesMax: 16_384 } as const;
+
+/**
+ * A node that sends this many bytes of presence entries within `peerWaitMs` is not silent, although its answer is still
+ * outstanding. A trickle does not count, or one faulty node could hold up every list.
+ */
+export const transferBytes: number = 64 * kib;
 
 /** How many subjects of discarded presence entries are remembered for each owner, to notice that it gains a right. */
 export const deniedSubjectsMax = 64;

@@ -6,25 +6,38 @@ import type { TopicsEnvironment } from "./environment.ts";
 export type MayAnswer = (peer: PeerId) => boolean;
 
 /**
- * Calls `giveUp` after `peerWaitMs`, or later for as long as `isConnecting` returns true, but after `connectWaitMs` at
- * the latest. Time alone cannot tell a paused peer from one to which a busy machine is still connecting.
+ * Calls `giveUp` once this process has been running for `peerWaitMs`. It keeps waiting for as long as
+ * `isWorthWaiting` returns true, but for `connectWaitMs` at most. Time alone cannot tell a paused peer from a peer to
+ * which a busy machine is still connecting, or whose long answer is still arriving.
  */
 export function limitPeerWait(
   environment: TopicsEnvironment,
-  isConnecting: (mayAnswer: MayAnswer) => boolean,
+  isWorthWaiting: (mayAnswer: MayAnswer) => boolean,
   giveUp: () => void,
 ): Timer {
   const { context, tuning } = environment;
   const { clock } = context;
-  const endsAt = clock.monotonic() + tuning.connectWaitMs;
+  const { intervalMs } = connectChecks;
+  const endsAt = clock.monotonic() + Math.max(tuning.peerWaitMs, tuning.connectWaitMs);
+  let owedMs = tuning.peerWaitMs;
   let mayAnswer: MayAnswer | undefined;
-  const check = (): void => {
-    mayAnswer ??= probing(environment);
-    const leftMs = endsAt - clock.monotonic();
-    if (leftMs < 1 || !isConnecting(mayAnswer)) return giveUp();
-    timer = clock.after(Math.min(leftMs, connectChecks.intervalMs), check);
+  let timer: Timer;
+  const checkAfter = (delayMs: number): void => {
+    const dueAt = clock.monotonic() + delayMs;
+    // Only the planned delays count, so a pause of this process is not held against the peer.
+    owedMs -= delayMs;
+    timer = clock.after(delayMs, () => check(clock.monotonic() - dueAt > intervalMs));
   };
-  let timer = clock.after(tuning.peerWaitMs, check);
+  const check = (wasPaused: boolean): void => {
+    const leftMs = endsAt - clock.monotonic();
+    if (leftMs < 1) return giveUp();
+    if (owedMs > 0) return checkAfter(Math.min(leftMs, owedMs, intervalMs));
+    mayAnswer ??= probing(environment);
+    // After a pause, timers fire before the sockets are read, so the answer may be there already.
+    if (!wasPaused && !isWorthWaiting(mayAnswer)) return giveUp();
+    checkAfter(Math.min(leftMs, intervalMs));
+  };
+  checkAfter(Math.min(owedMs, intervalMs));
   return { cancel: () => timer.cancel() };
 }
 

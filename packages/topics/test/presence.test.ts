@@ -254,3 +254,80 @@ test("entries appear when a right is gained, and leave when it is lost", async (
   await network.until(() => lines.length === 2, 4_000);
   expect(lines).toEqual(["join ann idle", "leave ann idle"]);
 });
+
+test("a list waits for entries that are still arriving, and so does the next list", async (network) => {
+  const [a, b] = [await network.node(), await network.node()];
+  const large = { status: "x".repeat(10_000) };
+  for (let at = 0; at < 200; at++) await a.presence.track(Online, "hall", `user ${at}`, large);
+  await a.presence.track(Online, "lobby", "ann", idle);
+  await b.presence.list(Online, "lobby");
+
+  network.memory.change({ bytesPerSecond: 500_000 }); // the hall takes four seconds
+  const hall = b.presence.list(Online, "hall");
+  await network.sleep(2_500);
+  expect(await b.presence.list(Online, "lobby")).toHaveLength(1);
+  expect(await hall).toHaveLength(200);
+  expect(network.warnings).toEqual([]);
+});
+
+test("a pause of the listing node does not count as silence of the others", async (network) => {
+  const [a, b] = [await network.node(), await network.node()];
+  await a.presence.track(Online, "room.1", "ann", idle);
+  await b.presence.list(Online, "room.1");
+
+  const listing = b.presence.list(Online, "room.1");
+  await network.sleep(1);
+  network.memory.freeze(b.peer);
+  b.clock.pause();
+  await network.sleep(2_500);
+  b.clock.resume();
+  network.memory.thaw(b.peer);
+  expect(await listing).toHaveLength(1);
+  expect(network.warnings).toEqual([]);
+});
+
+test("a node that was silent is waited for again once it answers, however often it is asked", async (network) => {
+  const [a, b] = [await network.node(), await network.node()];
+  await a.presence.track(Online, "room.1", "ann", idle);
+  await b.presence.list(Online, "room.1");
+  network.memory.change({ latencyMs: [20, 20] });
+  network.memory.freeze(a.peer);
+  expect(await b.presence.list(Online, "room.1")).toEqual([]);
+
+  // Some of these lists are on their way at any time, so the node never has answered all of them.
+  network.memory.thaw(a.peer);
+  for (let at = 0; at < 50; at++) {
+    void b.presence.list(Online, `empty.${at}`);
+    await network.sleep(10);
+  }
+  expect(await b.presence.list(Online, "room.1")).toHaveLength(1);
+});
+
+test("a refused watch shows none of the entries that an allowed list brings", async (network) => {
+  const a = await network.node({ grants: { "*": ["subscribe:presence:online/room.7.*"] } });
+  const b = await network.node();
+  const ann = await a.presence.track(Online, "room.7.x", "ann", idle);
+  const lines = record(await b.presence.watch(Online, "room.>"));
+  expect(await b.presence.list(Online, "room.7.x")).toHaveLength(1);
+  await network.sleep(50);
+  await ann.close();
+  await network.sleep(50);
+
+  expect(await b.presence.list(Online, "room.>")).toEqual([]);
+  expect(lines).toEqual([]);
+});
+
+test("a list that is aborted before its refusal arrives takes no entries from a watch", async (network) => {
+  const a = await network.node({ grants: { "*": ["subscribe:presence:online/room.7.*"] } });
+  const b = await network.node();
+  await a.presence.track(Online, "room.7.x", "ann", idle);
+  const lines = record(await b.presence.watch(Online, "room.7.x"));
+  const controller = new AbortController();
+  const listing = b.presence.list(Online, "room.>", { signal: controller.signal });
+  await network.sleep(1);
+  controller.abort(new Error("enough"));
+  await expect(listing).rejects.toThrow("enough");
+  await network.sleep(50);
+
+  expect(lines).toEqual(["join ann idle"]);
+});

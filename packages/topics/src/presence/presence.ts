@@ -109,7 +109,7 @@ export interface Presence extends Service {
    *
    * The result may lack the entries of a node that has not answered within
    * `tuning.topics.peerWaitMs` (2 seconds by default, or up to 15 seconds while the first link to
-   * that node is being set up). It also lacks the entries of a node that denies this node access,
+   * that node is being set up or its entries are still arriving). It also lacks the entries of a node that denies this node access,
    * which is logged as a warning.
    *
    * @param pattern - A subject in which `*` matches one token, and a final `>` matches one or more

@@ -28,11 +28,22 @@ export interface EntryReader {
   end(): void;
 }
 
+/** The readers of one pattern. */
+interface Interest {
+  readonly pattern: string;
+  readonly readers: Set<EntryReader>;
+}
+
 /** What this node knows of one node that tracks entries. */
 interface Owner {
   readonly peer: PeerId;
   readonly entries: EntryTable<HeldEntry>;
   /** The patterns that it refuses in its next answer, which has no snapshot of them. */
+  readonly refusing: Set<string>;
+  /**
+   * The patterns that it has refused. Their readers see none of its entries, not even those that
+   * other patterns bring, because the changes of those entries stop when the other patterns end.
+   */
   readonly refused: Set<string>;
   /** How many of its links have ended, and how many changes of our patterns it has answered. */
   links: number;
@@ -56,7 +67,7 @@ export function entryId(peer: PeerId, { id }: EncodedEntry): string {
 export class PresenceReplica implements SubscriberListener {
   readonly subscriber: Subscriber;
   readonly #owners = new Map<PeerId, Owner>();
-  readonly #readers = new PatternMap<Set<EntryReader>>();
+  readonly #interests = new PatternMap<Interest>();
 
   constructor(exchange: Exchange, definition: TopicIdentity) {
     this.subscriber = exchange.subscriber(definition, this);
@@ -67,10 +78,10 @@ export class PresenceReplica implements SubscriberListener {
    * when every other owner has answered, or is no longer waited for.
    */
   add(pattern: string, reader: EntryReader, own: readonly EncodedEntry[]): Promise<void> {
-    let readers = this.#readers.get(pattern);
+    let readers = this.#interests.get(pattern)?.readers;
     if (readers === undefined) {
       readers = new Set();
-      this.#readers.set(pattern, readers);
+      this.#interests.set(pattern, { pattern, readers });
       void this.subscriber.add(pattern, receiver);
       for (const entry of own) this.applyOwn({ kind: "set", entry });
     }
@@ -82,29 +93,32 @@ export class PresenceReplica implements SubscriberListener {
   }
 
   remove(pattern: string, reader: EntryReader): void {
-    const readers = this.#readers.get(pattern);
+    const readers = this.#interests.get(pattern)?.readers;
     if (!readers?.delete(reader) || readers.size > 0) return;
-    this.#readers.delete(pattern);
+    this.#interests.delete(pattern);
     this.subscriber.remove(pattern, receiver);
     for (const owner of this.#owners.values()) {
-      this.#drop(owner, pattern, ({ subject }) => !this.#isWanted(subject));
+      owner.refused.delete(pattern);
+      this.#drop(owner, pattern, ({ subject }) => !this.#isWanted(owner, subject));
     }
   }
 
   matching(pattern: string): HeldEntry[] {
-    return [...this.#owners.values()].flatMap(({ entries }) => entries.matching(pattern));
+    return [...this.#owners.values()].flatMap(({ entries, refused }) =>
+      refused.has(pattern) ? [] : entries.matching(pattern),
+    );
   }
 
   /** Applies a change of an entry that this node tracks. */
   applyOwn(announcement: Announcement): void {
-    if (!this.#isWanted(announcement.entry.subject)) return;
-    this.#apply(this.#owner(this.subscriber.environment.context.peer), announcement);
+    const owner = this.#owner(this.subscriber.environment.context.peer);
+    if (this.#isWanted(owner, announcement.entry.subject)) this.#apply(owner, announcement);
   }
 
   close(): void {
     for (const owner of this.#owners.values()) owner.expiry?.cancel();
     this.#owners.clear();
-    for (const reader of [...this.#readers.values()].flatMap((readers) => [...readers]))
+    for (const reader of [...this.#interests.values()].flatMap(({ readers }) => [...readers]))
       reader.end();
   }
 
@@ -118,6 +132,8 @@ export class PresenceReplica implements SubscriberListener {
         peer,
       });
     }
+    // This change was on its way when its pattern was removed. A snapshot is kept until its answer, which may lift a refusal.
+    if (announcement.kind === "set" && !this.#isWanted(owner, subject)) return;
     // This is twice what an owner may track, which leaves room for the entries of its previous link.
     if (owner.entries.bytesWith(announcement.entry) > environment.tuning.queueBytes) {
       warnings.warn(
@@ -131,13 +147,19 @@ export class PresenceReplica implements SubscriberListener {
 
   synced(peer: PeerId, patterns: readonly string[]): void {
     const owner = this.#owner(peer);
-    // What a snapshot lacks was closed at a time when the owner did not send us its changes: between two links, or
-    // between the end of one watch and the start of the next.
     for (const pattern of patterns) {
-      if (owner.refused.has(pattern)) continue;
-      this.#drop(owner, pattern, ({ snapshot }) => snapshot !== owner.answers);
+      const isRefused = owner.refusing.has(pattern);
+      // An entry that a snapshot lacks was closed while the owner was not sending us its changes: between two links, or
+      // between the end of one watch and the start of the next.
+      if (!isRefused) this.#drop(owner, pattern, ({ snapshot }) => snapshot !== owner.answers);
+      this.#setRefused(owner, pattern, isRefused);
     }
-    owner.refused.clear();
+    for (const pattern of patterns) {
+      // Only a pattern that was refused or removed can leave entries that nobody reads.
+      if (this.#interests.get(pattern) !== undefined && !owner.refused.has(pattern)) continue;
+      this.#drop(owner, pattern, ({ subject }) => !this.#isWanted(owner, subject));
+    }
+    owner.refusing.clear();
     owner.answers++;
   }
 
@@ -150,11 +172,12 @@ export class PresenceReplica implements SubscriberListener {
     if (reason.name === "too-slow" || reason.name === "cancelled") {
       owner.links++;
       owner.answers++;
-      owner.refused.clear();
+      owner.refusing.clear();
       owner.expiry?.cancel();
       owner.expiry = context.clock.after(tuning.peerWaitMs, () => {
         this.#drop(owner, ">", ({ link }) => link < owner.links);
-        if (owner.entries.size === 0 && owner.refused.size === 0) this.#owners.delete(peer);
+        const { entries, refusing, refused } = owner;
+        if (entries.size + refusing.size + refused.size === 0) this.#owners.delete(peer);
       });
       return;
     }
@@ -165,7 +188,7 @@ export class PresenceReplica implements SubscriberListener {
 
   refused(peer: PeerId, pattern: string): void {
     const { warnings, topic } = this.subscriber;
-    this.#owner(peer).refused.add(pattern);
+    this.#owner(peer).refusing.add(pattern);
     warnings.warn(
       "a node does not show its presence entries to this node, which must match allow.subscribe, and have the grant if the network checks grants",
       { peer, pattern, grant: grantFor(topic, "subscribe", pattern) },
@@ -185,15 +208,34 @@ export class PresenceReplica implements SubscriberListener {
   #owner(peer: PeerId): Owner {
     let owner = this.#owners.get(peer);
     if (owner === undefined) {
-      const entries = new EntryTable<HeldEntry>();
-      owner = { peer, entries, refused: new Set(), links: 0, answers: 0, expiry: undefined };
+      owner = {
+        peer,
+        entries: new EntryTable(),
+        refusing: new Set(),
+        refused: new Set(),
+        links: 0,
+        answers: 0,
+        expiry: undefined,
+      };
       this.#owners.set(peer, owner);
     }
     return owner;
   }
 
-  #isWanted(subject: string): boolean {
-    return this.#readers.match(subject).length > 0;
+  #isWanted({ refused }: Owner, subject: string): boolean {
+    return this.#interests.match(subject).some(({ pattern }) => !refused.has(pattern));
+  }
+
+  /** Hides the entries of an owner from the readers of a pattern, or shows them again. */
+  #setRefused(owner: Owner, pattern: string, isRefused: boolean): void {
+    const readers = this.#interests.get(pattern)?.readers;
+    if (readers === undefined || owner.refused.has(pattern) === isRefused) return;
+    if (isRefused) owner.refused.add(pattern);
+    else owner.refused.delete(pattern);
+    for (const held of owner.entries.matching(pattern)) {
+      const [before, after] = isRefused ? [held, undefined] : [undefined, held];
+      for (const reader of readers) reader.change(entryId(owner.peer, held), before, after);
+    }
   }
 
   #apply(owner: Owner, { kind, entry }: Announcement): void {
@@ -204,7 +246,8 @@ export class PresenceReplica implements SubscriberListener {
     if (after !== undefined) owner.entries.set(after);
     else if (before !== undefined) owner.entries.delete(before);
     else return;
-    for (const readers of this.#readers.match(entry.subject)) {
+    for (const { pattern, readers } of this.#interests.match(entry.subject)) {
+      if (owner.refused.has(pattern)) continue;
       for (const reader of readers) reader.change(entryId(owner.peer, entry), before, after);
     }
   }

@@ -2,7 +2,7 @@ import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
 import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
 import { framesCost, ReceiveCredit } from "@mosaik/streams/advanced";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { deniedSubjectsMax, relinkBackoff, windowBytes } from "../config.ts";
+import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
 import { readMessageFrames } from "../frames.ts";
 import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
@@ -50,6 +50,8 @@ export class Source implements LinkListener<LinkMessage> {
   readonly #refused = new Set<string>();
   /** False while `subscribe()` does not wait for this publisher, because it has not answered in time. */
   #isAwaited = true;
+  /** For presence: when the latest `transferBytes` were complete, in monotonic time, and the bytes since then. */
+  readonly #transfer = { at: Number.NEGATIVE_INFINITY, bytes: 0 };
   /** `ended`: it has closed gracefully. `refused`: it has no right to publish. */
   #standing: "publishing" | "ended" | "refused" = "publishing";
   #mayPublishAll = false;
@@ -77,6 +79,13 @@ export class Source implements LinkListener<LinkMessage> {
   /** True while the first link to this run of the publisher is being set up, and is still worth waiting for. */
   isConnecting(mayAnswer: MayAnswer): boolean {
     return this.#isAwaited && this.#applied === 0 && mayAnswer(this.#peer);
+  }
+
+  /** True if presence entries keep arriving, and the answer to a change is queued behind them. */
+  isTransferring(change: number): boolean {
+    const { context, tuning } = this.#subscriber.environment;
+    const quietMs = context.clock.monotonic() - this.#transfer.at;
+    return this.awaitedAfter < change && quietMs < tuning.peerWaitMs;
   }
 
   /** Takes the publisher's catalog entry, which is `undefined` if it no longer offers the topic. */
@@ -165,6 +174,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (!this.#credit.receive(cost) || !readMessageFrames(frames, this.#receive)) {
       return link?.close("protocol-violation");
     }
+    if (this.#subscriber.topic.kind === "presence") this.#countTransfer(frames.byteLength);
     // The credit returns once the messages are dispatched, so that no subscription can hold up the others.
     const bytes = this.#credit.take(cost);
     if (bytes > 0) link?.send({ kind: "credit", bytes });
@@ -229,6 +239,14 @@ export class Source implements LinkListener<LinkMessage> {
     if (!this.#hasDiscarded) this.#link?.send({ kind: "discarded", subject });
     this.#hasDiscarded = true;
   };
+
+  #countTransfer(bytes: number): void {
+    this.#transfer.bytes += bytes;
+    if (this.#transfer.bytes < transferBytes) return;
+    this.#transfer.bytes = 0;
+    this.#transfer.at = this.#subscriber.environment.context.clock.monotonic();
+    if (this.#link !== undefined) this.#isAwaited = true;
+  }
 
   async #open(): Promise<void> {
     const { topic, environment } = this.#subscriber;
@@ -323,7 +341,8 @@ export class Source implements LinkListener<LinkMessage> {
     this.#endSilence();
     this.#standing = "publishing";
     this.#applied = answered.completes ?? this.#applied;
-    if (this.#unanswered.length === 0) this.#isAwaited = true;
+    // Later changes may still be unanswered. On a node that subscribes all the time, some always are.
+    if (answered.completes !== undefined) this.#isAwaited = true;
     this.#tellLate(answered.add, idleMs);
     subscriber.listener?.synced(this.#peer, answered.add);
     subscriber.settle();
@@ -340,9 +359,10 @@ export class Source implements LinkListener<LinkMessage> {
 
   #wasRefused(pattern: string): void {
     const subscriber = this.#subscriber;
+    // Even if the pattern was removed meanwhile, its answer follows, and must not pass for an empty snapshot.
+    subscriber.listener?.refused(this.#peer, pattern);
     if (!subscriber.has(pattern)) return;
     this.#refused.add(pattern);
-    subscriber.listener?.refused(this.#peer, pattern);
     subscriber.tell(pattern, this.#unknownLoss("not-allowed"));
   }
 

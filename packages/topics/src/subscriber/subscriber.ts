@@ -266,9 +266,11 @@ export class Subscriber {
 
   #limitWait(change: Change): void {
     if (change.settledAt !== Number.POSITIVE_INFINITY) return;
-    const isConnecting = (mayAnswer: MayAnswer): boolean =>
-      [...this.#sources.values()].some((source) => source.isConnecting(mayAnswer));
-    change.timer = limitPeerWait(this.environment, isConnecting, () => {
+    const isWorthWaiting = (mayAnswer: MayAnswer): boolean =>
+      [...this.#sources.values()].some(
+        (source) => source.isConnecting(mayAnswer) || source.isTransferring(change.number),
+      );
+    change.timer = limitPeerWait(this.environment, isWorthWaiting, () => {
       // Presence has no notice of losses, so only the log can say that a list is incomplete.
       if (this.topic.kind === "presence") {
         const late = [...this.#sources].filter(([, source]) => source.awaitedAfter < change.number);
