@@ -328,7 +328,8 @@ export class Journal {
     for (const [name, waiter] of this.#waiters) {
       const record = this.#records.get(name);
       if (record === undefined || record.sequence === 0 || record.sequence > this.#sequence) {
-        isAwaiting ||= this.interestIn(name) !== "none";
+        // A wait that has lost its race does not count, because the handler has moved on.
+        isAwaiting ||= this.interestIn(name) === "awaited";
       } else if (next === undefined || record.sequence < next.record.sequence) {
         if (!this.#isHeldBack(name, record)) next = { name, record, waiter };
       }

@@ -96,6 +96,20 @@ export class ObservedPromise<Value> extends Promise<Value> {
     return this.#then(noting(fulfilled), noting(rejected));
   }
 
+  /** The original `finally` passes functions to `then` that would be taken for those of a race. */
+  override finally(cleanUp?: (() => unknown) | null): Promise<Value> {
+    return this.then(
+      async (value) => {
+        await cleanUp?.();
+        return value;
+      },
+      async (reason) => {
+        await cleanUp?.();
+        throw reason;
+      },
+    );
+  }
+
   /** The original `then` reads the `constructor` too, which must not count. */
   #then<Fulfilled = Value, Rejected = never>(
     fulfilled: ((value: Value) => Fulfilled | PromiseLike<Fulfilled>) | null | undefined,

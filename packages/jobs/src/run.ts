@@ -150,6 +150,12 @@ export class Run<Value> {
       if (steps?.hasAttempts) await journal?.busy(waitAtMost(clock, stepsGraceMs, steps.finish()));
       this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
     }
+    if (this.#workflow?.journal.isSuspended) {
+      client.context.log.warn(
+        "a handler has ended after its job went to sleep, so its outcome is ignored and the job sleeps until its wait ends; put whatever else the handler awaits into steps",
+        { queue: queue.name, id: this.#id },
+      );
+    }
     // A step that has lost a race keeps the slot until its function returns, as a handler does.
     if (this.#workflow !== undefined) {
       const { steps } = this.#workflow;

@@ -267,9 +267,8 @@ export class Steps {
 
   /** The failed steps that have made the handler throw an error. */
   blamedFor(thrown: unknown): Key[] {
-    const cause = this.#failures.get(thrown) ?? this.#failures.get(causeOf(thrown));
-    const names = cause === undefined ? this.#unhandled : [cause, ...this.#unhandled];
-    return [...new Set(names)].slice(0, queueLimits.blamedSteps);
+    const causes = [...errorsBehind(thrown)].flatMap((error) => this.#failures.get(error) ?? []);
+    return [...new Set([...causes, ...this.#unhandled])].slice(0, queueLimits.blamedSteps);
   }
 
   #storeRefusals(): void {
@@ -570,10 +569,18 @@ function readDuration(what: string, ms: number): number {
   );
 }
 
-function causeOf(thrown: unknown): unknown {
-  try {
-    return thrown instanceof Error ? thrown.cause : undefined;
-  } catch {
-    return undefined; // a proxy or a getter that throws
+/** An error, its chain of causes, and the errors of each `AggregateError` among them. */
+function errorsBehind(thrown: unknown): Set<unknown> {
+  const found = new Set([thrown]);
+  // The loop also visits what it adds. The limit stops a getter that makes up a new cause every time.
+  for (const error of found) {
+    if (found.size > queueLimits.steps) break;
+    try {
+      if (error instanceof Error) found.add(error.cause);
+      if (error instanceof AggregateError) for (const each of error.errors) found.add(each);
+    } catch {
+      // It is a proxy, or has a getter that throws.
+    }
   }
+  return found;
 }

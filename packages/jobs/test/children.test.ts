@@ -402,3 +402,22 @@ it("a parent outlasts its worker and the leader while it waits", () =>
     expect(await queue.waitFor(job)).toBe("child");
     expect(await queue.counts()).toMatchObject({ completed: 2, delayed: 0 });
   }));
+
+it("a retry runs all failed children again that the parent's error leads to", () =>
+  withFamily({}, async ({ parents, children, Children, until }) => {
+    let isBroken = true;
+    children.work((n) => (isBroken ? refuse() : n));
+    parents.work(async (_, run) => {
+      const started = await Promise.all([1, 2].map((n) => run.startChild(`${n}`, Children, n)));
+      const ends = await Promise.allSettled(started.map((child) => run.waitForChild(child)));
+      await run.step("report", () => {});
+      const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+      if (errors.length === 0) return "all done";
+      throw new PermanentError("some have failed", { cause: new AggregateError(errors) });
+    });
+    const job = await parents.add(0);
+    await until(job.id, "failed");
+    isBroken = false;
+    await parents.retry(job.id);
+    expect(await parents.waitFor(job)).toBe("all done");
+  }));

@@ -471,6 +471,54 @@ describe("a wait", () => {
       );
     }));
 
+  it("that has lost a race does not put the job to sleep while the handler does other work", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        const losers = [run.sleep("limit", 86_400_000), run.waitForSignal(Vote)];
+        const winner = await Promise.race([run.step("quick", () => "done"), ...losers]);
+        await cluster.sleep(500);
+        return winner;
+      });
+      expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
+    }));
+
+  it("that has lost a race through finally() gives its signal back", () =>
+    withQueue({}, async (queue, cluster) => {
+      const cleanups: number[] = [];
+      const job = await queue.add(1);
+      await queue.signal(job.id, Vote, 1);
+      await queue.signal(job.id, Stop, 2);
+      queue.work(async (_, run) => {
+        const next = (round: number) =>
+          Promise.race([
+            run.waitForSignal(Vote, { name: `vote:${round}` }),
+            run.waitForSignal(Stop, { name: `stop:${round}` }).finally(() => cleanups.push(round)),
+          ]);
+        const first = await next(0);
+        await run.step("count", () => cluster.sleep(100));
+        return [first.value, (await next(1)).value];
+      });
+      expect(await cluster.within(2_000, queue.waitFor(job))).toEqual([1, 2]);
+      expect(cleanups).toEqual([1]);
+    }));
+
+  it("is reported if it has put the job to sleep while the handler went on", () =>
+    withQueue({}, async (queue, cluster) => {
+      const { log, lines } = recordingLogger();
+      (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
+        await Promise.race([cluster.sleep(500), run.waitForSignal(Vote)]);
+      });
+      const job = await queue.add(1);
+      await cluster.sleep(1_000);
+      expect(await queue.get(job.id)).toMatchObject({ state: "sleeping" });
+      expect(lines).toEqual([
+        [
+          expect.stringContaining("ended after its job went to sleep"),
+          { queue: "jobs", id: job.id },
+        ],
+      ]);
+    }));
+
   it("keeps its signal if it shares only Promise.all or a callback with an earlier outcome", () =>
     withQueue({}, async (queue) => {
       queue.work(async (_, run) => {
