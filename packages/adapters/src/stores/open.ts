@@ -3,7 +3,7 @@ import type { CollectionDefinition, KeyspaceServices } from "@mosaik/keyspace";
 import { checkType } from "@mosaik/primitives";
 
 /** What a store needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
-export type StoreNode = Pick<KeyspaceServices, "data" | "open">;
+export type StoreNode = Pick<KeyspaceServices, "data" | "open" | "transaction">;
 
 /** The limit of each map that the stores of a node use, as text. */
 const limitsInUse = new WeakMap<StoreNode["data"], Map<string, string>>();

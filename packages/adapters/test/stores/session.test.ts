@@ -91,13 +91,14 @@ describe("with express-session", () => {
 });
 
 describe("with @fastify/session", () => {
-  async function startFastify(node: TestNode, duringSlow = async () => {}) {
+  async function startFastify(node: TestNode, duringSlow = async () => {}, rolling = true) {
     const app = fastify();
     await app.register(fastifyCookie);
     await app.register(fastifySession, {
       secret: "s".repeat(32),
       cookie: { secure: false, maxAge: hour },
       saveUninitialized: false,
+      rolling,
       store: new SessionStore(node),
     });
     app.get("/login", async (request) => {
@@ -107,6 +108,8 @@ describe("with @fastify/session", () => {
     });
     app.get("/me", async (request) => request.session.get("user") ?? "nobody");
     app.get("/logout", (request) => request.session.destroy());
+    app.get("/bob", async (request) => request.session.set("user", "bob"));
+    app.get("/slow-read", duringSlow);
     app.get("/slow", async (request) => {
       await duringSlow();
       request.session.set("user", "late");
@@ -145,6 +148,31 @@ describe("with @fastify/session", () => {
     },
   );
 
+  it("without a quorum a save is tried three times, or once with the hook of the guide", async () => {
+    await using cluster = await createTestCluster();
+    const node = await cluster.addNode();
+    await loseQuorum(cluster);
+    const logIn = async (hasHook: boolean) => {
+      const app = fastify();
+      await app.register(fastifyCookie);
+      await app.register(fastifySession, {
+        secret: "s".repeat(32),
+        cookie: { secure: false },
+        store: new SessionStore(node),
+      });
+      app.addHook("onError", async (request, _reply, error) => {
+        if (hasHook && error.code === "NO_QUORUM") Object.assign(request, { session: null });
+      });
+      app.setErrorHandler((_error, _request, reply) => reply.code(503).send("try later"));
+      app.get("/", async (request) => request.session.set("user", "ann"));
+      const startMs = node.now();
+      const { body } = await app.inject("/");
+      return { seconds: Math.round((node.now() - startMs) / 1_000), isOwn: body === "try later" };
+    };
+    expect(await logIn(false)).toEqual({ seconds: 30, isOwn: false });
+    expect(await logIn(true)).toEqual({ seconds: 10, isOwn: true });
+  });
+
   it("a logout between the check and the write of compareAndSet wins", async () => {
     await using node = await createTestNode();
     const store = withPromises(new SessionStore(node));
@@ -154,6 +182,64 @@ describe("with @fastify/session", () => {
     await Promise.allSettled([...saves, store.destroy("id")]);
     expect(await store.get("id")).toBeNull();
   });
+
+  it("parallel saves from two servers send one write each, and yield to a logout or a new generation", async () => {
+    await using cluster = await createTestCluster();
+    const node = await cluster.addNode();
+    const first = withPromises(new SessionStore(node));
+    const second = withPromises(new SessionStore(await cluster.addNode()));
+    const saveAll = (prefix: string) =>
+      Array.from({ length: 20 }, (_, n) =>
+        (n % 2 === 0 ? first : second).compareAndSet("id", "id", sessionOf(`${prefix}${n}`, hour)),
+      );
+    for (const store of [first, second]) await store.set("id", sessionOf("ann", hour));
+    expect(await writesDuring(node, () => Promise.all(saveAll("saved")))).toBe(20);
+    expect((await first.get("id"))?.user).toMatch(/^saved/);
+
+    // The new generation is stored although an ordinary save gets in between its read and its write.
+    const renewed = { ...sessionOf("bob", hour), __fastifySessionMetadata: { generation: "new" } };
+    await Promise.all([
+      Promise.allSettled(saveAll("early")),
+      first.compareAndSet("id", "id", renewed),
+    ]);
+    expect((await first.get("id"))?.user).toBe("bob");
+
+    await first.set("id", sessionOf("ann", hour));
+    const late = saveAll("late").map((save) => save.catch(({ code }) => code));
+    await first.destroy("id");
+    expect(new Set(await Promise.all(late))).toEqual(new Set(["ENOENT"]));
+    expect(await first.get("id")).toBeNull();
+  });
+
+  it("the last save of a request wins, even if the request did not wait for its earlier saves", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node));
+    const session = sessionOf("ann", hour);
+    await store.set("id", session);
+    const save = (user: string) =>
+      store.compareAndSet("id", "id", Object.assign(session, { user }));
+    await Promise.all(["first", "second", "last"].map(save));
+    expect((await store.get("id"))?.user).toBe("last");
+  });
+
+  it.each([
+    { rolling: true, user: "ann" },
+    { rolling: false, user: "bob" },
+  ])(
+    "with rolling: $rolling, a slow request that only reads leaves $user in the session",
+    async ({ rolling, user }) => {
+      await using node = await createTestNode();
+      const other = await startFastify(node);
+      const { cookie } = await other("/login");
+      const slow = await startFastify(
+        node,
+        async () => void (await other("/bob", cookie)),
+        rolling,
+      );
+      await slow("/slow-read", cookie);
+      expect((await other("/me", cookie)).text).toBe(user);
+    },
+  );
 });
 
 describe("a session store", () => {
