@@ -75,6 +75,7 @@ export class KeyvStore {
   readonly #clock: Clock;
   readonly #log: Logger;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
+  #keyvCount = 0;
 
   /**
    * Creates the store. It does not contact the data nodes until its first use.
@@ -97,6 +98,22 @@ export class KeyvStore {
     this.#withinTime = createTimeLimit(clock, name, timeoutMs);
     this.#clock = clock;
     this.#log = log.child("keyv");
+  }
+
+  /**
+   * Only for Keyv, which calls this once when it is given the store. The store emits no events, because its methods
+   * reject instead. It logs a warning when a second Keyv calls this.
+   */
+  on(_event: string, _listener: (...args: never[]) => void): this {
+    // Watching `namespace` would not do: one Keyv may rename its namespace, and a Keyv 6 without a namespace sets none.
+    // This does not throw, because sharing is harmless within one namespace, and Keyv's own test suite shares a store.
+    if (++this.#keyvCount === 2) {
+      this.#log.warn(
+        "several Keyv instances share one KeyvStore, so all of them use the namespace that was set last, and clear() on one deletes the entries of the others: create a KeyvStore for each Keyv",
+        { map: this.#name },
+      );
+    }
+    return this;
   }
 
   /** Returns the serialized value of a key, or `undefined` if it has none. */

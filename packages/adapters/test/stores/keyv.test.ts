@@ -35,7 +35,36 @@ async function entriesOf(keyv: AnyKeyv): Promise<unknown[]> {
   return entries;
 }
 
+function recordWarnings() {
+  const lines: string[] = [];
+  const note = (...line: unknown[]) => void lines.push(JSON.stringify(line));
+  const log: Logger = {
+    error: note,
+    warn: note,
+    info: () => {},
+    debug: () => {},
+    child: () => log,
+  };
+  return { log, lines };
+}
+
 describe.each(Object.entries(versions))("%s", (_version, keyvOf) => {
+  it("warns once about each store that several Keyvs share, but not about a renamed namespace", async () => {
+    const { log, lines } = recordWarnings();
+    await using node = await createTestNode({ log });
+    const warningsFor = (...namespaces: (string | undefined)[]) => {
+      lines.length = 0;
+      const store = new KeyvStore(node);
+      const [keyv = {}] = namespaces.map((namespace) => keyvOf(store, namespace));
+      Object.assign(keyv, { namespace: "renamed" });
+      return lines.filter((line) => line.includes("share one KeyvStore")).length;
+    };
+    expect(warningsFor("a")).toBe(0);
+    expect(warningsFor("a", "b", "c")).toBe(1);
+    expect(warningsFor("a", undefined)).toBe(1);
+    expect(warningsFor(undefined, "b")).toBe(1);
+  });
+
   it("stores, reads and deletes values, singly and together", async () => {
     await using node = await createTestNode();
     const [keyv, other] = [keyvOf(new KeyvStore(node)), keyvOf(new KeyvStore(node))];
@@ -121,15 +150,7 @@ it("cache-manager computes a value once for two caches", async () => {
 });
 
 it("without a quorum each library fails or misses as the guide says, and the store logs it", async () => {
-  const lines: string[] = [];
-  const note = (...line: unknown[]) => void lines.push(JSON.stringify(line));
-  const log: Logger = {
-    error: note,
-    warn: note,
-    info: () => {},
-    debug: () => {},
-    child: () => log,
-  };
+  const { log, lines } = recordWarnings();
   await using cluster = await createTestCluster({ log });
   const node = await cluster.addNode();
   const quiet5 = new Keyv5({ store: new KeyvStore(node) });
@@ -153,6 +174,14 @@ it("without a quorum each library fails or misses as the guide says, and the sto
   ]);
   expect(lines.filter((line) => line.includes("Keyv store has failed"))).toHaveLength(4);
   expect(await createCache({ stores: [quiet5] }).wrap("key", () => "computed")).toBe("computed");
+  const [quiet, loud] = [createCache({ stores: [quiet5] }), createCache({ stores: [loud5] })];
+  const calls = [quiet5.has("key"), quiet.del("key"), loud.get("key"), loud.del("key")];
+  expect(await Promise.all(calls.map((call) => call.catch(({ code }) => code)))).toEqual([
+    "NO_QUORUM",
+    true,
+    undefined,
+    "NO_QUORUM",
+  ]);
   const hasty = new KeyvStore(node, { timeoutMs: 200 });
   await expect(hasty.get("key")).rejects.toMatchObject({ code: "TIMEOUT" });
 
