@@ -570,7 +570,7 @@ function hello(core: Core, answer: boolean, isReplaced = false): Hello {
     mayBootstrap: core.obstacle === undefined && memberKind === "data" && named?.place !== 0,
     isLed: core.hasFreshLeader,
     voting: findMember(core.membership.latest, core.id)?.voting === true,
-    isCopy: core.isCopy,
+    isCopy: core.mayHaveLostData,
     isReplaced,
     lastIndex: core.log.lastIndex,
     lastTerm: core.log.lastTerm,
@@ -598,7 +598,8 @@ export function onHello(core: Core, from: MemberId, message: Hello): void {
   const mine = message.instance === core.instance || !message.founded;
   // The leader has a majority without us, so nothing depends on our doubtful data. Drop it and join
   // as a new member (R19).
-  if (message.isReplaced && core.isCopy && (mine || !core.isFounded)) return core.giveUpState();
+  if (message.isReplaced && core.mayHaveLostData && (mine || !core.isFounded))
+    return core.giveUpState();
   if (message.isCopy && mine) {
     // Tell it to drop its data only if the others are a majority. Otherwise the group may need that
     // member's vote and log to elect anyone again (R19).

@@ -25,7 +25,7 @@ export function onElectionTimeout(core: Core): void {
   if (!core.isPromotable || !core.isFounded) return;
   // If our data was restored, we may have acknowledged entries that we no longer have. Running for
   // election is a vote for ourselves, so it needs the same proof as any other vote (R19).
-  if (core.isCopy && !isLongestOfAll(core, core.log.lastTerm, core.log.lastIndex)) return;
+  if (core.mayHaveLostData && !isLongestOfAll(core, core.log.lastTerm, core.log.lastIndex)) return;
   // Ask first, without raising the term. If we are merely cut off, a higher term would depose a
   // working leader when we return (R11).
   startElection(core, { pre: true, forced: false, ballotTerm: core.term + 1 });
@@ -102,7 +102,7 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
   const { lastTerm, lastIndex } = message;
   // If our data was restored, our own log proves nothing: we may have helped to commit entries that
   // we have lost. The candidate must then be as up to date as every voter (R19).
-  if (core.isCopy && !isLongestOfAll(core, lastTerm, lastIndex)) {
+  if (core.mayHaveLostData && !isLongestOfAll(core, lastTerm, lastIndex)) {
     return answer(core, from, message, false);
   }
   // Every committed entry is on a majority. Since each of those voters refuses a candidate that is
@@ -116,7 +116,7 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
   // End any pre-vote of our own, which would compete with the candidate that we just chose.
   if (granted) core.follow(core.term, undefined);
   // Remember that we compared the logs. Only this candidate may now send us entries (R19).
-  if (granted && core.isCopy) core.comparedTerm = core.term;
+  if (granted && core.mayHaveLostData) core.comparedTerm = core.term;
   if (granted && core.vote !== from) {
     core.vote = from;
     core.durability.hardChanged();

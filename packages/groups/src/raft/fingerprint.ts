@@ -14,7 +14,7 @@ export function fingerprint(core: Core, isSettled = false): string {
   return JSON.stringify([
     [core.instance, core.acceptor, core.term, vote, core.commit, core.applyingIndex],
     [core.leader, core.hasFreshLeader, core.halted, core.snapshot],
-    [core.isCopy, core.comparedTerm],
+    [core.mayHaveLostData, core.comparedTerm],
     core.membership.latestIndex,
     describeLog(core),
     core.durability.describe(),

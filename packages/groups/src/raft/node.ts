@@ -280,7 +280,7 @@ export class RaftNode {
     const lost = core.now - core.leaderContactMs > 2 * core.limits.electionMaxMs;
     // A leader sends only to members that it knows. If we were removed while we were away, or our
     // data is in doubt, we would never hear from it unless we speak up.
-    if (lost || core.isCopy || !core.membership.find(core.id)) sayHello(core);
+    if (lost || core.mayHaveLostData || !core.membership.find(core.id)) sayHello(core);
   }
 
   #bond(member: MemberId, kind: MemberKind | undefined): void {
@@ -318,7 +318,8 @@ export class RaftNode {
     // have every committed entry that we may have confirmed before, and can trust our data again
     // (R19).
     const lastTerm = core.log.termAt(core.durability.durableIndex);
-    if (core.isCopy && lastTerm === core.comparedTerm && lastTerm === core.term) core.acceptCopy();
+    if (core.mayHaveLostData && lastTerm === core.comparedTerm && lastTerm === core.term)
+      core.acceptCopy();
     if (core.role.state === "leader") advanceCommit(core);
     else if (core.role.state === "candidate") countOwnVote(core);
   }
@@ -393,7 +394,7 @@ export class RaftNode {
 
   #dispatch(from: MemberId, message: Message): void {
     const core = this.#core;
-    if (core.isCopy && !acceptsFrom(core, from, message)) return;
+    if (core.mayHaveLostData && !acceptsFrom(core, from, message)) return;
     switch (message.kind) {
       case "append":
         return onAppend(core, from, message);
@@ -446,7 +447,7 @@ function acceptsFrom(core: Core, from: MemberId, { kind, term }: Message): boole
 /** The reason why there is no group here yet. */
 function obstacleOf(core: Core): string | undefined {
   const { bootstrap, observer, instance, obstacle, joins } = core;
-  if (core.isCopy) {
+  if (core.mayHaveLostData) {
     return "its data was copied or restored, or its key was used twice: waiting for a leader or for all voters";
   }
   if (core.leader !== undefined) return undefined; // the group exists, even if its snapshot is still on the way

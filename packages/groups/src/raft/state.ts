@@ -94,9 +94,9 @@ export class Core {
    * True while the stored state may be older than what this member has confirmed, because it was
    * copied or restored (R19).
    */
-  isCopy: boolean;
+  mayHaveLostData: boolean;
   /**
-   * The term in which this member, while `isCopy`, voted for the candidate with the longest log of
+   * The term in which this member, while `mayHaveLostData`, voted for the candidate with the longest log of
    * all.
    */
   comparedTerm: number | undefined;
@@ -166,7 +166,7 @@ export class Core {
     this.isVolatile = init.isVolatile ?? false;
     this.canReadLog = init.canReadLog ?? false;
     const wasSuspect = init.stored?.hard.mayHaveLostData === true;
-    this.isCopy = wasSuspect || (init.isCopy === true && init.stored !== undefined);
+    this.mayHaveLostData = wasSuspect || (init.isCopy === true && init.stored !== undefined);
     this.namedFounders = init.named;
     this.term = init.term ?? 0;
     this.obstacle = init.obstacle;
@@ -179,12 +179,12 @@ export class Core {
     this.durability = new DurabilityTracker(this.log);
     const storedTerm = init.stored?.hard.term ?? this.term;
     const joinsOnly = this.joinsOnly && !init.stored;
-    if (joinsOnly || this.term > storedTerm || this.isCopy !== wasSuspect)
+    if (joinsOnly || this.term > storedTerm || this.mayHaveLostData !== wasSuspect)
       this.durability.hardChanged();
     this.resetElectionTimer();
     // Nobody else can lead, so there is no leader to wait for. A restored copy does wait: it may
     // have forgotten other voters, and needs the time to meet them (R19).
-    if (this.#isOnlyVoter && !this.isCopy) this.electionDeadlineMs = this.now;
+    if (this.#isOnlyVoter && !this.mayHaveLostData) this.electionDeadlineMs = this.now;
   }
 
   get #isOnlyVoter(): boolean {
@@ -268,7 +268,7 @@ export class Core {
     const { instance, acceptor, term, vote, commit } = this;
     const joinsOnly = this.joinsOnly && !this.isFounded;
     const rest = { ...(acceptor && { acceptor }), ...(joinsOnly && { joinsOnly }) };
-    const suspicion = this.isCopy && this.isFounded && { mayHaveLostData: true };
+    const suspicion = this.mayHaveLostData && this.isFounded && { mayHaveLostData: true };
     return { instance, term, vote, commit, ...rest, ...suspicion };
   }
 
@@ -386,8 +386,8 @@ export class Core {
    * (R19).
    */
   suspectState(): void {
-    if (!this.isCopy) this.durability.hardChanged(); // a restart must not end the suspicion
-    this.isCopy = true;
+    if (!this.mayHaveLostData) this.durability.hardChanged(); // a restart must not end the suspicion
+    this.mayHaveLostData = true;
     this.comparedTerm = undefined;
     this.setLeader(undefined);
   }
@@ -400,8 +400,8 @@ export class Core {
 
   /** Trusts the stored state, although it is a copy. */
   acceptCopy(): void {
-    if (!this.isCopy) return;
-    this.isCopy = false;
+    if (!this.mayHaveLostData) return;
+    this.mayHaveLostData = false;
     this.durability.hardChanged();
     this.events.push({ kind: "copy-accepted" });
   }

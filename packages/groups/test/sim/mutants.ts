@@ -387,8 +387,8 @@ export const mutants: readonly Mutant[] = [
     bug: "a member whose data was restored to an older state votes",
     patches: [
       {
-        from: "this.isCopy = wasSuspect || (init.isCopy === true && init.stored !== undefined);",
-        to: "this.isCopy = false;",
+        from: "this.mayHaveLostData = wasSuspect || (init.isCopy === true && init.stored !== undefined);",
+        to: "this.mayHaveLostData = false;",
       },
       {
         from: "if (message.commit > core.log.lastIndex) return core.suspectState();",
