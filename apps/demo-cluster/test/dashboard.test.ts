@@ -13,7 +13,10 @@ const [up, down] = ["\u001b[A", "\u001b[B"];
 
 test("in 80 columns and 24 rows, a killed node stays selected until it is restarted", async () => {
   const demo = openTerminal(["--network", `dashboard-${process.pid}`], {
-    ...{ program: main, columns: 80, rows: 24, patienceMs: 240_000 },
+    program: main,
+    columns: 80,
+    rows: 24,
+    patienceMs: 240_000,
     env: { DISPLAY: "", WAYLAND_DISPLAY: "" }, // no browser
   });
   running.push(demo);

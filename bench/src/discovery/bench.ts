@@ -152,8 +152,11 @@ async function idleCost(simulation: Simulation, seconds: number): Promise<Figure
 function entryCpuUs(): number {
   const identity = ed25519.identity(new Uint8Array(32).fill(1));
   const own = new OwnEntry({
-    ...{ peer: identity.peer, network: networkId("bench"), nowMs: 1 },
-    ...{ tags: ["region-1", "worker"], addresses: ["/ip4/10.0.0.1/tcp/4000"] },
+    peer: identity.peer,
+    network: networkId("bench"),
+    nowMs: 1,
+    tags: ["region-1", "worker"],
+    addresses: ["/ip4/10.0.0.1/tcp/4000"],
   });
   const { bytes } = signEntry(own.next(1), { identity, gone: false, repeatMs: 15_000 });
   const open = (times: number): void => {

@@ -393,9 +393,15 @@ export class Host {
     for (const host of this.#wires.keys()) {
       const { peer, address } = host;
       infos.set(peer, {
-        ...{ peer, address, direction: "outbound", isFromHere: false, rttMs: 50 },
+        peer,
+        address,
+        direction: "outbound",
+        isFromHere: false,
+        rttMs: 50,
         isResponsive: !this.#silent.has(host),
-        ...{ clockAheadMs: 0, silentMs: 0, since: 0 },
+        clockAheadMs: 0,
+        silentMs: 0,
+        since: 0,
       });
     }
     this.#connections.set(infos);

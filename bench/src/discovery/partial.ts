@@ -76,8 +76,11 @@ export async function measurePartial(count: number): Promise<Figures> {
   }
   const { user, system } = process.cpuUsage(cpu);
   return {
-    ...{ foundMs, startKilobytes, ...idle },
-    ...{ changedMaxMs: Math.max(...times[0]), crashedMaxMs: Math.max(...times[1]) },
+    foundMs,
+    startKilobytes,
+    ...idle,
+    changedMaxMs: Math.max(...times[0]),
+    crashedMaxMs: Math.max(...times[1]),
     simulationCpuS: (user + system) / 1e6,
   };
 }
@@ -90,10 +93,16 @@ async function start(net: SimulatedHosts, catalog: "full" | "partial", fullCount
   const nothing = { [Symbol.dispose]: () => {} };
   const context = {
     ...host.context,
-    ...{ identity, ed25519: { ...ed25519, verify: () => true }, network: networkId("bench") },
-    ...{ tags: [], tickets: [], revocations: new WatchSource([]), isRevoked: () => false },
+    identity,
+    ed25519: { ...ed25519, verify: () => true },
+    network: networkId("bench"),
+    tags: [],
+    tickets: [],
+    revocations: new WatchSource([]),
+    isRevoked: () => false,
     coordinates: { settled: undefined, isOutdated: () => false },
-    ...{ setAddresses: () => {}, onExit: () => nothing },
+    setAddresses: () => {},
+    onExit: () => nothing,
   };
   return { host, discovery: await discovery({ catalog }).create(context, {}) };
 }

@@ -119,7 +119,11 @@ export async function benchStream(
       await Promise.allSettled(sending);
       const latencies = readings.flatMap(({ latencies }) => latencies).sort((a, b) => a - b);
       const facts = {
-        ...{ producers, consumers, codec, size, items },
+        producers,
+        consumers,
+        codec,
+        size,
+        items,
         itemsPerSecond: Math.round((items * 1_000) / tookMs),
         bytesPerSecond: Math.round((items * size * 1_000) / tookMs),
         p50Ms: percentile(latencies, 0.5),
@@ -224,7 +228,10 @@ export async function benchGroup(
     const handles = await Promise.all(
       nodes.map((node) =>
         node.groups.join({
-          ...{ key, machine: Adder, storage: memoryStorage(), founders: members },
+          key,
+          machine: Adder,
+          storage: memoryStorage(),
+          founders: members,
           timings: lanTimings,
         }),
       ),
@@ -250,7 +257,9 @@ export async function benchGroup(
     await Promise.all(Array.from({ length: clients }, (_, at) => client(at)));
     latencies.sort((a, b) => a - b);
     const facts = {
-      ...{ members, clients, commands: latencies.length },
+      members,
+      clients,
+      commands: latencies.length,
       commandsPerSecond: Math.round((latencies.length * 1_000) / ms),
       p50Ms: percentile(latencies, 0.5),
       p99Ms: percentile(latencies, 0.99),

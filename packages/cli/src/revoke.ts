@@ -72,7 +72,9 @@ async function revoke(
     const { of, done } = await choose(session);
     const { node } = session;
     const signed = issueRevocation({
-      ...{ secretKey, network: node.name, lift: options.lift === true },
+      secretKey,
+      network: node.name,
+      lift: options.lift === true,
       ...(options.ttl !== undefined && { lifetimeMs: options.ttl }),
       ...of,
     });

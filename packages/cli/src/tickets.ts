@@ -278,7 +278,8 @@ export async function writeInvite(
     throw new CliError("USAGE", "--with-read-key needs the key: add --read-key-file");
   }
   const invite = formatInvite({
-    ...{ network, seeds },
+    network,
+    seeds,
     ...(secret === undefined ? {} : { secret }),
     ...(readKey === undefined ? {} : { readKey }),
   });

@@ -29,7 +29,10 @@ beforeAll(async () => {
   const [group] = await Promise.all(
     nodes.map((node, at) =>
       node.groups.join({
-        ...{ key, machine: noMachine, founders: 2, storage: memoryStorage() },
+        key,
+        machine: noMachine,
+        founders: 2,
+        storage: memoryStorage(),
         preference: at === 0 ? "normal" : "reluctant", // so that the leader is always the same
       }),
     ),

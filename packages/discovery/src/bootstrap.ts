@@ -203,8 +203,16 @@ export class Bootstrap {
     if (addresses.length === 0 || this.#contacts.has(key)) return;
     if (origin === "discovered" && !this.#makeRoomForDiscovered()) return;
     this.#contacts.set(key, {
-      ...{ addresses, origin, name: undefined, isAdded: false, isResolved: false },
-      ...{ peer: undefined, failures: undefined, attempts: 0, isDialling: false, nextAtMs: 0 },
+      addresses,
+      origin,
+      name: undefined,
+      isAdded: false,
+      isResolved: false,
+      peer: undefined,
+      failures: undefined,
+      attempts: 0,
+      isDialling: false,
+      nextAtMs: 0,
       selfDials: 0,
       ...more,
     });

@@ -57,7 +57,9 @@ test("a node with a folder still refuses a peer that was shut out before a resta
   await using after = await open();
   const joining = createNode({
     ...options,
-    ...{ secretKey: shutOut, seeds: after.addresses, joinWithinMs: 3_000 },
+    secretKey: shutOut,
+    seeds: after.addresses,
+    joinWithinMs: 3_000,
   });
   await expect(joining).rejects.toMatchObject({ code: "NOT_ALLOWED", detail: "not-admitted" });
 });

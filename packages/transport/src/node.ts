@@ -534,7 +534,9 @@ async function startNode<const M extends ServiceFactories>(
     connections.restoreRevocations([...kept, ...(init.revocations ?? [])]);
     await connections.start();
     const reachability = await transport.watchReachability?.({
-      ...{ clock, log: own, diagnostics: diagnostics.scope(own) },
+      clock,
+      log: own,
+      diagnostics: diagnostics.scope(own),
       connections: connections.context,
       dial: (target) => connections.dialOnly(target),
     });

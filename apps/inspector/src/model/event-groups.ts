@@ -58,7 +58,11 @@ export function groupEvents(
   return found
     .sort((a, b) => b.event.at - a.event.at)
     .map(({ event, subject, by, reports }) => ({
-      ...{ event, subject, reports, reporters: by.size, tone: toneOf(event.name) },
+      event,
+      subject,
+      reports,
+      reporters: by.size,
+      tone: toneOf(event.name),
       leaderlessMs: leaderlessMs(event, events),
     }));
 }

@@ -15,8 +15,15 @@ function report(
   const to = {
     served: {
       f1: {
-        ...{ ...identity, running: 0, maxConcurrent: 8, streamed: [] },
-        ...{ calls: 0, failed: 0, refused: 0, totalMs: 0, ...served },
+        ...identity,
+        running: 0,
+        maxConcurrent: 8,
+        streamed: [],
+        calls: 0,
+        failed: 0,
+        refused: 0,
+        totalMs: 0,
+        ...served,
       },
     },
     called: {

@@ -74,7 +74,11 @@ function handlerOf(peer: Peer, served: ServedFunctionInfo): Handler {
   const { running, maxConcurrent, calls, failed, refused } = served;
   return {
     handler: peer.id,
-    ...{ running, maxConcurrent, calls, failed, refused },
+    running,
+    maxConcurrent,
+    calls,
+    failed,
+    refused,
     ...recent(served, before, earlier?.elapsedMs),
   };
 }
@@ -89,7 +93,9 @@ function callerOf(peer: Peer, called: CalledFunctionInfo): Caller {
   const now = countsOf(called);
   return {
     caller: peer.id,
-    ...{ pending, outcomes, avoided },
+    pending,
+    outcomes,
+    avoided,
     ...recent(now, before && countsOf(before), earlier?.elapsedMs),
   };
 }

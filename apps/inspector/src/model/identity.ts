@@ -116,7 +116,9 @@ function disappearedIn(snapshot: Snapshot): ReadonlyMap<string, Peer> {
 export function ghostOf({ peer: id, tags, offers, at }: DisappearedNode): Peer {
   const owned = Object.entries(offers).map(([kind, ids]): [string, string[]] => [kind, [...ids]]);
   const entry = {
-    ...{ tags: [...tags], addresses: [], signedAt: at },
+    tags: [...tags],
+    addresses: [],
+    signedAt: at,
     offers: Object.fromEntries(owned),
   };
   const access = { state: "failed", code: goneCode, why: "it disappeared" } as const;

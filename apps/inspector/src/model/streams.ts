@@ -112,7 +112,8 @@ export function consumerGroupsOf({ producers }: Pick<Stream, "producers">): Cons
         sums.set(peer, (sums.get(peer) ?? 0) + items);
       }
       found.set(name, {
-        ...{ name, members: sums },
+        name,
+        members: sums,
         waitingItems: known.waitingItems + waitingItems,
         waitingBytes: known.waitingBytes + waitingBytes,
       });

@@ -63,7 +63,9 @@ describe("every screen of a network", () => {
   it("reports nodes that cannot be inspected, and that there is no data", async () => {
     const why = "it takes a key";
     const failed: Fact = {
-      ...{ at: 3_000, kind: "access", peer: one },
+      at: 3_000,
+      kind: "access",
+      peer: one,
       access: { state: "failed", code: "NOT_ALLOWED", why },
     };
     const { page, faults } = await show(began, entry(one), entry(two), failed);

@@ -65,7 +65,9 @@ export function startBackground(args: readonly string[], environment: Environmen
   if (!isWanted || !isLook(args, environment) || socketPath(environment) === undefined) return;
   const program = process.argv[1] ?? "";
   const child = spawn(process.execPath, [...process.execArgv, program, backgroundWord], {
-    ...{ detached: true, stdio: ["pipe", "ignore", "ignore"], cwd: "/" },
+    detached: true,
+    stdio: ["pipe", "ignore", "ignore"],
+    cwd: "/",
     env: env as NodeJS.ProcessEnv,
   });
   child.on("error", () => {}); // commands work without it

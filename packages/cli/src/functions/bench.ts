@@ -68,7 +68,10 @@ export async function benchFunction(
     const tookMs = performance.now() - from;
     durations.sort((a, b) => a - b);
     const facts = {
-      ...{ function: name, pending, calls, errors },
+      function: name,
+      pending,
+      calls,
+      errors,
       callsPerSecond: Math.round((calls * 1_000) / tookMs),
       p50Ms: percentile(durations, 0.5),
       p99Ms: percentile(durations, 0.99),

@@ -77,7 +77,11 @@ function functionRows(before: FunctionFacts, now: FunctionFacts): FunctionRow[] 
     const then = before.served.filter((one) => one.function === id);
     const recent = Math.max(0, calls - sumOf(then, "calls"));
     return {
-      ...{ name, function: id, codec, version, calls },
+      name,
+      function: id,
+      codec,
+      version,
+      calls,
       handlers: served.length,
       callers: called.length,
       running: sumOf(served, "running"),

@@ -89,8 +89,11 @@ async function missingRows(
   return assessNetwork({ at: Date.now(), nodes }).missing.flatMap((one): PeerRow[] => {
     const offers = Object.entries(one.offers).map(([kind, ids]) => [kind, new Set(ids)] as const);
     const entry = {
-      ...{ peer: one.peer as PeerId, at: one.at, addresses: [] }, // the reports have peer ids
-      ...{ tags: new Set(one.tags), offers: new Map(offers) },
+      peer: one.peer as PeerId,
+      at: one.at,
+      addresses: [], // the reports have peer ids
+      tags: new Set(one.tags),
+      offers: new Map(offers),
     };
     return passes(entry, options) ? [{ ...peerRow(entry), missingSince: one.at }] : [];
   });

@@ -73,7 +73,10 @@ export function streamRows(before: StreamFacts, now: StreamFacts): StreamRow[] {
     const produced = now.produced.filter((one) => one.stream === stream);
     const subscriptions = produced.flatMap(({ consumers }) => Object.values(consumers));
     streams.set(stream, {
-      ...{ name, stream, codec, version },
+      name,
+      stream,
+      codec,
+      version,
       producers: produced.length,
       consumers: now.consumed.filter((one) => one.stream === stream).length,
       itemsPerSecond: produced.reduce((sum, one) => sum + rateOf(before, one), 0),

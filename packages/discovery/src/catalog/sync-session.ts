@@ -197,7 +197,9 @@ export function hello(
   suspected?: EntryVersion,
 ): SyncMessage {
   return {
-    ...{ kind: "hello", entry, summary },
+    kind: "hello",
+    entry,
+    summary,
     ...(suspected && { suspected: [suspected.epoch, suspected.sequence] }),
   };
 }

@@ -79,7 +79,9 @@ export class CatalogWatcher implements Dissemination {
     this.#listener = listener;
     this.#withoutSourceSinceMs = clock.monotonic();
     this.announcer = new Announcer({
-      ...{ clock, random, intervalMs: () => store.repeatMs },
+      clock,
+      random,
+      intervalMs: () => store.repeatMs,
       announce: (options) => {
         context.meter.counter(discoveryMetrics.announcements).add();
         this.neighbours.send({ kind: "entry", entry: store.sign(options).bytes });

@@ -84,8 +84,13 @@ export class WatchServer {
     if (!this.#listener.hasJoined()) return link.close("not-joined");
     this.#watchers.get(link.peer)?.link.close("done");
     const watcher: Watcher = {
-      ...{ link, selectors: new Set(), told: new Set(), spares: new Set() },
-      ...{ due: new Set([this.#context.peer]), unanswered: 0, announced: undefined },
+      link,
+      selectors: new Set(),
+      told: new Set(),
+      spares: new Set(),
+      due: new Set([this.#context.peer]),
+      unanswered: 0,
+      announced: undefined,
     };
     this.#addSpares(watcher, this.#store.sources());
     this.#send(watcher);

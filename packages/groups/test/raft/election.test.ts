@@ -190,7 +190,12 @@ it("a member whose data may be older is trusted again once it has an entry of th
     const entries = hasEntry ? [2, 3, 4, 5, 6] : [];
     fixture.receive(one, {
       kind: "append",
-      ...{ instance, term: 2, prevIndex: hasEntry ? 1 : 5, prevTerm: 0, commit: 1, answered: true },
+      instance,
+      term: 2,
+      prevIndex: hasEntry ? 1 : 5,
+      prevTerm: 0,
+      commit: 1,
+      answered: true,
       entries: entries.map((index) => ({ ...entry, index, term: index === 6 ? 2 : 0 })),
     });
     fixture.sent();

@@ -114,7 +114,9 @@ test("a node without a name is replaced by one with the same tags that started s
   const seed = node("seed", { disappeared });
   const worker = (startedAt: number) =>
     ({
-      ...{ ...node("new"), tags: ["worker"], readAt: now },
+      ...node("new"),
+      tags: ["worker"],
+      readAt: now,
       node: { now, startedAt, packages: {} },
     }) as unknown as ObservedNode;
   expect(titles(look([seed, worker(now - 90_000)]))).toEqual(["old… disappeared"]);
@@ -298,7 +300,9 @@ test("refusals are a problem only for a consumer that no producer is left for", 
 test("a leader that changes often is one problem, and a single election none", () => {
   const changes = (count: number) =>
     Array.from({ length: count }, (_, term) => ({
-      ...{ at: now - 50_000 + term, peer: "aggregator-1", name: "group.leader-changed" },
+      at: now - 50_000 + term,
+      peer: "aggregator-1",
+      name: "group.leader-changed",
       facts: { group: "g", term },
     }));
   expect(titles(look(members(trio), changes(1)))).toEqual([]);
@@ -315,7 +319,8 @@ test("a leader that changes often is one problem, and a single election none", (
 test("one wrong clock is that of the node, many are that of the reader", () => {
   const withClock = (name: string, aheadMs: number) =>
     ({
-      ...{ ...node(name), readAt: now },
+      ...node(name),
+      readAt: now,
       node: { now: now + aheadMs, startedAt: 0, packages: {} },
     }) as unknown as ObservedNode;
   expect(titles(look([withClock("a", 0), withClock("b", 60_000)]))).toEqual([

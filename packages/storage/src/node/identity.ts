@@ -62,7 +62,9 @@ export async function openIdentity(path: string, secretKey?: Uint8Array): Promis
     };
     const revocations = (await readFile(directory, revocationsName)) ?? "";
     return {
-      ...{ secretKey: key, removed, close },
+      secretKey: key,
+      removed,
+      close,
       revocations: revocations.split("\n").filter((line) => line !== ""),
       keepRevocations: (texts) => {
         const written = keeping.then(() => {

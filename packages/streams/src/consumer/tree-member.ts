@@ -142,7 +142,13 @@ export class TreeMember {
     const { position: sequence, version, incarnation } = this.#subscription;
     const lag = { policy: "disconnect", ...relayQueue } as const;
     const child: OutgoingStream = new OutgoingStream({
-      ...{ link, info, version, selection: undefined, lag: undefined, bulk: undefined, limits: {} },
+      link,
+      info,
+      version,
+      selection: undefined,
+      lag: undefined,
+      bulk: undefined,
+      limits: {},
       queue: new SendQueue({ lag, windowBytes: window, sequence }),
       isPlain: true,
       clock: context.clock,

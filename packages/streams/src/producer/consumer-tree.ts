@@ -91,8 +91,14 @@ export class ConsumerTree {
   /** Adds a consumer that can pass items on. */
   add(stream: OutgoingStream, link: StreamLink): void {
     const place: Place = {
-      ...{ stream, link, state: "direct", parent: undefined, children: new Set() },
-      ...{ staysUntilMs: 0, unfitUntilMs: 0, failures: 0 },
+      stream,
+      link,
+      state: "direct",
+      parent: undefined,
+      children: new Set(),
+      staysUntilMs: 0,
+      unfitUntilMs: 0,
+      failures: 0,
     };
     this.#places.set(stream, place);
     stream.onOther = (message) => this.#receive(place, message);

@@ -157,7 +157,11 @@ export class ManagedConnection implements LinkOwner {
     const [roundTrip, peerClock] = [this.#roundTrip, this.#peerClock];
     const silentMs = (): number => this.#environment.clock.monotonic() - this.#heardAt;
     return {
-      ...{ peer, direction, address, isFromHere, since: this.#since },
+      peer,
+      direction,
+      address,
+      isFromHere,
+      since: this.#since,
       isResponsive: this.#isResponsive,
       get silentMs() {
         return silentMs();

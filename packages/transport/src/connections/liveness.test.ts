@@ -33,7 +33,10 @@ describe("liveness", () => {
   it("takes a peer for silent at the first tick at which it is, however times are rounded", () => {
     const now = 65_123.4;
     const liveness = new Liveness({
-      ...{ now, pingIntervalMs: 1_000, silenceMaxMs: 3_000, isDialler: true },
+      now,
+      pingIntervalMs: 1_000,
+      silenceMaxMs: 3_000,
+      isDialler: true,
     });
     liveness.tick(now);
     const { dueAt } = liveness;

@@ -88,7 +88,9 @@ export class Reachability implements ReachabilityWatch {
     const { connections, transport, diagnostics } = init;
     diagnostics.addSection(ReachabilitySection, () => this.#describe());
     this.#holePunching = new HolePunching({
-      ...{ ...init, dial: init.dialSimultaneously, seenAt: this.#seenAt },
+      ...init,
+      dial: init.dialSimultaneously,
+      seenAt: this.#seenAt,
     });
     init.relays.onExhausted((ends, resumesInMs) => this.#tellExhausted(ends, resumesInMs));
     this.#ends = [

@@ -112,7 +112,9 @@ export class DiagnosticsService implements Service {
       throw new TypeError("the diagnostics service takes the context that composeNode gives it");
     }
     this.#resources = {
-      ...{ context, registry: scope.registry, queue: new RequestQueue(clock) },
+      context,
+      registry: scope.registry,
+      queue: new RequestQueue(clock),
       ...access,
     };
     this.#ownKey = ownKey;

@@ -100,7 +100,9 @@ const lockTimeoutMs = 500;
 const retryMs = 50;
 
 const held = (secretKey: Uint8Array, kept: boolean, release: () => void): BrowserIdentity => ({
-  ...{ secretKey, kept, release },
+  secretKey,
+  kept,
+  release,
   [Symbol.dispose]: release,
 });
 

@@ -75,7 +75,9 @@ export class LanDiscovery {
     if (first === undefined) return;
     const name = `${first.slice(-52)}.${this.#service}`; // the peer's id fits into a label
     const records = own.map((address) => ({
-      ...{ name, type: "TXT" as const, ttl: 120 },
+      name,
+      type: "TXT" as const,
+      ttl: 120,
       data: `${prefix}${address}`,
     }));
     this.#socket.respond([{ name: this.#service, type: "PTR", ttl: 120, data: name }, ...records]);

@@ -99,8 +99,14 @@ export class Relay {
         this.#isExhausted || (gater.denyOutboundRelayedConnection?.(source, destination) ?? false),
     };
     return {
-      ...{ peerStore, addressManager, peerId, privateKey, connectionManager },
-      ...{ connectionGater, logger, registrar: counting },
+      peerStore,
+      addressManager,
+      peerId,
+      privateKey,
+      connectionManager,
+      connectionGater,
+      logger,
+      registrar: counting,
     } as LibComponents; // what a relay uses of them
   }
 

@@ -78,7 +78,10 @@ export class Relaying {
   async #serve(settings: RelaySettings): Promise<boolean> {
     const { node, diagnostics, clock, meter, createRelay } = this.#init;
     const relay = await createRelay?.({
-      ...{ components: node.components, settings, clock, meter },
+      components: node.components,
+      settings,
+      clock,
+      meter,
       exhausted: (ends, resumesInMs) => this.#exhausted(ends, resumesInMs),
     });
     if (relay === undefined) return false;
@@ -150,7 +153,13 @@ export class Relaying {
       });
     }
     this.#circuits = new Circuits({
-      ...{ node, clock, log, connectTo, changed, isAdmitted, makeWebRtc },
+      node,
+      clock,
+      log,
+      connectTo,
+      changed,
+      isAdmitted,
+      makeWebRtc,
     });
     await this.#circuits.start();
     return this.#circuits;

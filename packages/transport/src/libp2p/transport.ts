@@ -95,7 +95,12 @@ class Libp2pTransport implements Transport {
     this.#webRtcDirect = new WebRtcDirect(node, settings);
     const { log, diagnostics, meter, clock } = context;
     this.#relaying = new Relaying({
-      ...{ node, settings, log, diagnostics, meter, clock },
+      node,
+      settings,
+      log,
+      diagnostics,
+      meter,
+      clock,
       candidates: () => this.#candidates(),
       isAdmitted: (peer) => this.isAdmitted(fromLibPeer(peer)),
       changed: () => this.#placesChanged(),
@@ -159,7 +164,9 @@ class Libp2pTransport implements Transport {
       },
     };
     return this.#platform.watchReachability?.({
-      ...{ ...ports, relays, transport: this },
+      ...ports,
+      relays,
+      transport: this,
       dialSimultaneously: (dial, signal) => this.#dialSimultaneously(dial, signal),
     });
   }
@@ -323,7 +330,11 @@ class Libp2pTransport implements Transport {
     const { clock, log } = this.#context;
     const { channelsMax } = this.#settings;
     const adopted = new Libp2pConnection({
-      ...{ connection, peer, clock, log, channelsMax },
+      connection,
+      peer,
+      clock,
+      log,
+      channelsMax,
       isFromHere: isSameHost(connection.remoteAddr.toString(), this.#platform.hosts()),
       hasPlace: () => this.#relaying.hasPlace(connection),
       isUpgradable: () => this.#relaying.isUpgradable(connection),

@@ -22,7 +22,10 @@ export async function createStrangers(addresses: readonly string[]): Promise<Str
   const sockets = new Set<Socket>();
   const { signal } = new AbortController();
   const stranger = await libp2pTransport({ listen: [], tuning: { connectionsMax: 100_000 } })({
-    ...{ network: networkId("echo"), clock, random: systemRandom, log: silentLogger },
+    network: networkId("echo"),
+    clock,
+    random: systemRandom,
+    log: silentLogger,
     identity: ed25519.identity(systemRandom.bytes(32)),
   });
   await stranger.start({ connected: () => {}, opened: () => {}, discovered: () => {} });

@@ -13,8 +13,14 @@ function edgesOf(count: number, moved = -1): Edge[] {
   return Array.from({ length: count }, (_, edge) => {
     const to = (edge + 1 + Math.floor(edge / nodes) + (edge === moved ? 100 : 0)) % nodes;
     return {
-      ...{ kind: "stream", from: idOf(edge % nodes), to: idOf(to), of: "orders" },
-      ...{ relayed: false, inferred: false, rttMs: undefined, itemsPerSecond: edge },
+      kind: "stream",
+      from: idOf(edge % nodes),
+      to: idOf(to),
+      of: "orders",
+      relayed: false,
+      inferred: false,
+      rttMs: undefined,
+      itemsPerSecond: edge,
     };
   });
 }

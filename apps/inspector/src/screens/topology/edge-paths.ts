@@ -66,7 +66,12 @@ export class EdgePaths {
       const style = `edge ${kind} ${relayed ? "relayed" : inferred ? "inferred" : ""} ${look}`;
       const key = `${style} ${partOf(from)}`;
       const path = paths.get(key) ?? {
-        ...{ key, class: style, edges: [], isHot: hot, hasHeads: kind === "stream", isStale: true },
+        key,
+        class: style,
+        edges: [],
+        isHot: hot,
+        hasHeads: kind === "stream",
+        isStale: true,
       };
       path.edges.push({ from, to, bend });
       paths.set(key, path);
