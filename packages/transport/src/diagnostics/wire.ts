@@ -10,7 +10,7 @@ const version = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(0xffff
 const name = v.pipe(v.string(), v.minLength(1), v.maxLength(160));
 const text = v.pipe(v.string(), v.maxLength(512));
 // Whatever CBOR decodes is plain, and the section's schema checks the rest. The input is typed as
-// `unknown` because TypeScript 7.1 rejects `v.optional` of a recursive input type in our declarations.
+// `unknown` because TypeScript rejects `v.optional` of a recursive input type in our declarations.
 const plain: v.GenericSchema<unknown, Plain> = v.custom<Plain>(() => true);
 const listed = v.pipe(
   v.array(v.object({ name, version })),
