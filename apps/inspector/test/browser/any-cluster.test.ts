@@ -31,13 +31,28 @@ async function inspect(
   return { ...opened, server: child };
 }
 
-describe("mosaik inspect on the unchanged quickstart", () => {
+it("mosaik inspect shows the nodes and the queue of the unchanged quickstart", async () => {
   // Another test checks that this file is the program in the README, letter for letter.
-  const quickstart = join(import.meta.dirname, "../../../../examples/hello-stream.ts");
+  const quickstart = join(import.meta.dirname, "../../../../examples/quickstart.ts");
+  const env = { MOSAIK_MDNS: "45362" }; // a port of its own, since other tests run the same program
+  const programs = [[], ["worker"]].map((args) => startProgram(quickstart, args, env));
+  for (const { child } of programs) killAfterTest(child);
+  await Promise.all(programs.map(({ lines }) => once(lines, "line")));
+
+  const { page, faults } = await inspect(["--network", "quickstart"], env);
+  await verdict(page, "2 nodes, 1 group healthy, no problems");
+  await picture(page, "quickstart-light");
+  await page.getByRole("navigation").getByRole("link", { name: "Queues" }).click();
+  await page.getByRole("link", { name: "mails" }).first().waitFor();
+  expect(faults).toEqual([]);
+});
+
+describe("mosaik inspect on a program with one stream", () => {
+  const program = join(import.meta.dirname, "../../../../examples/hello-stream.ts");
   const env = { MOSAIK_MDNS: "45361" }; // a port of its own, since other tests run the same program
 
-  async function startQuickstart(count: number): Promise<ChildProcess[]> {
-    const programs = Array.from({ length: count }, () => startProgram(quickstart, [], env));
+  async function startPrograms(count: number): Promise<ChildProcess[]> {
+    const programs = Array.from({ length: count }, () => startProgram(program, [], env));
     for (const { child } of programs) killAfterTest(child);
     // A program greets as soon as it has one listener, so a third program may never hear anything.
     await Promise.race(programs.map(({ lines }) => once(lines, "line")));
@@ -45,10 +60,9 @@ describe("mosaik inspect on the unchanged quickstart", () => {
   }
 
   it("finds it by its name alone, and shows a healthy network with its stream", async () => {
-    await startQuickstart(2);
+    await startPrograms(2);
     const { page, faults } = await inspect(["--network", "quickstart"], env);
     await verdict(page, "2 nodes, 1 stream active, no problems");
-    await picture(page, "quickstart-light");
     await page.getByRole("navigation").getByRole("link", { name: "Streams" }).click();
     await page.getByRole("link", { name: "hello" }).waitFor();
     expect(await page.locator(".notice").allTextContents()).toEqual([]);
@@ -56,7 +70,7 @@ describe("mosaik inspect on the unchanged quickstart", () => {
   });
 
   it("tells apart a lost server, a server that reaches no node, and a node that is down", async () => {
-    const nodes = await startQuickstart(3);
+    const nodes = await startPrograms(3);
     const { page, faults, server } = await inspect(["--network", "quickstart"], env);
     const problems = page.locator(".problems li");
     const healthy = "3 nodes, 1 stream active, no problems";
