@@ -95,12 +95,14 @@ export class Program {
   #openedBook: SharedMap<string, string | number> | undefined;
   #openedCache: SharedMap<string, string> | undefined;
   #openedTicks: Queue<string> | undefined;
+  readonly #worksOnTicks: boolean;
   #hasScheduled = false;
   #count = 0;
 
   constructor(setting: Setting, played: readonly Role[]) {
     this.#setting = setting;
     this.#node = setting.node;
+    this.#worksOnTicks = played.includes("queue-schedule");
     const steps: Record<Role, () => Promise<unknown>> = {
       registers: () => this.#registers(),
       counter: () => this.#counter(),
@@ -132,6 +134,8 @@ export class Program {
   async rest(): Promise<void> {
     this.#resting.abort();
     await Promise.all(this.#loops);
+    // A process that has only just started has had no turn in which to start this worker.
+    if (this.#worksOnTicks) await this.#openTicks();
   }
 
   /** Starts nothing new. What is under way is ended by closing the node, as in a careless application. */
@@ -346,21 +350,26 @@ export class Program {
     await Promise.all(calls);
   }
 
-  /** Works on the jobs of a schedule, which it stores at its start and now and then again, as a new process would. */
-  async #scheduleJobs(): Promise<void> {
+  /** Opens the queue of the schedule, and starts a worker on it the first time. */
+  async #openTicks(): Promise<Queue<string>> {
     const { process, report, now } = this.#setting;
     if (this.#openedTicks === undefined) {
       this.#openedTicks = await this.#node.open(Ticks);
       this.#openedTicks.work(
         (_, { id }) => report({ kind: "job-ran", process, job: id, at: now() }),
-        {
-          concurrency: 4,
-        },
+        { concurrency: 4 },
       );
     }
+    return this.#openedTicks;
+  }
+
+  /** Works on the jobs of a schedule, which it stores at its start and now and then again, as a new process would. */
+  async #scheduleJobs(): Promise<void> {
+    const { process, report, now } = this.#setting;
+    const ticks = await this.#openTicks();
     if (this.#hasScheduled && !this.#chance(0.1)) return;
     try {
-      await this.#openedTicks.schedule("tick", `*/${tickEveryMs / 1_000} * * * * *`, "tick");
+      await ticks.schedule("tick", `*/${tickEveryMs / 1_000} * * * * *`, "tick");
     } catch (error) {
       if (isMosaikError(error, "UNKNOWN_OUTCOME")) return;
       throw error;
