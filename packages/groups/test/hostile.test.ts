@@ -130,7 +130,12 @@ describe("a malicious member", () => {
         }),
         { kind: "submitted", id: 1, index: 7, refusal: undefined },
         { kind: "read-answer", id: 1, index: 0, ok: true },
-        { kind: "submit", id: 1, entries: [Uint8Array.of(1, 2, 3), new Uint8Array(0)] },
+        {
+          kind: "submit",
+          id: 1,
+          instance: envelope.instance,
+          entries: [Uint8Array.of(1, 2, 3), new Uint8Array(0)],
+        },
         {
           kind: "state-hash",
           position: 256,

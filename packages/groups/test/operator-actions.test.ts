@@ -180,7 +180,9 @@ test.each([1, 2, 3, 4, 5].slice(0, inject("casesMax")))(
       await network.until(() => !survivor.status.value.online);
       await network.world.sleep(5_000);
       const before = survivor.status.value.instance;
+      const pending = survivor.execute({ add: 100 }).catch((error) => error.code);
       const { instance } = await recover();
+      expect(await pending).toBe("NO_QUORUM");
       expect(instance).not.toBe(before);
       await network.world.within(5_000, survivor.when.online());
       expect(await totalsOf([survivor])).toEqual([30]);
@@ -262,6 +264,30 @@ test.each([
     });
   },
 );
+
+test("commands that were on their way to a leader do not reach the state that it restores", async () => {
+  const network = new InspectedNetwork(1);
+  await network.run(async () => {
+    const { nodes, members } = await network.group();
+    const place = members.findIndex(({ status }) => status.value.role === "leader");
+    const [node, restoring] = [at(nodes, place), at(members, place)];
+    await restoring.execute({ add: 7 });
+    const file = await fileOf(node, restoring);
+    const { instance } = restoring.status.value;
+    await using client = await inspect(node, node.peer);
+
+    const restored = uploadSnapshot(client, restoring.id, file);
+    const calls: Promise<unknown>[] = [];
+    while (restoring.status.value.instance === instance) {
+      for (const member of members) calls.push(member.execute({ add: 1 }).catch(() => {}));
+      await network.world.sleep(1);
+    }
+    await Promise.all([restored, ...calls]);
+    await network.settled(members);
+    expect(await totalsOf(members)).toEqual([7, 7, 7]);
+    await Promise.all(nodes.map((one) => one.close()));
+  });
+});
 
 test("members that were away during two restores follow when they return, although they are a majority", async () => {
   const network = new InspectedNetwork(1);

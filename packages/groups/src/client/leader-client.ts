@@ -156,8 +156,10 @@ export class LeaderClient {
     answered: LeaderAnswer,
   ): void {
     const { id, asked } = this.#note(member, answered);
-    if (asked === undefined) this.#init.post({ kind: "propose", id, commands });
-    else this.#init.send(asked, { kind: "submit", id, entries: commands });
+    if (asked === undefined) return this.#init.post({ kind: "propose", id, commands });
+    // A leader that has restored a state in the meantime must not apply these commands to it.
+    const { instance } = this.#init.status();
+    this.#init.send(asked, { kind: "submit", id, instance, entries: commands });
   }
 
   #read(follower: ReadFollower | undefined, answered: LeaderAnswer): void {

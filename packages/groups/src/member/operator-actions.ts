@@ -119,13 +119,15 @@ export class OperatorActions {
    * an operator restores a state.
    */
   continueAlone(snapshot?: SnapshotMeta): InstanceId {
-    const { context, driver, log } = this.#init;
+    const { commands, context, driver, log } = this.#init;
     const { clock, random } = context;
     const { instance: previous } = driver.status;
     const how = snapshot ? "restored" : "continued";
     const instance = successorName(previous, clock.now(), encodeHex(random.bytes(12)), how);
     const why = snapshot ? "a state is restored" : "most voters are gone";
     log.warn(`${why}: this member continues the group`, { previous, instance });
+    // Pending commands were decided on a state that the new instance may not have.
+    commands.abandon();
     driver.post({ kind: "continue-alone", instance, ...(snapshot && { snapshot }) });
     return instance;
   }
@@ -178,10 +180,9 @@ export class OperatorActions {
    * @throws RangeError if this member has stopped: nothing was changed.
    */
   async restoreState(snapshot: SnapshotMeta): Promise<InstanceId | undefined> {
-    const { commands, status } = this.#init;
+    const { status } = this.#init;
     const { state, reason, instance: previous } = status.value;
     if (state !== "running") throw new RangeError(`the member has stopped: ${reason ?? state}`);
-    commands.abandon();
     const instance = this.continueAlone(snapshot);
     const isInUse = (now: GroupStatus): boolean => now.instance !== previous && now.online;
     try {

@@ -119,7 +119,7 @@ const messages = fc.oneof(
 const frames: fc.Arbitrary<Frame> = fc.oneof(
   { weight: 4, arbitrary: messages.map((message): Frame => ({ kind: "raft", message })) },
   fc
-    .record({ id: position, entries: fc.array(bytes, { maxLength: 5 }) })
+    .record({ id: position, instance, entries: fc.array(bytes, { maxLength: 5 }) })
     .map((rest): Frame => ({ kind: "submit", ...rest })),
   fc
     .record({
@@ -202,7 +202,12 @@ describe("frames", () => {
   });
 
   it("that claim a larger content than they have are refused before memory is allocated", () => {
-    const submit = payloadOf({ kind: "submit", id: 1, entries: [] }).slice();
+    const submit = payloadOf({
+      kind: "submit",
+      id: 1,
+      instance: "i" as InstanceId,
+      entries: [],
+    }).slice();
     submit.set([0x3f, 0xff], submit.byteLength - 2);
     expect(decodeFrame(submit)).toBeUndefined();
   });

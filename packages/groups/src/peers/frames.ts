@@ -33,7 +33,12 @@ export interface SnapshotName {
 export type Frame =
   | { readonly kind: "raft"; readonly message: Message }
   /** Entries for the leader to propose, in this order. Answered by `submitted`. */
-  | { readonly kind: "submit"; readonly id: number; readonly entries: readonly Uint8Array[] }
+  | {
+      readonly kind: "submit";
+      readonly id: number;
+      readonly instance: InstanceId;
+      readonly entries: readonly Uint8Array[];
+    }
   /** The position of the first entry in the leader's log, or the reason for a refusal. */
   | {
       readonly kind: "submitted";
@@ -195,7 +200,7 @@ function bodySizeOf(frame: Frame): number {
   if (frame.kind === "snapshot-chunk") return 24 + frame.bytes.byteLength;
   if (frame.kind === "snapshot-offer") return 512 + frame.hashes.byteLength;
   if (frame.kind !== "submit") return 64;
-  let size = 16;
+  let size = 20 + frame.instance.length;
   for (const entry of frame.entries) size += 4 + entry.byteLength;
   return size;
 }
@@ -203,7 +208,7 @@ function bodySizeOf(frame: Frame): number {
 function writeBody(writer: ByteWriter, frame: Exclude<Frame, { kind: "raft" }>): void {
   switch (frame.kind) {
     case "submit":
-      writer.position(frame.id).u16(frame.entries.length);
+      writer.position(frame.id).text(frame.instance).u16(frame.entries.length);
       for (const entry of frame.entries) writer.bytes(entry);
       return;
     case "submitted": {
@@ -261,10 +266,11 @@ function readBody(reader: ByteReader, number: number): Frame | undefined {
   switch (kind) {
     case "submit": {
       const id = reader.position();
+      const instance = readInstance(reader);
       const count = reader.count(reader.u16(), submitEntriesMax, 4);
       const entries: Uint8Array[] = [];
       for (let at = 0; at < count; at++) entries.push(reader.bytes());
-      return { kind, id, entries };
+      return { kind, id, instance, entries };
     }
     case "submitted": {
       const [id, index, code] = [reader.position(), reader.position(), reader.u8()];
