@@ -165,8 +165,10 @@ export const mutants: readonly Mutant<Plan>[] = [
     { roles: ["schedule"], faults: ["deploy", "restart"] },
     [
       "if (attempts === 0) return started;",
-      "if (attempts === 0 || signal.aborted) return started;",
+      "if (attempts === 0 || this.isClosing) return started;",
     ],
+    // Only a closing node asks for the run that is under way.
+    ["return this.#running?.promise;", "this.isClosing = true; return this.#running?.promise;"],
   ),
   mutant(
     "no-resync",
