@@ -34,8 +34,11 @@ test("a server that is killed and restarted leaves no presence entry behind", {
       stdio: ["ignore", "ignore", "inherit"],
     });
     const exit = once(child, "exit");
-    const kill = () => (child.kill("SIGKILL"), exit);
-    onTestFinished(async () => void (await kill()));
+    const kill = async (): Promise<void> => {
+      child.kill("SIGKILL");
+      await exit;
+    };
+    onTestFinished(kill);
     return kill;
   }
 
