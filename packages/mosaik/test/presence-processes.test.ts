@@ -34,11 +34,11 @@ test("a server that is killed and restarted leaves no presence entry behind", {
       stdio: ["ignore", "ignore", "inherit"],
     });
     const exit = once(child, "exit");
-    const kill = async (): Promise<void> => {
+    const kill = (): Promise<unknown[]> => {
       child.kill("SIGKILL");
-      await exit;
+      return exit;
     };
-    onTestFinished(kill);
+    onTestFinished(async () => void (await kill()));
     return kill;
   }
 
