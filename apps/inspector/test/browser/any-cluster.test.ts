@@ -34,7 +34,8 @@ async function inspect(
 it("mosaik inspect shows the nodes and the queue of the unchanged quickstart", async () => {
   // Another test checks that this file is the program in the README, letter for letter.
   const quickstart = join(import.meta.dirname, "../../../../examples/quickstart.ts");
-  const env = { MOSAIK_MDNS: "45362" }; // a port of its own, since other tests run the same program
+  // Other tests run the same program, so this one has its own mDNS port and its own register of data nodes.
+  const env = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: "45362" };
   const programs = [[], ["worker"]].map((args) => startProgram(quickstart, args, env));
   for (const { child } of programs) killAfterTest(child);
   await Promise.all(programs.map(({ lines }) => once(lines, "line")));
