@@ -270,6 +270,25 @@ test("a list waits for entries that are still arriving, and so does the next lis
   expect(network.warnings).toEqual([]);
 });
 
+for (const [speed, bytesPerSecond, waitMs] of [
+  ["slowly", 100_000, 15_000],
+  ["in a trickle", 28_000, 2_000],
+] as const) {
+  test(`a list whose entries arrive ${speed} goes on after ${waitMs} ms, and warns`, async (network) => {
+    const [a, b] = [await network.node(), await network.node()];
+    const large = { status: "x".repeat(12_500) }; // even in a trickle, a first batch arrives in time
+    for (let at = 0; at < 200; at++) await a.presence.track(Online, "hall", `user ${at}`, large);
+    await b.presence.list(Online, "lobby");
+
+    network.memory.change({ bytesPerSecond });
+    const startedAt = b.clock.monotonic();
+    expect((await b.presence.list(Online, "hall")).length).toBeLessThan(200);
+    expect(b.clock.monotonic() - startedAt).toBeCloseTo(waitMs, -1);
+    expect(network.warnings.join()).toMatch(/have not answered in time/);
+    network.memory.change({ bytesPerSecond: Number.POSITIVE_INFINITY });
+  });
+}
+
 test("a pause of the listing node does not count as silence of the others", async (network) => {
   const [a, b] = [await network.node(), await network.node()];
   await a.presence.track(Online, "room.1", "ann", idle);
