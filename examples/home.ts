@@ -10,7 +10,9 @@ const [dir = "data", ...seeds] = process.argv.slice(2);
 // The first machine creates the network's secret. Copy the file to the others before they start.
 try {
   writeFileSync("secret", randomBytes(32).toString("hex"), { flag: "wx", mode: 0o600 });
-} catch {} // the file already exists
+} catch (error) {
+  if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
+}
 const secret = readFileSync("secret", "utf8").trim();
 // The first start needs all three machines. After that, any two are enough.
 const node = await createNode({ network: "home", secret, seeds, mdns: true, dir, founders: 3 });
