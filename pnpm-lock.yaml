@@ -41,6 +41,9 @@ importers:
       knip:
         specifier: 6.44.2
         version: 6.44.2
+      mosaik:
+        specifier: workspace:*
+        version: link:packages/mosaik
       playwright:
         specifier: 1.65.1
         version: 1.65.1
@@ -84,9 +87,6 @@ importers:
       '@mosaik/inspector':
         specifier: workspace:*
         version: link:../inspector
-      '@mosaik/operations':
-        specifier: workspace:*
-        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
@@ -118,12 +118,6 @@ importers:
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
-      '@mosaik/keyspace':
-        specifier: workspace:*
-        version: link:../../packages/keyspace
-      '@mosaik/operations':
-        specifier: workspace:*
-        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
@@ -142,6 +136,9 @@ importers:
       d3-force:
         specifier: 3.0.1
         version: 3.0.1
+      mosaik:
+        specifier: workspace:*
+        version: link:../../packages/mosaik
       preact:
         specifier: 11.2.0
         version: 11.2.0
@@ -155,9 +152,6 @@ importers:
       '@types/d3-force':
         specifier: 3.0.10
         version: 3.0.10
-      mosaik:
-        specifier: workspace:*
-        version: link:../../packages/mosaik
       vite:
         specifier: 8.3.8
         version: 8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1)
@@ -347,21 +341,27 @@ importers:
 
   packages/adapters:
     dependencies:
-      '@mosaik/collections':
-        specifier: workspace:^
-        version: link:../collections
       '@mosaik/discovery':
         specifier: workspace:^
         version: link:../discovery
-      '@mosaik/keyspace':
+      '@mosaik/functions':
         specifier: workspace:^
-        version: link:../keyspace
+        version: link:../functions
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
-      '@mosaik/topics':
+      '@mosaik/store':
         specifier: workspace:^
-        version: link:../topics
+        version: link:../store
+      '@mosaik/streams':
+        specifier: workspace:^
+        version: link:../streams
+      '@valibot/to-json-schema':
+        specifier: ^1.8.1
+        version: 1.8.1(valibot@1.6.0(typescript@6.0.3))
+      hono:
+        specifier: ^5.0.3
+        version: 5.0.3
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
@@ -384,6 +384,9 @@ importers:
       '@types/express-session':
         specifier: 1.19.0
         version: 1.19.0
+      arktype:
+        specifier: 3.0.7
+        version: 3.0.7
       cache-manager:
         specifier: 7.2.9
         version: 7.2.9
@@ -417,6 +420,9 @@ importers:
       socket.io-client:
         specifier: 4.8.4
         version: 4.8.4(supports-color@11.0.0)
+      zod:
+        specifier: 4.6.7
+        version: 4.6.7
 
   packages/cli:
     dependencies:
@@ -429,30 +435,21 @@ importers:
       '@hono/node-server':
         specifier: ^2.1.13
         version: 2.1.13(hono@5.0.3)
+      '@mosaik/adapters':
+        specifier: workspace:^
+        version: link:../adapters
       '@mosaik/discovery':
         specifier: workspace:^
         version: link:../discovery
       '@mosaik/functions':
         specifier: workspace:^
         version: link:../functions
-      '@mosaik/gateway':
-        specifier: workspace:^
-        version: link:../gateway
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
-      '@mosaik/keyspace':
-        specifier: workspace:^
-        version: link:../keyspace
-      '@mosaik/operations':
-        specifier: workspace:^
-        version: link:../operations
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
-      '@mosaik/storage':
-        specifier: workspace:^
-        version: link:../storage
       '@mosaik/store':
         specifier: workspace:^
         version: link:../store
@@ -462,9 +459,6 @@ importers:
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
-      '@mosaik/zones':
-        specifier: workspace:^
-        version: link:../zones
       commander:
         specifier: ^15.1.0
         version: 15.1.0
@@ -496,34 +490,6 @@ importers:
       yaml:
         specifier: 2.9.1
         version: 2.9.1
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
-  packages/collections:
-    dependencies:
-      '@mosaik/keyspace':
-        specifier: workspace:^
-        version: link:../keyspace
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-    devDependencies:
-      '@mosaik/discovery':
-        specifier: workspace:^
-        version: link:../discovery
-      '@mosaik/groups':
-        specifier: workspace:^
-        version: link:../groups
-      '@mosaik/testing':
-        specifier: workspace:^
-        version: link:../testing
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.5.0(typescript@6.0.3)
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -578,46 +544,6 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
-  packages/gateway:
-    dependencies:
-      '@mosaik/collections':
-        specifier: workspace:^
-        version: link:../collections
-      '@mosaik/functions':
-        specifier: workspace:^
-        version: link:../functions
-      '@mosaik/jobs':
-        specifier: workspace:^
-        version: link:../jobs
-      '@mosaik/keyspace':
-        specifier: workspace:^
-        version: link:../keyspace
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-      '@mosaik/streams':
-        specifier: workspace:^
-        version: link:../streams
-      '@valibot/to-json-schema':
-        specifier: ^1.8.1
-        version: 1.8.1(valibot@1.6.0(typescript@6.0.3))
-      hono:
-        specifier: ^5.0.3
-        version: 5.0.3
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
-    devDependencies:
-      arktype:
-        specifier: 3.0.7
-        version: 3.0.7
-      mosaik:
-        specifier: workspace:^
-        version: link:../mosaik
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
   packages/groups:
     dependencies:
       '@mosaik/discovery':
@@ -626,9 +552,6 @@ importers:
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
-      '@mosaik/storage':
-        specifier: workspace:^
-        version: link:../storage
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
@@ -649,64 +572,8 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
-  packages/jobs:
-    dependencies:
-      '@mosaik/keyspace':
-        specifier: workspace:^
-        version: link:../keyspace
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-    devDependencies:
-      '@mosaik/discovery':
-        specifier: workspace:^
-        version: link:../discovery
-      '@mosaik/groups':
-        specifier: workspace:^
-        version: link:../groups
-      '@mosaik/testing':
-        specifier: workspace:^
-        version: link:../testing
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
-  packages/keyspace:
-    dependencies:
-      '@mosaik/discovery':
-        specifier: workspace:^
-        version: link:../discovery
-      '@mosaik/groups':
-        specifier: workspace:^
-        version: link:../groups
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-      '@mosaik/storage':
-        specifier: workspace:^
-        version: link:../storage
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.5.0(typescript@6.0.3)
-    devDependencies:
-      '@mosaik/testing':
-        specifier: workspace:^
-        version: link:../testing
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
-
   packages/mosaik:
     dependencies:
-      '@mosaik/collections':
-        specifier: workspace:^
-        version: link:../collections
       '@mosaik/discovery':
         specifier: workspace:^
         version: link:../discovery
@@ -716,21 +583,9 @@ importers:
       '@mosaik/groups':
         specifier: workspace:^
         version: link:../groups
-      '@mosaik/jobs':
-        specifier: workspace:^
-        version: link:../jobs
-      '@mosaik/keyspace':
-        specifier: workspace:^
-        version: link:../keyspace
-      '@mosaik/operations':
-        specifier: workspace:^
-        version: link:../operations
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
-      '@mosaik/storage':
-        specifier: workspace:^
-        version: link:../storage
       '@mosaik/store':
         specifier: workspace:^
         version: link:../store
@@ -740,15 +595,15 @@ importers:
       '@mosaik/testing':
         specifier: workspace:^
         version: link:../testing
-      '@mosaik/topics':
-        specifier: workspace:^
-        version: link:../topics
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
-      '@mosaik/zones':
-        specifier: workspace:^
-        version: link:../zones
+      '@noble/ciphers':
+        specifier: ^2.4.0
+        version: 2.4.0
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@opentelemetry/api':
         specifier: 1.10.0
@@ -774,9 +629,15 @@ importers:
       '@opentelemetry/sdk-trace':
         specifier: 3.1.2
         version: 3.1.2(@opentelemetry/api@1.10.0)
+      '@types/express':
+        specifier: 5.0.6
+        version: 5.0.6
       bittorrent-dht:
         specifier: 11.0.12
         version: 11.0.12(supports-color@10.2.2)
+      express:
+        specifier: 5.3.0
+        version: 5.3.0(supports-color@10.2.2)
       pino:
         specifier: 10.4.0
         version: 10.4.0
@@ -789,46 +650,6 @@ importers:
       zod:
         specifier: 4.6.7
         version: 4.6.7
-
-  packages/operations:
-    dependencies:
-      '@mosaik/discovery':
-        specifier: workspace:^
-        version: link:../discovery
-      '@mosaik/functions':
-        specifier: workspace:^
-        version: link:../functions
-      '@mosaik/groups':
-        specifier: workspace:^
-        version: link:../groups
-      '@mosaik/keyspace':
-        specifier: workspace:^
-        version: link:../keyspace
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-      '@mosaik/store':
-        specifier: workspace:^
-        version: link:../store
-      '@mosaik/streams':
-        specifier: workspace:^
-        version: link:../streams
-      '@mosaik/topics':
-        specifier: workspace:^
-        version: link:../topics
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-    devDependencies:
-      '@mosaik/testing':
-        specifier: workspace:^
-        version: link:../testing
-      '@types/express':
-        specifier: 5.0.6
-        version: 5.0.6
-      express:
-        specifier: 5.3.0
-        version: 5.3.0(supports-color@10.2.2)
 
   packages/primitives:
     dependencies:
@@ -873,23 +694,17 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
-  packages/storage:
-    dependencies:
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-
   packages/store:
     dependencies:
       '@mosaik/discovery':
         specifier: workspace:^
         version: link:../discovery
+      '@mosaik/groups':
+        specifier: workspace:^
+        version: link:../groups
       '@mosaik/primitives':
         specifier: workspace:^
         version: link:../primitives
-      '@mosaik/storage':
-        specifier: workspace:^
-        version: link:../storage
       '@mosaik/streams':
         specifier: workspace:^
         version: link:../streams
@@ -940,31 +755,6 @@ importers:
       vitest:
         specifier: ^5.1.1
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.10.1)(@vitest/browser-playwright@5.1.1)(@vitest/coverage-v8@5.1.1)(@vitest/ui@5.1.1)(vite@8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
-
-  packages/topics:
-    dependencies:
-      '@mosaik/discovery':
-        specifier: workspace:^
-        version: link:../discovery
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-      '@mosaik/streams':
-        specifier: workspace:^
-        version: link:../streams
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
-    devDependencies:
-      '@mosaik/testing':
-        specifier: workspace:^
-        version: link:../testing
-      zod:
-        specifier: 4.6.7
-        version: 4.6.7
 
   packages/transport:
     dependencies:
@@ -1063,79 +853,8 @@ importers:
         specifier: 8.23.0
         version: 8.23.0
 
-  packages/zones:
-    dependencies:
-      '@mosaik/discovery':
-        specifier: workspace:^
-        version: link:../discovery
-      '@mosaik/functions':
-        specifier: workspace:^
-        version: link:../functions
-      '@mosaik/primitives':
-        specifier: workspace:^
-        version: link:../primitives
-      '@mosaik/streams':
-        specifier: workspace:^
-        version: link:../streams
-      '@mosaik/transport':
-        specifier: workspace:^
-        version: link:../transport
-      '@noble/ciphers':
-        specifier: ^2.4.0
-        version: 2.4.0
-      valibot:
-        specifier: ^1.5.0
-        version: 1.5.0(typescript@6.0.3)
-    devDependencies:
-      '@mosaik/testing':
-        specifier: workspace:^
-        version: link:../testing
-
-  templates/backend:
-    dependencies:
-      '@hono/node-server':
-        specifier: ^2.1.13
-        version: 2.1.13(hono@5.0.3)
-      '@hono/otel':
-        specifier: ^1.1.2
-        version: 1.1.2(hono@5.0.3)
-      '@mosaik/cli':
-        specifier: workspace:^
-        version: link:../../packages/cli
-      '@opentelemetry/api':
-        specifier: ^1.10.0
-        version: 1.10.0
-      '@opentelemetry/sdk-node':
-        specifier: ^0.302.0
-        version: 0.302.0(@opentelemetry/api@1.10.0)(supports-color@10.2.2)
-      hono:
-        specifier: ^5.0.3
-        version: 5.0.3
-      mosaik:
-        specifier: workspace:^
-        version: link:../../packages/mosaik
-      pino:
-        specifier: ^10.4.0
-        version: 10.4.0
-      zod:
-        specifier: ^4.6.7
-        version: 4.6.7
-    devDependencies:
-      '@types/node':
-        specifier: ^24.10.1
-        version: 24.10.1
-      concurrently:
-        specifier: ^10.1.0
-        version: 10.1.0
-      typescript:
-        specifier: ^6.0.3
-        version: 6.0.3
-
   tooling/bundle:
     dependencies:
-      '@mosaik/collections':
-        specifier: workspace:*
-        version: link:../../packages/collections
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../../packages/discovery
@@ -1148,21 +867,9 @@ importers:
       '@mosaik/inspector':
         specifier: workspace:*
         version: link:../../apps/inspector
-      '@mosaik/jobs':
-        specifier: workspace:*
-        version: link:../../packages/jobs
-      '@mosaik/keyspace':
-        specifier: workspace:*
-        version: link:../../packages/keyspace
-      '@mosaik/operations':
-        specifier: workspace:*
-        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
-      '@mosaik/storage':
-        specifier: workspace:*
-        version: link:../../packages/storage
       '@mosaik/store':
         specifier: workspace:*
         version: link:../../packages/store
@@ -1172,15 +879,9 @@ importers:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../../packages/testing
-      '@mosaik/topics':
-        specifier: workspace:*
-        version: link:../../packages/topics
       '@mosaik/transport':
         specifier: workspace:*
         version: link:../../packages/transport
-      '@mosaik/zones':
-        specifier: workspace:*
-        version: link:../../packages/zones
       mosaik:
         specifier: workspace:*
         version: link:../../packages/mosaik
@@ -1202,36 +903,18 @@ importers:
       '@mosaik/cli':
         specifier: workspace:*
         version: link:../../packages/cli
-      '@mosaik/collections':
-        specifier: workspace:*
-        version: link:../../packages/collections
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../../packages/discovery
       '@mosaik/functions':
         specifier: workspace:*
         version: link:../../packages/functions
-      '@mosaik/gateway':
-        specifier: workspace:*
-        version: link:../../packages/gateway
       '@mosaik/groups':
         specifier: workspace:*
         version: link:../../packages/groups
-      '@mosaik/jobs':
-        specifier: workspace:*
-        version: link:../../packages/jobs
-      '@mosaik/keyspace':
-        specifier: workspace:*
-        version: link:../../packages/keyspace
-      '@mosaik/operations':
-        specifier: workspace:*
-        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
-      '@mosaik/storage':
-        specifier: workspace:*
-        version: link:../../packages/storage
       '@mosaik/store':
         specifier: workspace:*
         version: link:../../packages/store
@@ -1241,15 +924,9 @@ importers:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../../packages/testing
-      '@mosaik/topics':
-        specifier: workspace:*
-        version: link:../../packages/topics
       '@mosaik/transport':
         specifier: workspace:*
         version: link:../../packages/transport
-      '@mosaik/zones':
-        specifier: workspace:*
-        version: link:../../packages/zones
       '@opentelemetry/api':
         specifier: 1.10.0
         version: 1.10.0
@@ -1343,9 +1020,6 @@ importers:
       '@mosaik/cli':
         specifier: workspace:*
         version: link:../../packages/cli
-      '@mosaik/operations':
-        specifier: workspace:*
-        version: link:../../packages/operations
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
@@ -1355,6 +1029,9 @@ importers:
       minisearch:
         specifier: 7.2.0
         version: 7.2.0
+      mosaik:
+        specifier: workspace:*
+        version: link:../../packages/mosaik
       typedoc:
         specifier: 0.28.20
         version: 0.28.20(typescript@6.0.3)
@@ -1370,6 +1047,46 @@ importers:
       vitepress:
         specifier: 2.0.0-alpha.21
         version: 2.0.0-alpha.21(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(postcss@8.5.33)(typescript@6.0.3)(yaml@2.9.1)
+
+  tooling/templates/backend:
+    dependencies:
+      '@hono/node-server':
+        specifier: ^2.1.13
+        version: 2.1.13(hono@5.0.3)
+      '@hono/otel':
+        specifier: ^1.1.2
+        version: 1.1.2(hono@5.0.3)
+      '@mosaik/cli':
+        specifier: workspace:^
+        version: link:../../../packages/cli
+      '@opentelemetry/api':
+        specifier: ^1.10.0
+        version: 1.10.0
+      '@opentelemetry/sdk-node':
+        specifier: ^0.302.0
+        version: 0.302.0(@opentelemetry/api@1.10.0)(supports-color@11.0.0)
+      hono:
+        specifier: ^5.0.3
+        version: 5.0.3
+      mosaik:
+        specifier: workspace:^
+        version: link:../../../packages/mosaik
+      pino:
+        specifier: ^10.4.0
+        version: 10.4.0
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
+    devDependencies:
+      '@types/node':
+        specifier: ^24.10.1
+        version: 24.10.1
+      concurrently:
+        specifier: ^10.1.0
+        version: 10.1.0
+      typescript:
+        specifier: ^6.0.3
+        version: 6.0.3
 
   tooling/tidy: {}
 
@@ -6921,6 +6638,15 @@ snapshots:
     transitivePeerDependencies:
       - supports-color
 
+  '@opentelemetry/instrumentation@0.302.0(@opentelemetry/api@1.10.0)(supports-color@11.0.0)':
+    dependencies:
+      '@opentelemetry/api': 1.10.0
+      '@opentelemetry/api-config': 0.302.0
+      import-in-the-middle: 3.7.2
+      require-in-the-middle: 8.0.1(supports-color@11.0.0)
+    transitivePeerDependencies:
+      - supports-color
+
   '@opentelemetry/otlp-exporter-base@0.302.0(@opentelemetry/api@1.10.0)':
     dependencies:
       '@opentelemetry/api': 1.10.0
@@ -6993,6 +6719,36 @@ snapshots:
       '@opentelemetry/exporter-trace-otlp-proto': 0.302.0(@opentelemetry/api@1.10.0)
       '@opentelemetry/exporter-zipkin': 3.1.2(@opentelemetry/api@1.10.0)
       '@opentelemetry/instrumentation': 0.302.0(@opentelemetry/api@1.10.0)(supports-color@10.2.2)
+      '@opentelemetry/otlp-exporter-base': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/otlp-grpc-exporter-base': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/propagator-b3': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/resources': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/sdk-config': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/sdk-logs': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/sdk-metrics': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/sdk-trace': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/semantic-conventions': 1.45.0
+    transitivePeerDependencies:
+      - supports-color
+
+  '@opentelemetry/sdk-node@0.302.0(@opentelemetry/api@1.10.0)(supports-color@11.0.0)':
+    dependencies:
+      '@opentelemetry/api': 1.10.0
+      '@opentelemetry/api-config': 0.302.0
+      '@opentelemetry/context-async-hooks': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/core': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-logs-otlp-grpc': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-logs-otlp-http': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-logs-otlp-proto': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-metrics-otlp-grpc': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-metrics-otlp-http': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-metrics-otlp-proto': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-prometheus': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-trace-otlp-grpc': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-trace-otlp-http': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-trace-otlp-proto': 0.302.0(@opentelemetry/api@1.10.0)
+      '@opentelemetry/exporter-zipkin': 3.1.2(@opentelemetry/api@1.10.0)
+      '@opentelemetry/instrumentation': 0.302.0(@opentelemetry/api@1.10.0)(supports-color@11.0.0)
       '@opentelemetry/otlp-exporter-base': 0.302.0(@opentelemetry/api@1.10.0)
       '@opentelemetry/otlp-grpc-exporter-base': 0.302.0(@opentelemetry/api@1.10.0)
       '@opentelemetry/propagator-b3': 3.1.2(@opentelemetry/api@1.10.0)
@@ -9826,6 +9582,13 @@ snapshots:
   require-in-the-middle@8.0.1(supports-color@10.2.2):
     dependencies:
       debug: 4.4.3(supports-color@10.2.2)
+      module-details-from-path: 1.0.4
+    transitivePeerDependencies:
+      - supports-color
+
+  require-in-the-middle@8.0.1(supports-color@11.0.0):
+    dependencies:
+      debug: 4.4.3(supports-color@11.0.0)
       module-details-from-path: 1.0.4
     transitivePeerDependencies:
       - supports-color

@@ -4,7 +4,7 @@ packages:
   - tooling/*
   - bench
   - examples
-  - templates/*
+  - tooling/templates/*
 
 # `pnpm run x` installs the dependencies first where they are missing or out of date.
 verifyDepsBeforeRun: install

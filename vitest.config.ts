@@ -4,6 +4,6 @@ export default defineConfig({
   test: {
     projects: ["packages/*", "apps/*", "tooling/*", "examples"],
     coverage: { provider: "v8", include: ["packages/*/src/**"] },
-    reporters: ["minimal", "./scripts/count-reporter.ts"],
+    reporters: ["minimal", "./tooling/scripts/count-reporter.ts"],
   },
 });

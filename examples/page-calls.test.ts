@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { chromium } from "playwright";
 import { afterEach, test } from "vitest";
-import { chromiumFlags, findChromium } from "../scripts/browser/chromium.ts";
+import { chromiumFlags, findChromium } from "../tooling/scripts/browser/chromium.ts";
 import { killExamples, startExample } from "./start-example.ts";
 
 const file = fileURLToPath(new URL("./page-calls.ts", import.meta.url));

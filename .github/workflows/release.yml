@@ -56,7 +56,7 @@ jobs:
       - name: The manifests name this repository, or npm refuses the provenance
         run: |
           grep -q "\"github:$GITHUB_REPOSITORY\"" package.json || {
-            echo "::error::run 'node scripts/set-repository.ts $GITHUB_REPOSITORY' and commit the result"
+            echo "::error::run 'node tooling/scripts/set-repository.ts $GITHUB_REPOSITORY' and commit the result"
             exit 1
           }
       - run: pnpm run build

@@ -1,6 +1,6 @@
 import { defaultClientConditions, defineConfig, type Plugin } from "vite";
-import { recordBundled } from "../../bundled.shared.ts";
-import { unreachable } from "../../unreachable.shared.ts";
+import { recordBundled } from "../../tooling/config/bundled.ts";
+import { unreachable } from "../../tooling/config/unreachable.ts";
 
 /** Lists the third-party packages in the page, which is published inside `@mosaik/cli`. */
 const listBundled: Plugin = {

@@ -1,8 +1,9 @@
-import { library } from "../../tsup.shared.ts";
+import { library } from "../../tooling/config/tsup.shared.ts";
 
 export default library({
   "express-rate-limit": "src/express-rate-limit/index.ts",
   "express-session": "src/express-session/index.ts",
+  gateway: "src/gateway/index.ts",
   keyv: "src/keyv/index.ts",
   "socket.io": "src/socket.io/index.ts",
 });

@@ -1,17 +1,18 @@
 import { defineConfig } from "tsup";
-import { library } from "../../tsup.shared.ts";
+import { library } from "../../tooling/config/tsup.shared.ts";
 
 export default defineConfig({
   ...library({
     index: "src/index.ts",
     advanced: "src/advanced.ts",
+    internal: "src/internal.ts",
     node: "src/node/index.ts",
     browser: "src/browser.ts",
     opentelemetry: "src/opentelemetry.ts",
-    operations: "src/operations.ts",
+    operations: "src/operations/index.ts",
     testing: "src/testing.ts",
     tickets: "src/tickets.ts",
-    zones: "src/zones.ts",
+    zones: "src/zones/index.ts",
   }),
   external: ["#platform"], // another module in browsers
 });

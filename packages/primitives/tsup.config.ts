@@ -1,5 +1,5 @@
 import { defineConfig } from "tsup";
-import { library } from "../../tsup.shared.ts";
+import { library } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
@@ -9,6 +9,10 @@ const entries = {
   system: "src/system/node.ts",
   runtime: "src/runtime.ts",
   "system-browser": "src/system/browser.ts",
+  storage: "src/storage/index.ts",
+  "storage-memory": "src/storage/memory/index.ts",
+  "storage-node": "src/storage/node/index.ts",
+  "storage-browser": "src/storage/browser/tab-lock.ts",
 };
 
 /** Libraries that are published inside this package, because users could not depend on them. */

@@ -1,6 +1,7 @@
-import { library } from "../../tsup.shared.ts";
+import { library } from "../../tooling/config/tsup.shared.ts";
 
 export default library({
   index: "src/index.ts",
   advanced: "src/advanced.ts",
+  topics: "src/topics/index.ts",
 });

@@ -1,5 +1,5 @@
 import { defineConfig } from "tsup";
-import { buildTypes, library, listBundled } from "../../tsup.shared.ts";
+import { buildTypes, library, listBundled } from "../../tooling/config/tsup.shared.ts";
 import { bundleLibraries, importLibraries } from "./tsup.libraries.ts";
 
 const entries = {

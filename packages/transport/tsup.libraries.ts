@@ -3,9 +3,9 @@ import { builtinModules } from "node:module";
 import { join } from "node:path";
 import { rolldown } from "rolldown";
 import { esmExternalRequirePlugin } from "rolldown/plugins";
-import { recordBundled } from "../../bundled.shared.ts";
-import type { Plugin } from "../../tsup.shared.ts";
-import { unreachable } from "../../unreachable.shared.ts";
+import { recordBundled } from "../../tooling/config/bundled.ts";
+import type { Plugin } from "../../tooling/config/tsup.shared.ts";
+import { unreachable } from "../../tooling/config/unreachable.ts";
 import manifest from "./package.json" with { type: "json" };
 
 const folder = "dist/libraries";

@@ -16,18 +16,18 @@ describe("bundled for browsers", () => {
     ["@mosaik/transport/memory", 7],
     ["@mosaik/discovery", 49],
     ["@mosaik/streams", 69],
-    ["@mosaik/topics", 48],
+    ["@mosaik/streams/topics", 48],
     ["@mosaik/functions", 42],
-    ["@mosaik/zones", 27],
+    ["mosaik/zones", 27],
     ["@mosaik/groups", 108],
     ["@mosaik/groups/memory", 15],
     ["@mosaik/groups/browser", 14],
-    ["@mosaik/operations", 46],
-    ["@mosaik/storage", 2],
-    ["@mosaik/storage/browser", 2],
-    ["@mosaik/storage/memory", 4],
-    ["@mosaik/store", 77],
-    ["@mosaik/store/browser", 9],
+    ["mosaik/operations", 46],
+    ["@mosaik/primitives/storage", 2],
+    ["@mosaik/primitives/storage/browser", 2],
+    ["@mosaik/primitives/storage/memory", 4],
+    ["@mosaik/store/history", 77],
+    ["@mosaik/store/history/browser", 9],
     ["mosaik", 525],
     ["mosaik/advanced", 498],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
@@ -56,7 +56,8 @@ describe("bundled for browsers", () => {
     );
     expect(ofNode).toEqual([]);
     expect(modules.filter((path) => path.endsWith("/client/client.ts"))).toHaveLength(1);
-    const ofDataNodes = /\/packages\/(groups\/|keyspace\/src\/(data-node|state)\/)/;
+    const ofDataNodes =
+      /\/packages\/(groups\/|store\/src\/(data-node\/|disk\/|engine\/(machine|store)\.ts))/;
     expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
     expect(gzipped).toBeLessThan(250_000);
   });

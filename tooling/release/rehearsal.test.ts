@@ -217,7 +217,7 @@ describe("the published declarations, without `skipLibCheck`", () => {
     timeout: checkMs,
   }, async () => {
     const mosaik = await realpath(join(home, "node_modules/mosaik"));
-    const file = join(mosaik, "../@mosaik/jobs/dist/index.d.ts");
+    const file = join(mosaik, "../@mosaik/store/jobs/dist/index.d.ts");
     // The file is a hard link into pnpm's store, so it is replaced instead of being changed.
     await rename(file, `${file}.original`);
     onTestFinished(() => rename(`${file}.original`, file));
@@ -229,17 +229,17 @@ describe("the published declarations, without `skipLibCheck`", () => {
   });
 });
 
-describe("a selective install of @mosaik/streams and @mosaik/store", () => {
+describe("a selective install of @mosaik/streams", () => {
   let home = "";
 
   beforeAll(async () => {
-    home = await project("selective", "npm install @mosaik/streams @mosaik/store");
+    home = await project("selective", "npm install @mosaik/streams");
     await asUser("npm pkg set type=module", home);
   }, installMs);
 
   it("puts no Raft and no WebRTC on disk", async () => {
     const names = await installedPackages(join(home, "node_modules"));
-    expect(names).toEqual(expect.arrayContaining(["@mosaik/streams", "@mosaik/store"]));
+    expect(names).toEqual(expect.arrayContaining(["@mosaik/streams"]));
     expect(names.filter((name) => /raft|groups|webrtc|react-native/i.test(name))).toEqual([]);
   });
 

@@ -7,8 +7,8 @@ import { gzipSync } from "node:zlib";
 import MiniSearch from "minisearch";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { findSerious } from "../../scripts/browser/accessibility.ts";
-import { chromiumFlags, findChromium } from "../../scripts/browser/chromium.ts";
+import { findSerious } from "../scripts/browser/accessibility.ts";
+import { chromiumFlags, findChromium } from "../scripts/browser/chromium.ts";
 import { targetOf } from "./src/links.ts";
 import { options, searchOptions } from "./src/search.ts";
 

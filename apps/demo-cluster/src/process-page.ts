@@ -1,5 +1,5 @@
 import { cell, clockOf, type DashboardPage, type Line, verdictLine } from "@mosaik/cli/terminal";
-import type { NetworkHealth } from "@mosaik/operations";
+import type { NetworkHealth } from "mosaik/operations";
 import type { InspectorPage } from "./inspector-page.ts";
 import type { Member, Supervisor } from "./supervisor.ts";
 

@@ -74,7 +74,7 @@ export async function startOurs(seats: Seats, root: string, heapMegabytes?: numb
  * hold the compiler that strips types and the texts of 700 modules.
  */
 function bundleDataNode(folder: string): URL {
-  const script = join(import.meta.dirname, "../../../scripts/processes/bundle.ts");
+  const script = join(import.meta.dirname, "../../../tooling/scripts/processes/bundle.ts");
   execFileSync(process.execPath, [script, folder, join(import.meta.dirname, "data-node.ts")]);
   return pathToFileURL(join(folder, "data-node.mjs"));
 }

@@ -3,9 +3,15 @@ import { createServer } from "node:http";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { getRequestListener } from "@hono/node-server";
-import { createGateway, type Exposed, type Gateway, type GatewayOptions } from "@mosaik/gateway";
-import { drainOnClose, listenOn, serveHealth, serveMetrics } from "@mosaik/operations";
+import {
+  createGateway,
+  type Exposed,
+  type Gateway,
+  type GatewayOptions,
+} from "@mosaik/adapters/gateway";
 import { createNode, type Node } from "mosaik";
+import { listenOn } from "mosaik/internal";
+import { drainOnClose, serveHealth, serveMetrics } from "mosaik/operations";
 import type { GatewayFlags } from "./commands/gateway.ts";
 import { readSecret } from "./config/secrets.ts";
 import type { Environment } from "./environment.ts";

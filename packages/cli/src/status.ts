@@ -1,5 +1,5 @@
-import type { NetworkHealth } from "@mosaik/operations";
-import { serveVerdict, watchNetwork } from "@mosaik/operations";
+import type { NetworkHealth } from "mosaik/operations";
+import { serveVerdict, watchNetwork } from "mosaik/operations";
 import type { InspectFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { Exit, exitCodes } from "./errors.ts";

@@ -10,7 +10,7 @@ import { invoke } from "./invoke.ts";
 const run = promisify(execFile);
 const sources = resolve(import.meta.dirname, "../../../templates/backend");
 
-test("the command has the files of templates/backend (vitest -u copies them)", async () => {
+test("the command has the files of tooling/templates/backend (vitest -u copies them)", async () => {
   const listing = ["ls-files", "--cached", "--others", "--exclude-standard"];
   const { stdout } = await run("git", listing, { cwd: sources });
   const paths = stdout.trim().split("\n").sort();

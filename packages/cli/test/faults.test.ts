@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import type { NetworkHealth } from "@mosaik/operations";
 import { defineStream } from "@mosaik/streams";
+import type { NetworkHealth } from "mosaik/operations";
 import { describe, expect, inject, test } from "vitest";
 import { healthySummary, Plant, services, titlesOf, watchHealthy } from "./plant/plant.ts";
 

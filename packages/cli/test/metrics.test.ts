@@ -1,13 +1,13 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
-import { metricsByArea } from "@mosaik/operations";
 import { createNode, defineStream, type Node } from "mosaik";
+import { metricsByArea } from "mosaik/internal";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { z } from "zod";
-import { verdictMetrics } from "../../operations/src/prometheus.ts";
-import { samples } from "../../operations/test/samples.ts";
+import { verdictMetrics } from "../../mosaik/src/operations/prometheus.ts";
+import { samples } from "../../mosaik/src/operations/test/samples.ts";
 import { grafanaDashboard } from "../src/metrics/grafana.ts";
 import { type Invoked, invoke } from "./invoke.ts";
 

@@ -1,5 +1,5 @@
 import type { MosaikError } from "@mosaik/primitives";
-import type { Directory } from "@mosaik/storage";
+import type { Directory } from "@mosaik/primitives/storage";
 import type { StateMachine } from "./state-machine.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { concatBytes, equalBytes, MosaikError } from "@mosaik/primitives";
+import type { OpenFile } from "@mosaik/primitives/storage";
 import { systemSha256 } from "@mosaik/primitives/system";
-import type { OpenFile } from "@mosaik/storage";
 import type { ApplyContext, MachineFiles, PersistentMachine, StateMachine } from "../src/index.ts";
 import { framed, RecordJoiner } from "../src/snapshots/snapshot-file.ts";
 

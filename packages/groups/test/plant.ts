@@ -11,7 +11,7 @@ export interface Patch {
 /** The sources that can have planted bugs of groups. */
 export const plantable: readonly string[] = [
   `${import.meta.dirname}/../src/`,
-  `${realpathSync(`${import.meta.dirname}/../node_modules/@mosaik/storage`)}/src/`,
+  `${realpathSync(`${import.meta.dirname}/../node_modules/@mosaik/primitives/storage`)}/src/`,
 ];
 
 /** The environment for a process that plants a bug: it loads the sources, not what was bundled of them. */

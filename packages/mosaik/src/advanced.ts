@@ -19,37 +19,6 @@
  * @module
  */
 
-export type {
-  CellChange,
-  CellHandle,
-  CellReplica,
-  CellView,
-  ChangeStream,
-  CollectionKey,
-  CollectionReplica,
-  ListChange,
-  ListHandle,
-  ListReplica,
-  ListView,
-  MapChange,
-  MapHandle,
-  MapReplica,
-  MapView,
-  OnceHandle,
-  PriorityEntry,
-  PriorityQueueChange,
-  PriorityQueueHandle,
-  PriorityQueueReplica,
-  PriorityQueueView,
-  SetChange,
-  SetHandle,
-  SetReplica,
-  SetView,
-  SharedList,
-  SharedOnce,
-  SharedPriorityQueue,
-  WatchEvent,
-} from "@mosaik/collections";
 export {
   type AddressBook,
   type Catalog,
@@ -94,43 +63,6 @@ export {
 } from "@mosaik/groups";
 export { indexedDbStorage } from "@mosaik/groups/browser";
 export { memoryStorage } from "@mosaik/groups/memory";
-export type {
-  AddedJob,
-  JobCounts,
-  JobError,
-  JobHandler,
-  JobOptions,
-  JobState,
-  JobStatus,
-  QueueChange,
-  QueueDefinition,
-  QueueEvent,
-  QueueMode,
-  QueueOptions,
-  QueueStatus,
-  TransactionQueue,
-  WorkerEvent,
-  WorkOptions,
-} from "@mosaik/jobs";
-export {
-  type CollectionInfo,
-  type DataEngine,
-  type DataNode,
-  type DataNodeOptions,
-  dataNode,
-  type ElectionOptions,
-  type Elections,
-  type Keyspace,
-  keyspaceClient,
-  type LockOptions,
-  type Locks,
-  type Open,
-  type ScheduledRunOptions,
-  type ScheduleInfo,
-  type Schedules,
-  type Transact,
-  type TransactionOptions,
-} from "@mosaik/keyspace";
 export {
   type Clock,
   type Digest,
@@ -151,6 +83,56 @@ export {
   type TraceContext,
   type Tracer,
 } from "@mosaik/primitives";
+export type {
+  CellChange,
+  CellHandle,
+  CellReplica,
+  CellView,
+  ChangeStream,
+  CollectionKey,
+  CollectionReplica,
+  ListChange,
+  ListHandle,
+  ListReplica,
+  ListView,
+  MapChange,
+  MapHandle,
+  MapReplica,
+  MapView,
+  OnceHandle,
+  PriorityEntry,
+  PriorityQueueChange,
+  PriorityQueueHandle,
+  PriorityQueueReplica,
+  PriorityQueueView,
+  SetChange,
+  SetHandle,
+  SetReplica,
+  SetView,
+  SharedList,
+  SharedOnce,
+  SharedPriorityQueue,
+  WatchEvent,
+} from "@mosaik/store";
+export {
+  type CollectionInfo,
+  type DataEngine,
+  type DataNode,
+  type DataNodeOptions,
+  dataNode,
+  type ElectionOptions,
+  type Elections,
+  type Keyspace,
+  keyspaceClient,
+  type LockOptions,
+  type Locks,
+  type Open,
+  type ScheduledRunOptions,
+  type ScheduleInfo,
+  type Schedules,
+  type Transact,
+  type TransactionOptions,
+} from "@mosaik/store";
 export {
   type BlockStorage,
   type CheckpointStorage,
@@ -167,8 +149,26 @@ export {
   type ViewChange,
   type Views,
   views,
-} from "@mosaik/store";
-export { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/browser";
+} from "@mosaik/store/history";
+export { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/history/browser";
+export type {
+  AddedJob,
+  JobCounts,
+  JobError,
+  JobHandler,
+  JobOptions,
+  JobState,
+  JobStatus,
+  QueueChange,
+  QueueDefinition,
+  QueueEvent,
+  QueueMode,
+  QueueOptions,
+  QueueStatus,
+  TransactionQueue,
+  WorkerEvent,
+  WorkOptions,
+} from "@mosaik/store/jobs";
 export {
   type EgressOptions,
   type ItemHandler,
@@ -209,7 +209,7 @@ export {
   type TopicsTuning,
   type TrackedEntry,
   topics,
-} from "@mosaik/topics";
+} from "@mosaik/streams/topics";
 export {
   type CheckedServices,
   type CloseHook,

@@ -12,7 +12,7 @@ import {
   type NodeOptions,
   silentLogger,
 } from "./index.ts";
-import { serveHealth } from "./operations.ts";
+import { serveHealth } from "./operations/index.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
 const secret = "c52f7f5b26618835beaae5e7a71bc90f";

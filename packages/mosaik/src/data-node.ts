@@ -2,13 +2,6 @@ import type { Discovery } from "@mosaik/discovery";
 import type { Groups, GroupTimings, GroupTuning } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import {
-  type DataEngine,
-  type DataNode,
-  type DataNodeOptions,
-  dataNode,
-  quotaBytesMin,
-} from "@mosaik/keyspace";
-import {
   checkInteger,
   checkOptions,
   checkType,
@@ -16,6 +9,13 @@ import {
   type OptionNames,
   type PeerId,
 } from "@mosaik/primitives";
+import {
+  type DataEngine,
+  type DataNode,
+  type DataNodeOptions,
+  dataNode,
+  quotaBytesMin,
+} from "@mosaik/store";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
 import { usesMdns } from "@mosaik/transport/libp2p";

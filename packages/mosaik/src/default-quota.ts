@@ -1,4 +1,4 @@
-import { quotaBytesDefault } from "@mosaik/keyspace";
+import { quotaBytesDefault } from "@mosaik/store";
 
 const MiB = 1_024 * 1_024;
 

@@ -34,18 +34,6 @@
  * @module
  */
 
-export {
-  type CollectionDefinition,
-  defineCell,
-  defineList,
-  defineMap,
-  defineOnce,
-  definePriorityQueue,
-  defineSet,
-  type SharedCell,
-  type SharedMap,
-  type SharedSet,
-} from "@mosaik/collections";
 export type { PeerEntry, PeerInfo, PeerRule } from "@mosaik/discovery";
 export {
   type CallContext,
@@ -72,22 +60,6 @@ export {
   stretchGroupKey,
 } from "@mosaik/groups";
 export {
-  defineQueue,
-  defineSignal,
-  type Job,
-  type JobRun,
-  type JobWorker,
-  PermanentError,
-  type Queue,
-  RetryLaterError,
-} from "@mosaik/jobs";
-export type {
-  Leadership,
-  Lock,
-  ScheduledRun,
-  Transaction,
-} from "@mosaik/keyspace";
-export {
   type Codec,
   type Condition,
   createLogger,
@@ -104,7 +76,40 @@ export {
   superjsonCodec,
   type Watch,
 } from "@mosaik/primitives";
-export { defineView, type HistoryConsumer, type View, type ViewDefinition } from "@mosaik/store";
+export type {
+  Leadership,
+  Lock,
+  ScheduledRun,
+  Transaction,
+} from "@mosaik/store";
+export {
+  type CollectionDefinition,
+  defineCell,
+  defineList,
+  defineMap,
+  defineOnce,
+  definePriorityQueue,
+  defineSet,
+  type SharedCell,
+  type SharedMap,
+  type SharedSet,
+} from "@mosaik/store";
+export {
+  defineView,
+  type HistoryConsumer,
+  type View,
+  type ViewDefinition,
+} from "@mosaik/store/history";
+export {
+  defineQueue,
+  defineSignal,
+  type Job,
+  type JobRun,
+  type JobWorker,
+  PermanentError,
+  type Queue,
+  RetryLaterError,
+} from "@mosaik/store/jobs";
 export {
   type ConsumeOptions,
   type Consumer,
@@ -115,7 +120,7 @@ export {
   type StreamDefinition,
   type StreamWorker,
 } from "@mosaik/streams";
-export { definePresence, defineTopic } from "@mosaik/topics";
+export { definePresence, defineTopic } from "@mosaik/streams/topics";
 export type { NodeStatus } from "@mosaik/transport";
 export { createNode, type Node, type NodeOptions } from "./node.ts";
 export { optionsFromEnv } from "./options-from-env.ts";

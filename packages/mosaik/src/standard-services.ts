@@ -7,8 +7,8 @@ import {
 } from "@mosaik/discovery";
 import { type Functions, type FunctionsTuning, functions } from "@mosaik/functions";
 import { type Groups, groups, type LogStorage } from "@mosaik/groups";
-import { type DataNode, type KeyspaceServices, keyspaceClient } from "@mosaik/keyspace";
 import type { StoredIdentity } from "@mosaik/primitives";
+import { type DataNode, type KeyspaceServices, keyspaceClient } from "@mosaik/store";
 import {
   type BlockStorage,
   type CheckpointStorage,
@@ -16,9 +16,15 @@ import {
   history,
   type Views,
   views,
-} from "@mosaik/store";
+} from "@mosaik/store/history";
 import { type Streams, type StreamsTuning, streams } from "@mosaik/streams";
-import { type Presence, presence, type Topics, type TopicsTuning, topics } from "@mosaik/topics";
+import {
+  type Presence,
+  presence,
+  type Topics,
+  type TopicsTuning,
+  topics,
+} from "@mosaik/streams/topics";
 import { type DiagnosticsOptions, diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { DiagnosticsService } from "@mosaik/transport/advanced";
 

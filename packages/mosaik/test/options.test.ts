@@ -27,7 +27,7 @@ import {
   defineView,
   type PeerInfo,
 } from "../src/index.ts";
-import { defineZone, zones } from "../src/zones.ts";
+import { defineZone, zones } from "../src/zones/index.ts";
 
 const values = { schema: z.number() };
 const Numbers = defineStream<number>("numbers");

@@ -26,7 +26,7 @@ import {
   defineView,
   itemsOf,
 } from "../src/index.ts";
-import { defineZone, zones } from "../src/zones.ts";
+import { defineZone, zones } from "../src/zones/index.ts";
 
 const cents = z.number().transform((euros) => euros * 100);
 /** Its input and output have different types, so the compiler checks which one each side has. */

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { SimulatedNetwork } from "../../discovery/test/simulated-network.ts";
 import { discovery, functions, history, streams } from "../src/advanced.ts";
 import { defineStream, type PeerInfo } from "../src/index.ts";
-import { defineZone, zones } from "../src/zones.ts";
+import { defineZone, zones } from "../src/zones/index.ts";
 
 const has =
   (tag: string) =>

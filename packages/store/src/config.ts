@@ -1,250 +1,290 @@
-import type { Discovery } from "@mosaik/discovery";
-import type { Streams } from "@mosaik/streams";
-import { keeperMemoryMs } from "@mosaik/streams/advanced";
-import type { ServiceContext } from "@mosaik/transport";
+import type { BackoffPolicy } from "@mosaik/primitives";
 
-/** The node on which a service runs, and its catalog. */
-export interface NodeEnvironment {
-  readonly context: ServiceContext;
-  readonly discovery: Discovery;
+const KiB = 1_024;
+const MiB = 1_024 * KiB;
+
+/** The longest name of a collection, in characters. */
+export const collectionNameMax = 128;
+/** Collections whose names begin with this prefix belong to mosaik itself. */
+export const reservedPrefix = "mosaik/";
+/** The longest encoded key, in bytes. It leaves room for a prefix within the limits of embedded storage engines. */
+export const encodedKeyBytesMax: number = 1_536;
+/**
+ * The largest write or transaction, in bytes, with all its keys, values and conditions. It has to fit into one entry
+ * of the log, which holds 512 KiB.
+ */
+export const writeBytesMax: number = 510 * KiB;
+/** The longest TTL, in milliseconds: 100 years. */
+export const ttlMsMax: number = 36_525 * 86_400_000;
+/** The largest request for a read, in bytes. */
+export const readBytesMax: number = 64 * KiB;
+/** The largest result of one read or write, in bytes. */
+export const resultBytesMax: number = 2 * MiB;
+/** A page of a range ends after this many bytes, so that one read never blocks a data node for long. */
+export const pageBytesMax: number = 256 * KiB;
+/** A page of a range also ends after this many entries. */
+export const pageEntriesMax = 1_000;
+/**
+ * The maximum number of list values that one operation walks past to find an index, so that it
+ * never blocks a data node for long.
+ */
+export const listStepsMax = 20_000;
+/** A message is sent once it holds this many bytes. Its last item may make it larger, up to `messageBytesMax`. */
+export const messageBytesTarget: number = 64 * KiB;
+export const messageBytesMax: number = 4 * MiB;
+
+/**
+ * How long a read or write waits for the data nodes, in milliseconds. This is enough for several elections, so a
+ * change of leader delays a request but does not fail it.
+ */
+export const requestTimeoutMs = 10_000;
+/** The most writes that share one frame, and so one command of the log. */
+export const frameWritesMax = 256;
+/** The most items, and bytes of items, that a client gathers into one write. A larger item travels alone. */
+export const gatheredItemsMax = 256;
+export const gatheredBytesMax: number = 16 * KiB;
+/** The maximum number of unanswered frames in one session. */
+export const framesInFlightMax = 32;
+/**
+ * A session stops sending frames while this many bytes are unanswered. Lease renewals travel behind
+ * those bytes, so on a slow uplink a larger window would cost a busy writer its locks.
+ */
+export const bytesInFlightMax: number = 512 * KiB;
+/** The maximum number of unanswered reads of one client. */
+export const readsInFlightMax = 1_024;
+/**
+ * How many bytes of reads, and how many of writes, may wait in a client. Further requests fail with
+ * `OVERLOADED`.
+ */
+export const pendingBytesMax: number = 64 * MiB;
+/** The memory that a pending request or an unsaved row needs beside its own bytes. */
+export const bookkeepingBytes = 200;
+/** The most watches of one client at one data node. */
+export const watchesMax = 65_536;
+
+/** The resources that one peer may use on a data node, summed over all its links. */
+export const peerLimits = {
+  /** A node has one link for its client, one for comparing clocks, and one for each action of diagnostics. */
+  links: 32,
+  watches: watchesMax as number,
+  /** The bytes of the names and prefixes of those watches, with their bookkeeping. */
+  watchBytes: (32 * MiB) as number,
+  /**
+   * How many of the peer's watches on the same keys get a change immediately. Any further watches
+   * have to catch up, and take turns with other peers.
+   */
+  sameWatches: 64,
+  /** Twice a client's window, because the reads of a link that has just closed may still wait for a majority. */
+  reads: (2 * readsInFlightMax) as number,
+  /**
+   * A client has two sessions and may send a frame again before the answer to it has come, so it may exceed the window
+   * of one session.
+   */
+  frameBytes: (8 * bytesInFlightMax) as number,
+  /**
+   * Frames that contain only refused writes, read checks and lease releases pass through the log
+   * too. A peer without write access must not be able to fill the log with them.
+   */
+  idleBytes: { burst: (4 * MiB) as number, perSecond: (256 * KiB) as number },
+};
+
+/** How often a busy client checks its deadlines and asks its data node for a sign of life, in milliseconds. */
+export const pingIntervalMs = 400;
+/** A client looks for another data node after this many pings without any message. */
+export const missedPingsMax = 2;
+/** The most data nodes that a client asks at the same time while it looks for one that is ready. */
+export const candidatesMax = 5;
+/** How long a dial of a data node may take, in milliseconds. */
+export const dataNodeDialTimeoutMs = 5_000;
+/** The pause before a data node is dialled again. */
+export const dialBackoff: BackoffPolicy = { firstMs: 100, longestMs: 2_000 };
+/** The pause before a request that a data node could not carry out is sent again. */
+export const retryBackoff: BackoffPolicy = { firstMs: 20, longestMs: 500 };
+/** How long a closing client waits for its pending writes and the release of its leases, in milliseconds. */
+export const clientCloseWaitMs = 3_000;
+
+/** How long all attempts of a transaction may take, in milliseconds. It leaves room for a change of leader. */
+export const transactionTimeoutMs = 30_000;
+/** The longest pause of a transaction after a conflict, in milliseconds and in durations of the failed attempt. */
+export const conflictPauseMsMax = 2_000;
+export const conflictPauseAttemptsMax = 32;
+/** The most bytes that an attempt of a transaction keeps of what it has read. */
+export const transactionReadBytesMax: number = 64 * MiB;
+/** The most entries in the ranges of one collection that a commit checks, so that it never stalls the log. */
+export const checkedEntriesMax = 20_000;
+/**
+ * How many entries a transaction fetches when it begins to read a range, and the maximum bytes of
+ * each later fetch.
+ */
+export const firstFetchEntries = 32;
+export const transactionFetchBytesMax: number = 4 * MiB;
+/** The most waiting calls of a transaction whose entries are fetched together. */
+export const lookAheadCallsMax = 1_000;
+
+/**
+ * How many recent changes each data node remembers. They let watchers resume and transactions read an earlier version.
+ * A watcher that is further behind gets a `resync`, and a transaction starts again. The bytes are a power of two. The
+ * number is limited too, because a read of an earlier version walks over all changes since then.
+ */
+export const changeLogLimits: { readonly bytes: number; readonly changes: number } = {
+  bytes: 16 * MiB,
+  changes: 32_768,
+};
+/**
+ * Chores are the removal of expired, dropped and evicted entries. They are done in slices, so that they never stall the
+ * log. A unit of their work is one record, or this many bytes of records.
+ */
+export const choreUnitBytes: number = 2 * KiB;
+/**
+ * How many units of chores are done before the writes of a client's frame, and in each tick of the
+ * leader.
+ */
+export const choreWorkPerFrame = 256;
+export const choreWorkPerTick = 1_024;
+/** The most units that one write spends on making room for itself. That is enough to replace a page of a cache. */
+export const choreWorkPerWrite = 4_096;
+/**
+ * The most expired entries that one operation steps over. If more are in its way, it waits until they are removed,
+ * instead of stalling the data node.
+ */
+export const expiredStepsMax = 4_096;
+/**
+ * How long a data node answers reads before it lets other work run, in milliseconds. Beside a peer that floods it with
+ * reads, every other request waits for one slice in each turn of the event loop that it needs. Each slice ends with a
+ * message, which costs a client with a thousand pending reads about an eighth of its rate.
+ */
+export const readSliceMs = 0.15;
+
+/**
+ * The default capacity of a data node, in bytes. `createNode` derives the capacity from the machine
+ * instead.
+ */
+export const quotaBytesDefault: { readonly memory: number; readonly disk: number } = {
+  memory: 256 * MiB,
+  disk: 8_192 * MiB,
+};
+/** The smallest quota, in bytes. */
+export const quotaBytesMin: number = 64 * KiB;
+/**
+ * What each record counts against the quota beside its key and its value, in bytes. In memory an entry was measured to
+ * need about 340 bytes of heap for its objects and its place in the tree.
+ */
+export const recordOverheadBytes: { readonly memory: number; readonly disk: number } = {
+  memory: 352,
+  disk: 64,
+};
+/** Data nodes start to warn when this share of the quota is used. */
+export const quotaWarningShare = 0.8;
+/** The shares of the quota below which the warnings end. */
+export const quotaCalmShare = { "nearly-full": 0.75, full: 0.95 } as const;
+/** The size of each of the two reserves above the quota: a share of the quota, but at least this many bytes. */
+export const quotaReserveShare = 0.1;
+export const quotaReserveBytesMin: number = 256 * KiB;
+/** How often a queue whose jobs cannot start in a full key space looks for room again, in milliseconds. */
+export const reserveRetryMs = 1_000;
+/**
+ * How much of its log a data node on disk keeps in memory, in bytes. The entries should die in the
+ * young generation of the heap, because the buffers of older entries are freed only by a full
+ * collection, and V8 waits for 64 MB of them.
+ */
+export const logMemoryBytes: number = 2 * MiB;
+/** A chunk of a snapshot is complete once it holds this many bytes. */
+export const snapshotChunkBytes: number = 128 * KiB;
+
+/** The sizes with which the disk engine works, in bytes. They never influence the outcome of a command. */
+export interface DiskLimits {
+  /** The size of a block of entries. A value of more than a quarter of this gets a row of its own. */
+  readonly blockBytes: number;
+  /** The blocks that stay in memory. Changed blocks count towards it, but are never evicted. */
+  readonly cacheBytes: number;
+  /** How much a verification reads before it lets other work run. */
+  readonly verifiedBytes: number;
 }
 
-/** The services on which the history service depends. */
-export interface HistoryEnvironment extends NodeEnvironment {
-  readonly streams: Streams;
-}
-
-/** Largest number of producers per history or view in diagnostics. */
-export const reportedProducersMax = 256;
-
-/** Largest number of readers that a node serves per protocol, unidentified ones included. One peer may have half. */
-export const readersMax = 2_048;
-
-/** Time in which a reader must send its first message. */
-export const openTimeoutMs = 10_000;
-
-/** Messages of a reader that wait until it is decided whether it may read: more than a reader ever sends. */
-export const earlyRequestsMax = 16;
-
-// History: what a node retains of a stream.
-
-/** Frame bytes of a block, which is the unit in which history is stored, sent and dropped. */
-export const blockBytesMax = 65_536;
+export const diskLimits: DiskLimits = {
+  // Two blocks fill a page of SQLite.
+  blockBytes: 2_020,
+  cacheBytes: 8 * MiB,
+  verifiedBytes: 256 * KiB,
+};
 
 /**
- * How long a block accepts items. If this is too short, a slow stream needs a block per item. If it
- * is too long, `sinceMs` and `ageMs` become less accurate.
+ * How long a starting data node that could serve on its own first looks for other data nodes, in milliseconds. It
+ * waits only while it has not reached its seeds, or knows of data nodes that it has not met.
  */
-export const blockOpenMs = 1_000;
+export const lookAroundMs = 3_000;
+/**
+ * How long two instances of the key space must have met before they are reported, in milliseconds. It must exceed the
+ * ten seconds for which a group remembers a contact, or a single contact would be reported.
+ */
+export const splitReportMs = 12_000;
+/**
+ * How often a data node asks the data nodes of the other kind (memory or disk) whether they have
+ * started, in milliseconds.
+ */
+export const otherKindIntervalMs = 2_000;
+
+/** How often data nodes compare their clocks, in milliseconds. */
+export const clockRoundMs = 1_000;
+/**
+ * The rate at which the time of the key space advances between two comparisons of the clocks. It is slightly below 1,
+ * so that a data node whose timer runs fast cannot drag the time ahead of the majority.
+ */
+export const clockRate = 0.999;
 
 /**
- * How long new items wait for more items before they are written and synced, unless their producer
- * waits for a confirmation. If this is too short, a steady stream needs a sync per item. If it is
- * too long, a crash loses more.
+ * How long a lease lasts after its last renewal, in milliseconds. It outlasts a change of leader, and still lets an
+ * elected function move within five seconds of a crash.
  */
-export const syncDelayMs = 100;
+export const leaseMsDefault = 4_000;
+/** The shortest lease, in milliseconds. */
+export const leaseMsMin = 500;
+/** The longest lease, in milliseconds: 24 hours. */
+export const leaseMsMax = 86_400_000;
+/** How many times a holder renews its lease within the duration of the lease. */
+export const renewalsPerLease = 8;
+/** The part of its lease that a holder relies on. The rest covers clocks that drift and timers that fire late. */
+export const leaseSafeShare = 0.95;
+/**
+ * How the leader checks whether a worker without a connection has crashed. A living worker needs less than a second to
+ * find the leader and renew its lease. With an election before them, the rounds still end within three seconds.
+ */
+export const crashCheck = { roundMs: 250, roundsIfRefused: 4, roundsIfNoAddress: 8 } as const;
 
-/** Bytes of new items that are written and synced without waiting for {@link syncDelayMs}. */
-export const commitBytes = 1024 * 1024;
+/** The longest name of a lock, an election or a schedule, in bytes of UTF-8. */
+export const lockNameBytesMax = 512;
+/** How long `node.lock` waits for other holders by default, in milliseconds. */
+export const lockWaitMsDefault = 30_000;
+/** The pause before a node whose elected function has thrown takes part again. */
+export const electionBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 60_000, jitter: 0.2 };
+/**
+ * How long an elected function may take to end after its signal has aborted, in milliseconds. After that its node gives
+ * up the lease, and no longer waits for the function when it closes.
+ */
+export const electedStopMs = 5_000;
 
-/** Number of failed reads in a row after which a stored block counts as damaged. */
-export const readAttemptsMax = 5;
+/** The longest cron expression, in characters. */
+export const cronLengthMax = 1_024;
+/**
+ * A scheduled run that is at most this late still starts as usual, in milliseconds. Later runs
+ * count as missed. The margin covers a crash of the elected node or of the leading data node.
+ */
+export const scheduleLateMs = 10_000;
+/**
+ * If the clock goes back by more than this, in milliseconds, it was wrong, and schedules continue from the new time.
+ * After a smaller step they wait, so that no time runs twice. Three hours cover a mistake with daylight saving time.
+ */
+export const scheduleRewindMs: number = 3 * 3_600_000;
+/** How often a scheduled run is started at most, if it is interrupted again and again. */
+export const scheduleAttemptsMax = 3;
+/** The most schedules that the leading data node evaluates, and the most that it runs, for one command. */
+export const schedulesPerTickMax = 32;
 
-/** Number of files that a history keeps open. */
-export const openSegmentsMax = 8;
-
-/** Smallest number of blocks in a full history: a block has at most an eighth of each limit. */
-export const blocksMin = 8;
-
-/** Largest number of producer runs in a history; the oldest are forgotten beyond it. */
-export const producerRunsMax = 4_096;
-
-/** Default limits of a history. */
-export const retainDefaults = {
-  items: 1_000_000,
-  bytes: 64 * 1024 * 1024,
-  ageMs: Number.POSITIVE_INFINITY,
-} as const;
-
-/** Bytes in memory that are not stored yet; producers wait beyond it. */
-export const unwrittenBytesMax = 8 * 1024 * 1024;
-
-/** Size at which a file of stored history is complete. A file is deleted when all its items are dropped. */
-export const segmentBytesMax = 8 * 1024 * 1024;
-
-/** Bytes in flight from each producer to a history, which has to hold them while it fills a gap. */
-export const retainWindowBytes = 16 * 1024 * 1024;
-
-/** Time for which a history that is closed waits for items that its own node has already sent. */
-export const ownItemsWaitMs = 2_000;
-
-/** Bytes that a history sends for one request, so that requests of other readers get their turn. */
-export const fetchBytesMax = 8 * 1024 * 1024;
-
-/** Largest number of requests that one reader may have waiting. */
-export const fetchesMax = 64;
-
-// Replay: reading history, then the live stream.
+/** How often a data node updates its metrics, in milliseconds. Counting for each write would be too costly. */
+export const metricsIntervalMs = 5_000;
 
 /**
- * How long a reader waits for a history to provide missing items before it reports a gap. If this
- * is too short, the reader does not wait for a node that restarts. If it is too long, the reader
- * stalls at each gap that no node can fill.
+ * A job queue without a worker is reported as a problem once a job has waited for this long, in
+ * milliseconds.
  */
-export const gapTimeoutMsDefault = 2_000;
-
-/**
- * How long a reader waits for an absent or silent keeper that may have missing items. If this is
- * too short, the reader does not wait for a keeper that restarts. If it is too long, a reader that
- * is not allowed to use any keeper stalls.
- */
-export const keeperReturnMsDefault = 30_000;
-
-/**
- * A reader waits equally long for a history that is in the catalog and does not answer, but only
- * while it holds back fewer bytes of live items than this. The producer may still be sending, and
- * must not be slowed down.
- */
-export const keeperWaitBytesMax = 2 * 1024 * 1024;
-
-/** Like {@link gapTimeoutMsDefault}, for a node that retains the stream: it must not make its producers wait. */
-export const retainGapTimeoutMs = 500;
-
-/**
- * A retaining node waits this long instead for another history that does not answer, as long as it
- * holds back so few live items that no producer waits. It never goes back for items that it has
- * skipped, so a short timeout on a busy machine would leave a permanent hole. After 5 seconds of
- * silence, a peer counts as gone.
- */
-export const retainPatience = { ms: 5_000, heldBytes: retainWindowBytes / 2 } as const;
-
-/**
- * How long a durable consumer group waits at missing items for a keeper that answers but is still
- * catching up, which normally takes a second. If this is too short, the group gets a gap for items
- * that the keeper stores a moment later. If it is too long, a keeper that can neither reach the
- * producer nor copy from others stalls the group at each gap.
- */
-export const keeperCatchUpMs = 30_000;
-
-/** For this long after its start, a reader does not conclude that nobody retains the stream. */
-export const discoveryGraceMs = 1_000;
-
-/**
- * How often a reader that lacks items asks the histories what they contain. The interval doubles
- * from `first` up to `last`, or up to `atEnd` if the reader has read everything and the producer is
- * not connected.
- */
-export const pollMs = { first: 25, last: 500, atEnd: 5_000 } as const;
-
-/**
- * Intervals at which a reader asks histories for producers that it does not know. A producer that came and went while
- * the reader was not subscribed is found only this way.
- */
-export const producersPollMs = { firstMs: 250, longestMs: 5_000 } as const;
-
-/**
- * Largest gap that is filled while the live stream waits. For a larger one the reader unsubscribes, reads
- * history to its end and subscribes again.
- */
-export const liveGapItemsMax = 65_536;
-
-/** Bytes in flight from a history to a reader. */
-export const fetchWindowBytes = 4 * 1024 * 1024;
-
-/** Time without data after which a reader replaces a history that owes items. */
-export const fetchStallMs = 5_000;
-
-/**
- * The slowest acceptable rate of a history that owes items, in bytes per millisecond. If it is too
- * low, slow nodes delay their readers. If it is too high, readers on slow links keep switching
- * between histories.
- */
-export const fetchBytesPerMsMin = 16;
-
-/** The delays before a reader reconnects to a history that failed. */
-export const fetchBackoff = { firstMs: 200, longestMs: 10_000 } as const;
-
-/** Time after which an unused connection to a history is closed. */
-export const fetchIdleMs = 10_000;
-
-// Views.
-
-/** Longest key of a view in bytes of UTF-8. */
-export const viewKeyBytesMax = 1_024;
-
-/** Largest number of entries that a reader accepts from a server. */
-export const viewEntriesMax = 4_000_000;
-
-/** Bytes in flight to a reader of a view. */
-export const viewWindowBytes = 4 * 1024 * 1024;
-
-/** Approximate size of the chunks in which entries are sent, and exact size of stored ones. */
-export const viewChunkBytes = 64 * 1024;
-
-/**
- * How long a new fold waits for a node that already serves the view. If this is too short, it folds
- * the whole history although a snapshot was available.
- */
-export const snapshotWaitMs = 2_000;
-
-/**
- * How long a view that looks for missing items waits for a node's answer. The view already has a
- * state, so it can afford to wait for slow nodes.
- */
-export const repairGapTimeoutMs = 30_000;
-
-/** Time that a reader waits for a new server to reach the previous server's version. */
-export const staleServerMs = 10_000;
-
-/** Time without data after which a reader replaces a server that has not completed a state. */
-export const serverStallMs = 10_000;
-
-/**
- * The slowest acceptable rate at which a state arrives, in bytes per millisecond, on top of
- * {@link serverStallMs}. If it is too low, slow servers are trusted for longer. If it is too high,
- * readers on slow links need several attempts: see {@link serverTimeoutFactorMax}.
- */
-export const viewBytesPerMsMin = 256;
-
-/**
- * The largest factor by which a server's timeout grows. It doubles each time a server was too slow.
- */
-export const serverTimeoutFactorMax = 64;
-
-/** The delays between the attempts of a reader to connect to a server of a view. */
-export const serverBackoff = { firstMs: 100, longestMs: 5_000 } as const;
-
-/**
- * The time between a change to a fold and its checkpoint. After a crash, this much is folded again.
- * If it is too short, a large state is written continuously.
- */
-export const checkpointDelayMs = 10_000;
-
-/** Largest number of changed keys that wait for a watcher; beyond it, the watcher gets a resync. */
-export const watchedKeysMax = 65_536;
-
-/** Limits of the consumer groups that a keeper coordinates. */
-export const groupLimits = {
-  /** Time after a group's progress until its position is stored and sent to other keepers. A crash repeats that much. */
-  saveIntervalMs: 1_000,
-  /** Groups of one stream whose positions are stored. Further groups are refused. */
-  positionsMax: 1_024,
-  /**
-   * How many of those groups one peer may have started, so that it cannot crowd out the other
-   * peers.
-   */
-  positionsPerPeerMax: 128,
-  /** Time without members after which the position of a group may make room for another one. */
-  unusedMs: 7 * 86_400_000,
-  /** Other keepers of one stream that are remembered. */
-  keepersMax: 64,
-  /**
-   * How long a group that is being opened waits for the positions of other keepers. If this is too
-   * short, items are repeated.
-   */
-  answerWaitMs: 2_000,
-  /** Default of `tuning.absentKeeperMs`. */
-  absentKeeperMs: keeperMemoryMs,
-  /** Bytes that a group reads from each history beyond what its queue has room for. */
-  windowBytes: 1024 * 1024,
-} as const;
+export const queueUnservedMs = 300_000;

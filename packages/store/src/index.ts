@@ -1,48 +1,219 @@
 /**
- * Stream histories and materialized views.
+ * The replicated data of a network: maps, sets, lists, cells and priority queues, with TTL, watches,
+ * local replicas, transactions and locks, and the data nodes that store them. Job queues are in
+ * `@mosaik/store/jobs`.
  *
- * {@link History}, which is `node.history`, retains the items of a stream in memory or on disk,
- * replays them, and runs durable consumer groups. {@link Views}, which is `node.views`, reduces a
- * stream to one value per key, as described with {@link defineView}.
+ * Define a collection with {@link defineMap}, {@link defineSet}, {@link defineList},
+ * {@link defineCell}, {@link defineOnce} or {@link definePriorityQueue}. Then open it with
+ * `node.open`, or with `tx.open` in a transaction. The data nodes store the entries, so the same
+ * calls work in every process. Most applications import these functions from `mosaik`.
+ *
+ * @example
+ * ```ts
+ * const prices = await node.open(defineMap("prices", { schema: z.number() }));
+ * await prices.set("nail", 3, { ttlMs: 60_000 });
+ * console.log(await prices.get("nail")); // 3
+ * ```
  *
  * @module
  */
+
+export type { Executor, KeyspaceClient, WaitOptions, Written } from "./client/client.ts";
 export {
-  historyMetrics,
-  type ReportedView,
-  type RetainedStream,
-  RetainedStreamsSection,
-  ViewsSection,
-} from "./diagnostics.ts";
+  type CollectionDefinition,
+  checkCollectionName,
+  type TransactionExecutor,
+} from "./client/definition.ts";
+export type { Keyspace } from "./client/keyspace.ts";
+export type { Lease } from "./client/leases.ts";
+export type { Open } from "./client/open.ts";
+export type { ChangeListener, SubscribeOptions } from "./client/subscriptions.ts";
+export type { ChangeStream } from "./collection/local/feed.ts";
+export type { CollectionReplica } from "./collection/local/replica.ts";
+export type { UnreadableChange, WatchEvent, WatchOptions } from "./collection/local/watch.ts";
 export type {
-  BlockLog,
-  BlockStorage,
-  DroppedRun,
-  FoundRecords,
-  PlacedRecord,
-  RecordHeader,
-  StoredRecord,
-} from "./history/block-storage.ts";
-export type { HistoryStatus, RetainedHistory, RetainOptions } from "./history/retained-history.ts";
-export { type History, type HistoryOptions, history, type InitialState } from "./history.ts";
-export type { PeersByRole } from "./peers.ts";
-export { type Offset, type Position, reaches } from "./position.ts";
-export type {
-  HistoryConsumeOptions,
-  HistoryConsumer,
-  HistoryStart,
-} from "./replay/history-consumer.ts";
-export type { Gap, GapReason } from "./replay/producer-cursor.ts";
-export type { HistoryDelivery } from "./replay/replay-inbox.ts";
-export type { CheckpointStorage, StoredCheckpoint } from "./views/checkpoint-storage.ts";
+  CacheLimitOptions,
+  IncrementOptions,
+  LimitOptions,
+  RangeOptions,
+  ScanOptions,
+  SetOptions,
+  TtlOptions,
+  ValueOptions,
+} from "./collection/options.ts";
 export {
-  defineView,
-  type FoldContext,
-  type ViewDefinition,
-  type ViewOptions,
-  type ViewPolicy,
-} from "./views/define-view.ts";
-export type { FoldOptions } from "./views/folded-view.ts";
-export type { ViewReadOptions } from "./views/remote-view.ts";
-export type { View, ViewChange } from "./views/view.ts";
-export { type Views, type ViewsOptions, views } from "./views/views.ts";
+  encodedKeyBytesMax,
+  pageBytesMax,
+  pageEntriesMax,
+  quotaBytesDefault,
+  quotaBytesMin,
+  readBytesMax,
+  ttlMsMax,
+  writeBytesMax,
+} from "./config.ts";
+export {
+  type DataNode,
+  type DataNodeOptions,
+  dataNode,
+  keyspaceGroupKey,
+  keyspaceMachine,
+} from "./data-node/data-node.ts";
+export { type Outlook, outlookOf } from "./data-node/outlook.ts";
+export { type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
+export { keyspaceMetrics, queueMetrics } from "./diagnostics/metrics.ts";
+export {
+  AddJobAction,
+  ChangeQueueAction,
+  type CollectionReport,
+  CollectionsSection,
+  type DataNodeReport,
+  DataNodeSection,
+  DropCollectionAction,
+  EditEntriesAction,
+  EntriesSection,
+  type EntryEdit,
+  type EntryReport,
+  type JobReport,
+  JobsSection,
+  type LockReport,
+  LocksSection,
+  type ScheduleReport,
+  SchedulesSection,
+  SignalJobAction,
+  StepsSection,
+  type TimelineRow,
+} from "./diagnostics/sections.ts";
+export type { DataEngine } from "./disk/disk-machine.ts";
+export { describePlace } from "./encoding/errors.ts";
+export {
+  type CollectionKey,
+  decodeKey,
+  decodeKeyAt,
+  encodeKey,
+  encodeKeyPrefix,
+  isCollectionKey,
+} from "./encoding/key-format.ts";
+export { type KeyPrefix, type KeySelection, Keys } from "./encoding/keys.ts";
+export { formatKey, formatValue, parseKey, parseValue } from "./encoding/text.ts";
+export {
+  decodeNumberValue,
+  decodeValue,
+  encodeNumberValue,
+  encodeValue,
+  findCodec,
+  showValue,
+} from "./encoding/value-format.ts";
+export { type Expected, Values } from "./encoding/values.ts";
+export {
+  countEntries,
+  exists,
+  getEntry,
+  type Page,
+  type PageRequest,
+  readPage,
+} from "./engine/common-operations.ts";
+export { clearEntries, deleteEntry } from "./engine/entry-operations.ts";
+export {
+  type Call,
+  type CollectionInfo,
+  type CollectionLimit,
+  type CollectionRef,
+  call,
+  type Operation,
+  type ReadOperation,
+} from "./engine/operation.ts";
+export {
+  compareKeys,
+  counterKey,
+  type Entry,
+  hasExpired,
+  type Key,
+  keyAfter,
+  prefixRange,
+  type Range,
+  type ReadonlyTable,
+} from "./engine/table.ts";
+export type { ScheduledRunOptions, Schedules } from "./jobs/schedule/schedule.ts";
+export {
+  type ActionSchedule,
+  type CronOptions,
+  listSchedules,
+  putSchedule,
+  removeSchedule,
+  type ScheduleInfo,
+} from "./jobs/schedule/schedule-records.ts";
+export type { ScheduledRun } from "./jobs/schedule/schedule-runner.ts";
+export { defineList, type ListHandle, type SharedList } from "./list/list.ts";
+export {
+  changeListItem,
+  insertListItems,
+  readListItem,
+  removeListItem,
+  setListItem,
+  sliceList,
+  swapListItems,
+  truncateList,
+} from "./list/operations.ts";
+export type { ListChange, ListReplica, ListView } from "./list/replica.ts";
+export type { ElectionOptions } from "./lock/campaigns.ts";
+export type { Elections } from "./lock/elect.ts";
+export type { Leadership, Lock, LockOptions, Locks } from "./lock/lock.ts";
+export { type CellHandle, defineCell, type SharedCell } from "./map/cell.ts";
+export type { CellChange, CellReplica, CellView } from "./map/cell-replica.ts";
+export { defineMap, type MapHandle, type MapOptions, type SharedMap } from "./map/map.ts";
+export type { MapChange, MapReplica, MapView } from "./map/map-replica.ts";
+export { defineOnce, type OnceHandle, type SharedOnce } from "./map/once.ts";
+export {
+  addEntries,
+  type Bound,
+  type Comparison,
+  deleteEntries,
+  expireEntry,
+  getTtl,
+  getValue,
+  getValues,
+  hasEntry,
+  incrementEntry,
+  type Lifetime,
+  setEntries,
+  swapEntry,
+} from "./map/operations.ts";
+export { defineSet, type SetHandle, type SharedSet } from "./map/set.ts";
+export type { SetChange, SetReplica, SetView } from "./map/set-replica.ts";
+export {
+  changeRankedItem,
+  countItems,
+  decodeRankedItem,
+  deleteRankedItems,
+  deleteRankedRange,
+  itemKeyBytesMax,
+  itemPrefix,
+  keyOfRank,
+  type PriorityRange,
+  popRankedItem,
+  putRankedItems,
+  ranksOf,
+  readRankedItems,
+  scanItems,
+} from "./priority-queue/operations.ts";
+export {
+  definePriorityQueue,
+  type PriorityQueueHandle,
+  type PriorityQueueOptions,
+  type SharedPriorityQueue,
+} from "./priority-queue/priority-queue.ts";
+export type {
+  PriorityEntry,
+  PriorityQueueChange,
+  PriorityQueueReplica,
+  PriorityQueueView,
+  PriorityRangeOptions,
+} from "./priority-queue/replica.ts";
+export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
+export {
+  runTransaction,
+  type Transact,
+  type Transaction,
+  type TransactionOptions,
+} from "./transaction/transaction.ts";
+export { type Change, dataNodeOffer, keyspaceMachineName, type ReadPoint } from "./wire.ts";

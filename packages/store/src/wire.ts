@@ -1,192 +1,421 @@
-import { defineMessage } from "@mosaik/primitives";
-import { itemBytesMax, NamedKeepers, versionsMax } from "@mosaik/streams/advanced";
-import { defineProtocol, type Link } from "@mosaik/transport";
+import {
+  cborCodec,
+  type Digest,
+  defineMessage,
+  digest,
+  type ErrorCode,
+  type ErrorDetail,
+  fail,
+  MosaikError,
+  ok,
+  type Result,
+} from "@mosaik/primitives";
+import { defineProtocol, type Link, type Protocol } from "@mosaik/transport";
 import * as v from "valibot";
+import { messageBytesMax, messageBytesTarget } from "./config.ts";
+import {
+  bytesSchema,
+  type Call,
+  type CollectionLimit,
+  type CollectionRef,
+  collectionSchema,
+  counterSchema,
+  isCounter,
+  keySchema,
+  type NamedCall,
+} from "./engine/operation.ts";
+import type { Entry, Key } from "./engine/table.ts";
 
-const count = (min: number) =>
-  v.pipe(v.number(), v.safeInteger(), v.minValue(min), v.maxValue(Number.MAX_SAFE_INTEGER));
-const time = v.pipe(v.number(), v.finite(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER));
-const bytes = (min: number, max: number) =>
-  v.pipe(
-    v.custom<Uint8Array>((input) => input instanceof Uint8Array, "not bytes"),
-    v.minLength(min),
-    v.maxLength(max),
-  );
-const producer = bytes(32, 32);
-const incarnation = bytes(8, 8);
-const version = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(0xffff));
-/** A reader's signed catalog entry. */
-const entry = bytes(1, 32 * 1024);
+/** The name of the state machine, under which tools show the group of the key space. */
+export const keyspaceMachineName = "mosaik/keyspace";
 
-/** Reader to server: the given number of bytes was taken from the window. */
-const Credit = v.object({ kind: v.literal("credit"), bytes: count(1) });
+/** The offer by which a data node is found in the catalog. */
+export const dataNodeOffer: { readonly kind: string; readonly id: Digest } = {
+  kind: "keyspace",
+  id: digest("mosaik/keyspace"),
+};
 
-/** Reader to history, the first message: the stream that it reads. */
-const OpenReplay = v.object({
-  kind: v.literal("open"),
-  stream: bytes(32, 32),
-  codec: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
-  version,
-  /** Further versions that the reader reads. */
-  alsoReads: v.optional(v.pipe(v.array(version), v.maxLength(versionsMax))),
-  /** Bytes that may be in flight or wait at the reader. */
-  window: v.pipe(v.number(), v.integer(), v.minValue(1_024), v.maxValue(1024 * 1024 * 1024)),
-  entry,
-});
+/** Encodes plain data. @throws `INVALID_VALUE` for anything else. */
+export function encodeData(value: unknown): Uint8Array {
+  return cborCodec.encode(value);
+}
 
-/** Reader to history: list what is retained. `since`: also find the first item of that age or newer. */
-const List = v.object({ kind: v.literal("list"), since: v.optional(time) });
+/** Decodes what {@link encodeData} wrote. The caller names the type that it wrote. @throws `INVALID_VALUE`. */
+export function decodeData<Value = unknown>(bytes: Uint8Array): Value {
+  const decoded = cborCodec.decode(bytes);
+  if (!decoded.ok) throw decoded.error;
+  return decoded.value as Value;
+}
 
-/** Reader to history: send the items of a producer's run in order, up to `to` (exclusive). */
-const Fetch = v.object({
-  kind: v.literal("fetch"),
-  producer,
-  incarnation,
-  from: count(0),
-  to: count(0),
-});
+const lentBytesMin = 4_096;
 
-/** Reader to producer: send the initial state. */
-const FetchInitialState = v.object({ kind: v.literal("fetch-initial-state") });
-
-const RetainedRun = v.object({
-  producer,
-  incarnation,
-  first: count(0),
-  end: count(0),
-  since: v.optional(count(0)),
-  older: v.optional(count(0)),
-});
-
-/** Largest number of producer runs in one `holdings` message. */
-export const runsPerMessage = 128;
+/** The decoder takes each byte string out of its input with `slice`, so with this input it makes views instead of copies. */
+class LentBytes extends Uint8Array<ArrayBufferLike> {
+  override slice(start = 0, end = this.length): Uint8Array<ArrayBuffer> {
+    return new Uint8Array(this.buffer as ArrayBuffer, this.byteOffset + start, end - start);
+  }
+}
 
 /**
- * History to reader, in reply to `list`: the retained items of each run. A run that ends at 0 means
- * that the history is subscribed to its producer and will add nothing from earlier runs. `more`
- * means that another message follows. `keepers` lists the keepers that the history knows, including
- * itself if it has a disk.
+ * Wraps bytes so that decoded byte strings are views of them instead of copies. A batch of a
+ * thousand values then does not need a thousand buffers outside the heap. For a small input,
+ * copying is cheaper.
  */
-const Holdings = v.object({
-  kind: v.literal("holdings"),
-  runs: v.pipe(v.array(RetainedRun), v.maxLength(runsPerMessage)),
-  keepers: v.optional(NamedKeepers),
-  more: v.boolean(),
-});
+export function lent(bytes: Uint8Array): Uint8Array {
+  if (bytes.byteLength < lentBytesMin) return bytes;
+  return new LentBytes(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
 
-/** History to reader: this number of data frames follows. `at`: when the items were first retained. */
-const Block = v.object({
-  kind: v.literal("block"),
-  items: count(1),
-  at: time,
-  /** Version of the items, if it is not the one in `version` of `open`. */
-  version: v.optional(version),
-});
+/** Turns a call into plain data. */
+export function packCall({ collection, operation, input }: Call): unknown {
+  const { name, kind, codec, limit } = collection;
+  const packed = [name, kind, codec, operation.name, input];
+  if (limit !== undefined && operation.access === "write")
+    packed.push([limit.entries ?? 0, limit.bytes ?? 0, limit.evicts]);
+  return packed;
+}
 
-/** History to reader, the last message in reply to `fetch`: no item before `to` is retained. */
-const Gap = v.object({ kind: v.literal("gap"), to: count(1) });
+/** Reads what {@link packCall} made. @throws `INVALID_VALUE` if it is malformed. */
+export function unpackCall(packed: unknown): NamedCall {
+  const [name, kind, codec, operation, input, limit]: unknown[] = Array.isArray(packed)
+    ? packed
+    : [];
+  if (
+    typeof name !== "string" ||
+    typeof kind !== "string" ||
+    typeof codec !== "string" ||
+    typeof operation !== "string"
+  ) {
+    throw malformed();
+  }
+  if (limit === undefined) return { collection: { name, kind, codec }, operation, input };
+  return { collection: { name, kind, codec, limit: unpackLimit(limit) }, operation, input };
+}
 
-/** History to reader: the reply is complete. */
-const End = v.object({ kind: v.literal("end") });
+function unpackLimit(packed: unknown): CollectionLimit {
+  const [entries, bytes, evicts]: unknown[] = Array.isArray(packed) ? packed : [];
+  if (!isCounter(entries) || !isCounter(bytes) || typeof evicts !== "boolean") throw malformed();
+  return { ...(entries > 0 && { entries }), ...(bytes > 0 && { bytes }), evicts };
+}
 
-/** Producer to reader: blocks follow that replace all its items before `sequence`. */
-const InitialState = v.object({
-  kind: v.literal("initial-state"),
-  incarnation,
-  sequence: count(0),
-});
+/** Encodes the calls of one atomic write. */
+export function encodeWrite(calls: readonly Call[]): Uint8Array {
+  return encodeData(calls.map(packCall));
+}
 
-/** Largest number of producers in one `group` or `version` message. */
-export const offsetsPerMessage = 256;
+/**
+ * Returns the prefix of every encoded write that consists of a single call like this call, whatever
+ * its input and its limit are. The prefix includes the lengths of both lists, so a write with more
+ * calls begins differently.
+ */
+export function headOfWrite({ collection, operation }: NamedCall): Uint8Array {
+  const { name, kind, codec, limit } = collection;
+  const placeholders = limit === undefined ? [0] : [0, 0]; // each takes one byte
+  return encodeData([[name, kind, codec, operation, ...placeholders]]).subarray(
+    0,
+    -placeholders.length,
+  );
+}
 
-const offsets = v.pipe(
-  v.array(v.object({ producer, incarnation, sequence: count(0) })),
-  v.maxLength(offsetsPerMessage),
-);
+/** The values of the calls may be views of the bytes. @throws `INVALID_VALUE` if the bytes are malformed. */
+export function decodeWrite(bytes: Uint8Array): NamedCall[] {
+  const calls = decodeData(lent(bytes));
+  if (!Array.isArray(calls)) throw malformed();
+  return calls.map(unpackCall);
+}
 
-/** Keeper to keeper: send a `group` for each consumer group, then `end`, and another `group` whenever one advances. */
-const FollowGroups = v.object({ kind: v.literal("follow-groups") });
+/** The point in the history of the key space at which a read took place. Later reads can ask for the same point. */
+export interface ReadPoint {
+  readonly version: number;
+  /** The time of the key space that was committed at that version. */
+  readonly committedAt: number;
+  /** The time at which the read was made, which is later if nothing was written for a while. */
+  readonly readAt: number;
+}
 
-/** Keeper to keeper: a consumer group has finished all items before these offsets. */
-const Group = v.object({
-  kind: v.literal("group"),
-  name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)),
-  /** When the group last had members, in wall-clock milliseconds. */
-  usedAtMs: time,
-  offsets,
-});
+/** Encodes a read, which is made at `point` if that is given, and at the present version otherwise. */
+export function encodeRead(call: Call, point: ReadPoint | undefined): Uint8Array {
+  const at = point === undefined ? [] : [point.version, point.committedAt, point.readAt];
+  return encodeData([packCall(call), ...at]);
+}
 
-const HistoryMessage = v.variant("kind", [
-  FollowGroups,
-  Group,
-  OpenReplay,
-  List,
-  Fetch,
-  FetchInitialState,
-  Credit,
-  Holdings,
-  Block,
-  Gap,
-  End,
-  InitialState,
+/** @throws `INVALID_VALUE` if the bytes are malformed. */
+export function decodeRead(bytes: Uint8Array): { call: NamedCall; point: ReadPoint | undefined } {
+  const parts = decodeData(bytes);
+  if (!Array.isArray(parts)) throw malformed();
+  const [packed, version, committedAt, readAt]: unknown[] = parts;
+  const hasPoint =
+    typeof version === "number" && typeof committedAt === "number" && typeof readAt === "number";
+  return {
+    call: unpackCall(packed),
+    point: hasPoint ? { version, committedAt, readAt } : undefined,
+  };
+}
+
+/** Encodes the outcome of a request that succeeded: some numbers about it, and the outputs of its calls. */
+export function encodeSuccess(numbers: readonly number[], outputs: readonly unknown[]): Uint8Array {
+  // CBOR as we use it has no `undefined`, so each output travels in a list, which is empty for `undefined`.
+  return encodeData([
+    true,
+    numbers,
+    outputs.map((output) => (output === undefined ? [] : [output])),
+  ]);
+}
+
+/** Encodes the outcome of a request that was refused. */
+export function encodeFailure({ code, message, detail, data }: MosaikError): Uint8Array {
+  return encodeData([false, { code, message: message.toWellFormed(), detail, data }]);
+}
+
+interface PackedError {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly detail?: ErrorDetail;
+  readonly data: Record<string, unknown>;
+}
+
+/** Decodes an outcome that a data node has sent. */
+export function decodeOutcome(
+  bytes: Uint8Array,
+): Result<{ numbers: readonly number[]; outputs: unknown[] }, MosaikError> {
+  const outcome = decodeData<[true, number[], unknown[][]] | [false, PackedError]>(bytes);
+  if (!outcome[0]) {
+    const { code, message, detail, data } = outcome[1];
+    return fail(new MosaikError(code, message, { detail, data }));
+  }
+  const [, numbers, outputs] = outcome;
+  return ok({ numbers, outputs: outputs.map(([output]) => output) });
+}
+
+/** Why an entry was removed. */
+export type Removal = "deleted" | "expired" | "evicted";
+
+/** A change of a collection, as a watch receives it. */
+export type Change =
+  | { readonly kind: "put"; readonly version: number; readonly key: Key; readonly entry: Entry }
+  | { readonly kind: Removal; readonly version: number; readonly key: Key }
+  | { readonly kind: "cleared"; readonly version: number };
+
+type PackedChange =
+  | [kind: "put", version: number, key: Key, value: Uint8Array, expiresAt: number]
+  | [kind: Removal, version: number, key: Key]
+  | [kind: "cleared", version: number];
+
+/** Encodes changes for a `changes` message. */
+export function encodeChanges(changes: readonly Change[]): Uint8Array {
+  return encodeData(
+    changes.map((change): PackedChange => {
+      if (change.kind === "cleared") return [change.kind, change.version];
+      if (change.kind !== "put") return [change.kind, change.version, change.key];
+      return [change.kind, change.version, change.key, change.entry.value, change.entry.expiresAt];
+    }),
+  );
+}
+
+/** Decodes the changes of a `changes` message. */
+export function decodeChanges(bytes: Uint8Array): Change[] {
+  return decodeData<PackedChange[]>(bytes).map((packed): Change => {
+    if (packed[0] === "cleared") return { kind: packed[0], version: packed[1] };
+    if (packed[0] !== "put") return { kind: packed[0], version: packed[1], key: packed[2] };
+    const [kind, version, key, value, expiresAt] = packed;
+    return { kind, version, key, entry: { value, version, expiresAt } };
+  });
+}
+
+function malformed(): MosaikError {
+  return new MosaikError("INVALID_VALUE", "the request is malformed", { detail: "malformed" });
+}
+
+/** Writes that a client sends together. Data nodes apply the frames of a session in order, each at most once. */
+export interface WriteFrame {
+  /** Eight random bytes, which identify the session together with the client's peer id. */
+  readonly session: Uint8Array;
+  readonly sequence: number;
+  /** The client needs no results up to this sequence, and will not send those frames again. */
+  readonly settled: number;
+  /** A version from before the client first sent any frame whose outcome it still does not know. */
+  readonly givenAt: number;
+  /** The epoch that the frame is meant for. It has no effect in another epoch. */
+  readonly epoch: number;
+  /** Each write is atomic by itself; see {@link encodeWrite}. */
+  readonly writes: readonly Uint8Array[];
+}
+
+/**
+ * Why a frame has no results.
+ *
+ * - `refused`: this transmission had no effect. Send it again.
+ * - `uncertain`: this transmission may have had an effect. Send it again to find out.
+ * - `forgotten`: this transmission had no effect, and the data nodes no longer know what became of earlier ones.
+ */
+export type FrameFailure = "refused" | "uncertain" | "forgotten";
+
+/** The status that a data node reports to its clients. */
+export interface DataNodeStatus {
+  /** Why it cannot serve requests, with the remedy. It is absent if the data node is ready. */
+  readonly problem?: string | undefined;
+  /** The peer id of the leader, if there is one. */
+  readonly leader?: string | undefined;
+  /** The id that the key space got when it was first started. Backups keep it. */
+  readonly origin: string;
+  readonly isDurable: boolean;
+  readonly epoch: number;
+  readonly version: number;
+  /** Whether every watch that has started on this link has received all its changes up to `version`. */
+  readonly areWatchesCurrent: boolean;
+  /** The time of the key space, and the wall-clock time that the data nodes agree on. */
+  readonly now: number;
+  readonly wallMs: number;
+}
+
+/** An encoded request or outcome, with the number that its client gave to the request. */
+export type Numbered = readonly [id: number, bytes: Uint8Array];
+
+/** A message of a client to a data node. */
+export type Request =
+  | { readonly kind: "ping" }
+  | { readonly kind: "write"; readonly id: number; readonly frame: WriteFrame }
+  | { readonly kind: "read"; readonly reads: readonly Numbered[] }
+  | {
+      readonly kind: "watch";
+      readonly id: number;
+      readonly collection: CollectionRef;
+      readonly prefix: Key;
+      readonly after?: number | undefined;
+    }
+  | { readonly kind: "unwatch"; readonly id: number }
+  /** Asked by another data node. */
+  | { readonly kind: "what-time"; readonly round: number };
+
+/** A message of a data node to a client. */
+export type Reply =
+  | { readonly kind: "status"; readonly status: DataNodeStatus }
+  /** Outcomes of the writes of a frame, numbered by their place in it. A frame may need several messages. */
+  | { readonly kind: "written"; readonly id: number; readonly outcomes: readonly Numbered[] }
+  | {
+      readonly kind: "not-written";
+      readonly id: number;
+      readonly failure: FrameFailure;
+      readonly version: number;
+    }
+  | { readonly kind: "answers"; readonly answers: readonly Numbered[] }
+  | { readonly kind: "not-read"; readonly ids: readonly number[] }
+  /**
+   * Changes for a watch. The watch now has all changes up to `version`; the changes of any later
+   * version are incomplete.
+   */
+  | {
+      readonly kind: "changes";
+      readonly id: number;
+      readonly version: number;
+      readonly changes: Uint8Array;
+    }
+  /** The watch has missed changes, and continues after `version`. */
+  | { readonly kind: "resync"; readonly id: number; readonly version: number }
+  /** The watch was refused, or its client has lost the right to it. `outcome` is the encoded error. */
+  | { readonly kind: "not-watched"; readonly id: number; readonly outcome: Uint8Array }
+  | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
+
+/** Any message of the protocol. */
+export type KeyspaceMessage = Request | Reply;
+
+// A message has up to a thousand items, and a schema for each would copy them all.
+const numbered = v.custom<Numbered[]>((items) => Array.isArray(items) && items.every(isNumbered));
+const id = counterSchema;
+const version = counterSchema;
+
+const messageSchema: v.GenericSchema<unknown, KeyspaceMessage> = v.variant("kind", [
+  v.object({
+    kind: v.literal("write"),
+    id,
+    frame: v.object({
+      session: v.pipe(v.instance(Uint8Array), v.length(8)),
+      sequence: counterSchema,
+      settled: counterSchema,
+      givenAt: version,
+      epoch: version,
+      writes: v.array(bytesSchema),
+    }),
+  }),
+  v.object({ kind: v.literal("written"), id, outcomes: numbered }),
+  v.object({ kind: v.literal("read"), reads: numbered }),
+  v.object({ kind: v.literal("answers"), answers: numbered }),
+  v.object({ kind: v.literal("changes"), id, version, changes: bytesSchema }),
+  v.object({ kind: v.literal("ping") }),
+  v.object({
+    kind: v.literal("status"),
+    status: v.object({
+      problem: v.optional(v.string()),
+      leader: v.optional(v.string()),
+      origin: v.string(),
+      isDurable: v.boolean(),
+      epoch: version,
+      version,
+      areWatchesCurrent: v.boolean(),
+      now: v.number(),
+      wallMs: v.number(),
+    }),
+  }),
+  v.object({ kind: v.literal("what-time"), round: counterSchema }),
+  v.object({ kind: v.literal("time"), round: counterSchema, wallMs: v.number() }),
+  v.object({
+    kind: v.literal("watch"),
+    id,
+    collection: collectionSchema,
+    prefix: keySchema,
+    after: v.optional(version),
+  }),
+  v.object({ kind: v.literal("unwatch"), id }),
+  v.object({ kind: v.literal("resync"), id, version }),
+  v.object({ kind: v.literal("not-watched"), id, outcome: bytesSchema }),
+  v.object({
+    kind: v.literal("not-written"),
+    id,
+    failure: v.picklist(["refused", "uncertain", "forgotten"]),
+    version,
+  }),
+  v.object({ kind: v.literal("not-read"), ids: v.array(id) }),
 ]);
 
-/** A message between a reader and a history. Items travel as data frames. */
-export type HistoryMessage = v.InferOutput<typeof HistoryMessage>;
-/** The first message of a reader of history. */
-export type OpenReplay = v.InferOutput<typeof OpenReplay>;
+function isNumbered(item: unknown): item is Numbered {
+  return Array.isArray(item) && isCounter(item[0]) && item[1] instanceof Uint8Array;
+}
 
-/** The protocol between a reader and a node that retains a stream. The reader opens the link. */
-export const HistoryProtocol = defineProtocol("history", {
-  version: 1,
-  message: defineMessage<HistoryMessage>("mosaik/history", {
-    bytesMax: 36 * 1024,
-    schema: HistoryMessage,
-  }),
-  dataBytesMax: itemBytesMax,
-  reasons: { "not-found": 200, "not-allowed": 201, "no-capacity": 202 },
-});
+const message = defineMessage("keyspace", { bytesMax: messageBytesMax, schema: messageSchema });
 
-/** A link of the history protocol. */
-export type HistoryLink = Link<HistoryMessage, (typeof HistoryProtocol)["reasons"]>;
+/** The protocol between a client and a data node. The writes, reads and outcomes in a message may be views of it. */
+export const KeyspaceProtocol: Protocol<KeyspaceMessage, Record<never, number>> = defineProtocol(
+  "keyspace",
+  {
+    version: 1,
+    message: { ...message, decode: (bytes) => message.decode(lent(bytes)) },
+  },
+);
 
-/** Reader to server, the first message: the view that it reads. */
-const OpenView = v.object({ kind: v.literal("open"), view: bytes(32, 32), entry });
+/** A link between a client and a data node. */
+export type KeyspaceLink = Link<KeyspaceMessage, Record<never, number>>;
 
 /**
- * Server to reader: with the entries sent so far, the reader's state is exactly the view at this version.
- * `more`: another message with more producers follows.
+ * Splits items into consecutive parts that each fit into a message. There is always at least one
+ * part.
  */
-const Version = v.object({
-  kind: v.literal("version"),
-  offsets,
-  more: v.boolean(),
-  /**
-   * True if the offsets say where earlier runs were left. If any of them has changed, all are sent
-   * before the version.
-   */
-  isLeft: v.optional(v.literal(true)),
-  /** Number of items that are known to be missing in the view. */
-  missed: count(0),
-});
+export function inParts<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Item[][] {
+  let part: Item[] = [];
+  const parts = [part];
+  let bytes = 0;
+  for (const item of items) {
+    if (bytes >= messageBytesTarget) {
+      part = [];
+      parts.push(part);
+      bytes = 0;
+    }
+    part.push(item);
+    bytes += bytesOf(item);
+  }
+  return parts;
+}
 
-const ViewMessage = v.variant("kind", [OpenView, Credit, Version]);
-
-/** A message between a reader and a server of a view. Entries travel as data frames. */
-export type ViewMessage = v.InferOutput<typeof ViewMessage>;
-/** The first message of a reader of a view. */
-export type OpenView = v.InferOutput<typeof OpenView>;
-
-/** The protocol between a reader and a server of a view: first all entries, then changed ones. */
-export const ViewProtocol = defineProtocol("views", {
-  version: 1,
-  message: defineMessage<ViewMessage>("mosaik/views", {
-    bytesMax: 36 * 1024,
-    schema: ViewMessage,
-  }),
-  dataBytesMax: itemBytesMax,
-  reasons: { "not-found": 200, "not-allowed": 201, "too-large": 202 },
-});
-
-/** A link of the view protocol. */
-export type ViewLink = Link<ViewMessage, (typeof ViewProtocol)["reasons"]>;
+/** The size of a numbered item in a message. */
+export function numberedBytes([, bytes]: Numbered): number {
+  return bytes.byteLength + 16;
+}

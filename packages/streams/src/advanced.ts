@@ -1,6 +1,6 @@
 /**
  * Building blocks for services that store or forward the items of a stream, such as the history in
- * `@mosaik/store`. They cover encoded items, flow control, rights, and reading from a custom inbox.
+ * `@mosaik/store/history`. They cover encoded items, flow control, rights, and reading from a custom inbox.
  * Applications do not need this entry point.
  *
  * @module

@@ -111,7 +111,7 @@ export interface ComposeNodeOptions<M = object> {
   readonly secretKey?: Uint8Array;
   /**
    * A stored identity to use instead of `secretKey`, such as the result of `openIdentity()` from
-   * `@mosaik/storage/node`. The node closes the identity when it closes. If `composeNode` fails,
+   * `@mosaik/primitives/storage/node`. The node closes the identity when it closes. If `composeNode` fails,
    * close it yourself. Default: none.
    */
   readonly identity?: StoredIdentity;

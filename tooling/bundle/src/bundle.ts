@@ -1,7 +1,7 @@
 import { isBuiltin } from "node:module";
 import { gzipSync } from "node:zlib";
 import { build, type InlineConfig, type Plugin } from "vite";
-import { unreachable } from "../../../unreachable.shared.ts";
+import { unreachable } from "../../config/unreachable.ts";
 
 /** The result of bundling an entry for browsers from its sources. */
 export interface Bundle {

@@ -2,8 +2,8 @@ import { randomUUID } from "node:crypto";
 import { createNode, type Node } from "mosaik";
 
 /**
- * The names that the examples of a package or a page may use without declaring them, each with a function that
- * creates its value. `context/jobs.ts` serves the docstrings of `@mosaik/jobs`, and `context/cron.page.ts` serves the
+ * The names that the examples of a package, one of its folders, or a page may use without declaring them, each with a function that
+ * creates its value. `context/jobs.ts` serves the docstrings of `@mosaik/store/jobs`, and `context/cron.page.ts` serves the
  * page `cron.md`. Every example gets a new node and new values.
  */
 export type Context = Record<string, (node: Node) => unknown>;

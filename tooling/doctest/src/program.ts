@@ -1,6 +1,6 @@
 // Turns an example into a module that can be type-checked and run. An example shows only what a user would write, so
 // the names that it uses without declaring them are supplied here.
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import ts from "typescript";
 import type { Example } from "./examples.ts";
@@ -14,10 +14,12 @@ export async function programOf(example: Example): Promise<string> {
   const source = ts.createSourceFile("example.ts", example.code, ts.ScriptTarget.Latest, true);
   const missing = undeclaredNames(source);
   const take = (names: readonly string[]): string[] => names.filter((name) => missing.delete(name));
-  const [, packageName] = /^packages\/([^/]+)\//.exec(example.file) ?? [];
-  const contextFile = packageName
-    ? `${packageName}.ts`
-    : `${basename(example.file, ".md")}.page.ts`;
+  const [, packageName, folder] =
+    /^packages\/([^/]+)\/(?:src\/([^/]+)\/)?/.exec(example.file) ?? [];
+  const contextFile = [
+    `${folder}.ts`,
+    packageName ? `${packageName}.ts` : `${basename(example.file, ".md")}.page.ts`,
+  ].find((file) => existsSync(join(import.meta.dirname, "context", file)));
 
   const imports: string[] = [];
   const setup: string[] = [];
@@ -34,8 +36,7 @@ export async function programOf(example: Example): Promise<string> {
     setup.push(`const ${name} = await ${entry}(node);`);
   }
   if (missing.delete("z")) imports.push('import { z } from "zod";');
-  const hasRootEntry = packageName !== undefined && !["mosaik", "adapters"].includes(packageName);
-  for (const from of hasRootEntry ? ["mosaik", `@mosaik/${packageName}`] : ["mosaik"]) {
+  for (const from of ["mosaik", ...entryPointsOf(packageName, folder)]) {
     const names = take(Object.keys(await import(from)));
     if (names.length > 0) imports.push(`import { ${names.join(", ")} } from "${from}";`);
   }
@@ -48,9 +49,19 @@ export async function programOf(example: Example): Promise<string> {
   return `${head.join(" ")} {${body.replaceAll(/^export /gm, "")}\n}\n`;
 }
 
-async function contextNames(file: string): Promise<string[]> {
+/** The entry points that may export what a folder of a package declares: its own, and the package's main one. */
+function entryPointsOf(packageName: string | undefined, folder: string | undefined): string[] {
+  if (packageName === undefined) return [];
+  const manifest = join(import.meta.dirname, "../../../packages", packageName, "package.json");
+  const { name, exports }: { name: string; exports: object } = JSON.parse(
+    readFileSync(manifest, "utf8"),
+  );
+  return [`./${folder}`, "."].filter((path) => path in exports).map((path) => name + path.slice(1));
+}
+
+async function contextNames(file: string | undefined): Promise<string[]> {
+  if (file === undefined) return [];
   const path = join(import.meta.dirname, "context", file);
-  if (!existsSync(path)) return [];
   const { context }: { context: object } = await import(path);
   return Object.keys(context);
 }

@@ -12,7 +12,7 @@ let cwd = "";
 beforeAll(async () => {
   cwd = await mkdtemp(join(tmpdir(), "mosaik-manifests-"));
   for (const name of ["compose.yaml", "kubernetes"]) {
-    await cp(join(root, "templates/backend", name), join(cwd, name), { recursive: true });
+    await cp(join(root, "tooling/templates/backend", name), join(cwd, name), { recursive: true });
   }
   await writeFile(join(cwd, ".env"), "MOSAIK_SECRET=secret\n");
 });

@@ -1,7 +1,7 @@
 import { globSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { bundledListName, type Component } from "../../../bundled.shared.ts";
+import { bundledListName, type Component } from "../../config/bundled.ts";
 import { pnpm } from "./run.ts";
 import { type Published, publishedPackages } from "./workspace.ts";
 

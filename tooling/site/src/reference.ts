@@ -1,7 +1,7 @@
 import { globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { errorPages } from "../../../packages/cli/src/error-pages.ts";
-import { metricsByArea } from "../../../packages/operations/src/prometheus.ts";
+import { metricsByArea } from "../../../packages/mosaik/src/operations/prometheus.ts";
 import { entryPoints, pageOfEntryPoint, tasks } from "./api-tasks.ts";
 import { moveLinks, pageOf, projectDocuments } from "./links.ts";
 import { writeApi } from "./typedoc.ts";

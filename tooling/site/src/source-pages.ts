@@ -6,7 +6,7 @@ export class SourceLinks {
   readonly #root: string;
   readonly #base: string;
   readonly #linked = new Set<string>();
-  /** The URL of the repository, or `undefined` until `scripts/set-repository.ts` has been run. */
+  /** The URL of the repository, or `undefined` until `tooling/scripts/set-repository.ts` has been run. */
   readonly repository: string | undefined;
 
   constructor(root: string, base: string) {

@@ -72,7 +72,7 @@ function exportsOfPackages(program: ts.Program): Set<string> {
   const checker = program.getTypeChecker();
   const modules = program
     .getSourceFiles()
-    .filter(({ fileName }) => /\/packages\/\w+\/src\/index\.ts$/.test(fileName))
+    .filter(({ fileName }) => /\/packages\/\w+\/src\/(\w+\/)?(index|internal)\.ts$/.test(fileName))
     .flatMap((file) => checker.getSymbolAtLocation(file) ?? []);
   return new Set(
     modules.flatMap((each) => checker.getExportsOfModule(each)).map(({ name }) => name),

@@ -22,8 +22,8 @@ import {
   streamId,
 } from "../../../packages/primitives/src/index.ts";
 import { ed25519 } from "../../../packages/primitives/src/system/node.ts";
-import { encodeEntry } from "../../../packages/store/src/views/view-state.ts";
-import { HistoryProtocol, ViewProtocol } from "../../../packages/store/src/wire.ts";
+import { HistoryProtocol, ViewProtocol } from "../../../packages/store/src/history/wire.ts";
+import { encodeEntry } from "../../../packages/store/src/view/view-state.ts";
 import { StreamProtocol } from "../../../packages/streams/src/wire.ts";
 import { ControlProtocol } from "../../../packages/transport/src/connections/control-protocol.ts";
 import {

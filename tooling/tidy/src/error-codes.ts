@@ -42,13 +42,14 @@ export function errorCodes({ files, modules }: Repository): Violation[] {
   }
 
   // The responses of the gateway have a few codes that no `MosaikError` has.
-  const problems = files.get("packages/gateway/src/problem.ts") ?? "";
+  const problems = files.get("packages/adapters/src/gateway/problem.ts") ?? "";
   const httpCodes = /type HttpCode =[^;]*/.exec(problems)?.[0] ?? "";
   for (const [file, text] of files) {
     if (file.startsWith("tooling/tidy/") || file.startsWith("findings/")) continue;
     for (const { 1: code = "", index } of text.matchAll(mention)) {
       if (known.has(code) || systemCode.test(code)) continue;
-      if (file.startsWith("packages/gateway/") && httpCodes.includes(`"${code}"`)) continue;
+      if (file.startsWith("packages/adapters/src/gateway/") && httpCodes.includes(`"${code}"`))
+        continue;
       report(file, index, `there is no error code ${code}`, `use a code of ${listFile}`);
     }
   }

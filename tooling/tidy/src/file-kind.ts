@@ -1,4 +1,4 @@
-import { adapters, pure } from "./places.ts";
+import { adapters, isOperation, pure } from "./places.ts";
 
 /** The kind of a file, which decides what it may import and do. */
 export type FileKind =
@@ -17,8 +17,9 @@ export function kindOf(path: string): FileKind {
   if (/\.(test|bench)\.tsx?$/.test(path)) return "test";
   const [, inner] = /^packages\/[^/]+\/(.*)$/.exec(path) ?? [];
   if (inner === undefined) return "outside";
-  if (inner.startsWith("test/")) return "test";
+  if (/(^|\/)(test|simulation)\//.test(inner)) return "test";
   if (!inner.startsWith("src/")) return "outside";
+  if (isOperation(path)) return "pure";
   const place = placeOf(path, [...Object.keys(pure), ...adapters]);
   if (place === undefined) return "source";
   return Object.hasOwn(pure, place) ? "pure" : "adapter";

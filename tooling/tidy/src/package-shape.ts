@@ -23,7 +23,7 @@ export const packageShape: Rule = ({ files, packages }) => {
         file: `${folder}/src/version.ts`,
         line: 1,
         problem,
-        fix: "node scripts/write-versions.ts",
+        fix: "node tooling/scripts/write-versions.ts",
       });
     }
     const { repository: root }: Partial<Manifest> = JSON.parse(files.get("package.json") ?? "{}");

@@ -32,7 +32,10 @@ describe("place-imports", () => {
       expect(broken(`${raft}/b.ts`, text)).toEqual([]);
     }
     expect(
-      broken("packages/store/src/frames.ts", 'import { frame } from "@mosaik/transport/advanced";'),
+      broken(
+        "packages/store/src/history/frames.ts",
+        'import { frame } from "@mosaik/transport/advanced";',
+      ),
     ).toEqual([]);
   });
 
@@ -49,7 +52,7 @@ describe("place-imports", () => {
       expect(`${text} ${broken(`${raft}/b.ts`, `\n${text}`)}`).toBe(`${text} ${raft}/b.ts:2`);
       expect(broken(`${raft}/b.test.ts`, text)).toEqual([]);
     }
-    const path = "packages/store/src/frames.ts";
+    const path = "packages/store/src/history/frames.ts";
     expect(broken(path, 'import { createNode } from "@mosaik/transport/advanced";')).toHaveLength(
       1,
     );

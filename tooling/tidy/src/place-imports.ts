@@ -1,6 +1,6 @@
 import { packageOf } from "./arrows.ts";
 import { placeOf } from "./file-kind.ts";
-import { adapters, choosers, libp2p, pure } from "./places.ts";
+import { adapters, choosers, isOperation, libp2p, operationImports, pure } from "./places.ts";
 import { impurities } from "./purity.ts";
 import type { ImportLine, Repository, SourceModule } from "./repository.ts";
 import type { Rule, Violation } from "./violation.ts";
@@ -57,7 +57,7 @@ function whyNot(
 
 function isAdapter(repository: Repository, module: SourceModule, specifier: string): boolean {
   if (specifier.startsWith("node:")) return true;
-  if (/^@mosaik\/[a-z]+\/(system|libp2p|memory|node|browser|webrtc)$/.test(specifier)) return true;
+  if (/^@mosaik\/[a-z/]+\/(system|libp2p|memory|node|browser|webrtc)$/.test(specifier)) return true;
   // An entry of a package that only exports what adapters have is how users choose one.
   const chooses = !module.path.endsWith("/src/index.ts") && exportsOnly(module);
   return !chooses && targetOf(repository, module, specifier)?.kind === "adapter";
@@ -75,7 +75,9 @@ function whyNotInPure(
   const { specifier } = line;
   const fix = "turn the need into an input or an effect, or import types only";
   const problem = `pure code imports '${specifier}'`;
-  const allowed = pure[placeOf(module.path, Object.keys(pure)) ?? ""] ?? [];
+  const allowed = isOperation(module.path)
+    ? operationImports
+    : (pure[placeOf(module.path, Object.keys(pure)) ?? ""] ?? []);
   if (specifier.startsWith(".")) {
     const target = targetOf(repository, module, specifier);
     if (target !== undefined && allowed.includes(target.path)) return undefined;

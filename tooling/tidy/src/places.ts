@@ -34,32 +34,29 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/groups/src/raft/": ["@mosaik/primitives"],
   "packages/groups/src/storage/records.ts": ["@mosaik/primitives"],
   "packages/groups/src/storage/recovery.ts": ["@mosaik/primitives"],
-  "packages/keyspace/src/rights.ts": ["@mosaik/primitives"],
-  "packages/keyspace/src/kinds/": ["@mosaik/primitives", "valibot"],
-  "packages/keyspace/src/state/": [
-    "@mosaik/primitives",
-    "@mosaik/primitives/sorted-tree",
-    "valibot",
-  ],
+  "packages/store/src/engine/": ["@mosaik/primitives", "@mosaik/primitives/sorted-tree", "valibot"],
   // It uses `Sessions`, which is pure code of the groups.
-  "packages/keyspace/src/state/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
-  "packages/operations/src/connectivity.ts": ["@mosaik/primitives"],
-  "packages/operations/src/health/": [],
+  "packages/store/src/engine/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
+  "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
+  "packages/mosaik/src/operations/health/": [],
   // These two use the names by which the key space appears in the catalog and among the groups.
-  "packages/operations/src/health/data-health.ts": ["@mosaik/keyspace", "@mosaik/primitives"],
-  "packages/operations/src/health/group-health.ts": ["@mosaik/keyspace"],
-  "packages/store/src/frames.ts": ["@mosaik/streams/advanced", "@mosaik/transport/advanced"],
-  "packages/store/src/history/retained-blocks.ts": ["@mosaik/primitives"],
-  "packages/store/src/position.ts": [],
-  "packages/store/src/replay/holdings.ts": [],
-  "packages/store/src/replay/producer-cursor.ts": ["@mosaik/primitives"],
-  "packages/store/src/replay/replay-inbox.ts": [
+  "packages/mosaik/src/operations/health/data-health.ts": ["@mosaik/store", "@mosaik/primitives"],
+  "packages/mosaik/src/operations/health/group-health.ts": ["@mosaik/store"],
+  "packages/store/src/history/frames.ts": [
     "@mosaik/streams/advanced",
     "@mosaik/transport/advanced",
   ],
-  "packages/store/src/replay/start-position.ts": [],
-  "packages/store/src/views/fold.ts": ["@mosaik/primitives"],
-  "packages/store/src/views/view-state.ts": [
+  "packages/store/src/history/retention/retained-blocks.ts": ["@mosaik/primitives"],
+  "packages/store/src/history/position.ts": [],
+  "packages/store/src/history/replay/holdings.ts": [],
+  "packages/store/src/history/replay/producer-cursor.ts": ["@mosaik/primitives"],
+  "packages/store/src/history/replay/replay-inbox.ts": [
+    "@mosaik/streams/advanced",
+    "@mosaik/transport/advanced",
+  ],
+  "packages/store/src/history/replay/start-position.ts": [],
+  "packages/store/src/view/fold.ts": ["@mosaik/primitives"],
+  "packages/store/src/view/view-state.ts": [
     "@mosaik/primitives",
     "@mosaik/primitives/msgpack",
     "@mosaik/primitives/sorted-tree",
@@ -82,6 +79,17 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/producer/outgoing-queue.ts": [],
 };
 
+/**
+ * True for the operations that data nodes run. They are pure without being listed, because their names tell: the file
+ * is called `operations.ts` or `*-operations.ts`, or lies in a folder `operations/`.
+ */
+export function isOperation(path: string): boolean {
+  return /^packages\/store\/src\/.*\boperations(\.ts$|\/)/.test(path);
+}
+
+/** The packages that operations may import at run time. */
+export const operationImports: readonly string[] = ["@mosaik/primitives", "valibot"];
+
 /** Adapters: code that touches Node, the browser, real time or randomness. Only adapters may. */
 export const adapters: readonly string[] = [
   // These libraries pass and expect dates of the real clock.
@@ -93,19 +101,19 @@ export const adapters: readonly string[] = [
   "packages/groups/src/storage/browser/",
   "packages/groups/src/storage/memory/",
   "packages/groups/src/storage/node/",
-  "packages/keyspace/src/disk/memory/",
-  "packages/keyspace/src/disk/node/",
+  "packages/store/src/disk/memory/",
+  "packages/store/src/disk/node/",
   "packages/mosaik/src/node/",
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
-  "packages/operations/src/serve/",
+  "packages/mosaik/src/operations/serve/",
   "packages/primitives/src/system/",
-  "packages/store/src/history/block-files.ts",
-  "packages/store/src/history/indexed-db-blocks.ts",
-  "packages/store/src/views/checkpoint-files.ts",
-  "packages/store/src/views/indexed-db-checkpoints.ts",
-  "packages/storage/src/browser/",
-  "packages/storage/src/memory/",
-  "packages/storage/src/node/",
+  "packages/store/src/history/retention/block-files.ts",
+  "packages/store/src/history/retention/indexed-db-blocks.ts",
+  "packages/store/src/view/checkpoint-files.ts",
+  "packages/store/src/view/indexed-db-checkpoints.ts",
+  "packages/primitives/src/storage/browser/",
+  "packages/primitives/src/storage/memory/",
+  "packages/primitives/src/storage/node/",
   "packages/testing/src/node/",
   "packages/testing/src/scenario-suite.ts", // reads scenarios from files
   "packages/testing/src/macrotask.ts", // virtual time moves between real turns of the event loop
@@ -119,9 +127,6 @@ export const choosers: readonly string[] = [
   "packages/groups/src/service.ts",
   "packages/groups/src/snapshot.ts",
   "packages/mosaik/",
-  "packages/operations/src/index.ts",
-  "packages/operations/src/network-watch.ts",
-  "packages/operations/src/report.ts",
   "packages/testing/src/world.ts",
   "packages/transport/src/node.ts",
 ];

@@ -1,5 +1,4 @@
 import { DisappearedSection } from "@mosaik/discovery";
-import { type ConnectivityCause, explainDisconnect, type NodeReport } from "@mosaik/operations";
 import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
@@ -8,6 +7,7 @@ import {
   ReachabilitySection,
   RefusalsSection,
 } from "@mosaik/transport/advanced";
+import { type ConnectivityCause, explainDisconnect, type NodeReport } from "mosaik/operations";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The first pages of catalogs, by the id of their node. No snapshot has them, since each names all nodes. */

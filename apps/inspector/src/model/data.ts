@@ -4,7 +4,7 @@ import {
   CollectionsSection,
   type DataNodeReport,
   DataNodeSection,
-} from "@mosaik/keyspace";
+} from "@mosaik/store";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A data node that can be inspected. */

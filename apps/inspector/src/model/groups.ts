@@ -1,5 +1,5 @@
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
-import { compareStates } from "@mosaik/operations";
+import { compareStates } from "mosaik/internal";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A member or observer of a group, as reported by itself and by others. */

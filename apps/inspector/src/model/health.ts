@@ -1,8 +1,7 @@
 import { DisappearedSection, discoveryMetrics } from "@mosaik/discovery";
 import { GroupsSection } from "@mosaik/groups";
-import { ClientSection, DataNodeSection } from "@mosaik/keyspace";
-import { accessAfter, type NetworkState, type ObservedNode } from "@mosaik/operations";
-import { RetainedStreamsSection } from "@mosaik/store";
+import { ClientSection, DataNodeSection } from "@mosaik/store";
+import { RetainedStreamsSection } from "@mosaik/store/history";
 import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
@@ -10,6 +9,7 @@ import {
   MetricsSection,
   NodeSection,
 } from "@mosaik/transport/advanced";
+import { accessAfter, type NetworkState, type ObservedNode } from "mosaik/internal";
 import type { NodeEvent } from "./fact.ts";
 import { tagsOf } from "./identity.ts";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "./snapshot.ts";

@@ -1,6 +1,6 @@
 import { DisappearedSection } from "@mosaik/discovery";
-import { type DisappearedNode, isObserver } from "@mosaik/operations";
 import { NodeSection } from "@mosaik/transport/advanced";
+import { type DisappearedNode, isObserver } from "mosaik/internal";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 

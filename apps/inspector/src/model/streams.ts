@@ -1,5 +1,5 @@
-import { queueCapacity } from "@mosaik/operations";
 import { type ConsumedStream, type ProducedStream, StreamsSection } from "@mosaik/streams";
+import { queueCapacity } from "mosaik/internal";
 import { earlierOf, type Peer, perSecond, type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A subscription as reported by the producer, with its rates. */

@@ -1,4 +1,5 @@
-import { assessNetwork, type NetworkHealth, type Problem } from "@mosaik/operations";
+import { assessNetwork } from "mosaik/internal";
+import type { NetworkHealth, Problem } from "mosaik/operations";
 import { type Edge, edgesOf } from "./edges.ts";
 import type { NodeEvent } from "./fact.ts";
 import { functionsOf, type RemoteFunction } from "./functions.ts";

@@ -5,7 +5,7 @@ import {
   EntriesSection,
   type EntryEdit,
   type EntryReport,
-} from "@mosaik/keyspace";
+} from "@mosaik/store";
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";

@@ -4,7 +4,7 @@ import {
   LocksSection,
   type ScheduleReport,
   SchedulesSection,
-} from "@mosaik/keyspace";
+} from "@mosaik/store";
 import { type DataNode, type SharedData, sharedDataOf } from "../model/data.ts";
 import { nameIn } from "../model/identity.ts";
 import { CatchUpBar } from "../parts/catch-up.tsx";

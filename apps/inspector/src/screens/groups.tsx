@@ -1,4 +1,4 @@
-import { formatMargin } from "@mosaik/operations";
+import { formatMargin } from "mosaik/internal";
 import type { Group } from "../model/groups.ts";
 import { shortOf } from "../model/identity.ts";
 import { type Column, DataTable } from "../parts/data-table.tsx";

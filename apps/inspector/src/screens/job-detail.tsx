@@ -1,4 +1,4 @@
-import { ChangeQueueAction, type JobReport, JobsSection } from "@mosaik/keyspace";
+import { ChangeQueueAction, type JobReport, JobsSection } from "@mosaik/store";
 import { useEffect, useRef } from "preact/hooks";
 import { ActionButton } from "../parts/action-button.tsx";
 import { formatDateTime } from "../parts/format.ts";

@@ -1,4 +1,4 @@
-import { SignalJobAction, StepsSection, type TimelineRow } from "@mosaik/keyspace";
+import { SignalJobAction, StepsSection, type TimelineRow } from "@mosaik/store";
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";

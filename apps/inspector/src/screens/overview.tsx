@@ -1,5 +1,6 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery";
-import { formatMargin, type Problem } from "@mosaik/operations";
+import { formatMargin } from "mosaik/internal";
+import type { Problem } from "mosaik/operations";
 import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn, peersOf } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";

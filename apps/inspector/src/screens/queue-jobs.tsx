@@ -3,7 +3,7 @@ import {
   type CollectionReport,
   type JobReport,
   JobsSection,
-} from "@mosaik/keyspace";
+} from "@mosaik/store";
 import { useSignal } from "@preact/signals";
 import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";

@@ -1,4 +1,4 @@
-import type { CollectionReport } from "@mosaik/keyspace";
+import type { CollectionReport } from "@mosaik/store";
 import { sharedDataOf } from "../model/data.ts";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatCount, formatSpan } from "../parts/format.ts";

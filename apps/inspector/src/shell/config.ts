@@ -1,9 +1,9 @@
 import { DisappearedSection } from "@mosaik/discovery";
 import { FunctionsSection } from "@mosaik/functions";
 import { GroupsSection } from "@mosaik/groups";
-import { ClientSection, CollectionsSection, DataNodeSection } from "@mosaik/keyspace";
 import type { Schema } from "@mosaik/primitives";
-import { RetainedStreamsSection } from "@mosaik/store";
+import { ClientSection, CollectionsSection, DataNodeSection } from "@mosaik/store";
+import { RetainedStreamsSection } from "@mosaik/store/history";
 import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,

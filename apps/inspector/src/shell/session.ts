@@ -1,6 +1,6 @@
-import { isObserver } from "@mosaik/operations";
 import { backoffMs, type PeerId } from "@mosaik/primitives";
 import { systemRandom } from "@mosaik/primitives/system";
+import { isObserver } from "mosaik/internal";
 import type { Entry, Reach } from "../model/fact.ts";
 import { inspectorLimits } from "./config.ts";
 import type { FactQueue } from "./fact-queue.ts";

@@ -1,6 +1,6 @@
 import type { CDPSession, Page } from "playwright";
 import { beforeEach, describe, expect, it } from "vitest";
-import { freeze } from "../../../../scripts/browser/freeze.ts";
+import { freeze } from "../../../../tooling/scripts/browser/freeze.ts";
 import { useNetwork } from "./rig.ts";
 
 const network = useNetwork();

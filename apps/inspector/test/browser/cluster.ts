@@ -5,9 +5,9 @@
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { CollectionDefinition } from "@mosaik/keyspace";
 import { decodeUtf8, encodeUtf8, isMosaikError } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
+import type { CollectionDefinition } from "@mosaik/store";
 import {
   createGroupKey,
   createNode,

@@ -7,7 +7,7 @@ import { createInterface, type Interface } from "node:readline";
 import { encodeHex } from "@mosaik/primitives";
 import { chromium, type Locator, type Page } from "playwright";
 import { beforeAll, onTestFailed } from "vitest";
-import { chromiumFlags, findChromium } from "../../../../scripts/browser/chromium.ts";
+import { chromiumFlags, findChromium } from "../../../../tooling/scripts/browser/chromium.ts";
 import { builtPage } from "../../server/build.ts";
 
 /** The working directory of the commands, and their folder for settings. */

@@ -1,6 +1,6 @@
 import type { Page } from "playwright";
 import { describe, expect, it } from "vitest";
-import { findSerious } from "../../../../scripts/browser/accessibility.ts";
+import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
 import { isPictured, picture, useNetwork } from "./rig.ts";
 
 /** A screen: the letter that leads there, or the link on the screen before, and what it must show. */

@@ -5,7 +5,7 @@ import { encodeHex } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { Page } from "playwright";
 import { beforeAll, describe, expect, it } from "vitest";
-import { findSerious } from "../../../../scripts/browser/accessibility.ts";
+import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
 import { home, picture, type Server, startProgram, startServer, useRig } from "./rig.ts";
 
 const rig = useRig();

@@ -1,15 +1,17 @@
-import { type CacheLimitOptions, defineMap, type SharedMap } from "@mosaik/collections";
+import { isMosaikError } from "@mosaik/primitives";
 import {
+  type CacheLimitOptions,
   type CollectionDefinition,
   type CollectionRef,
   call,
+  defineMap,
   encodeKey,
   getTtl,
   incrementEntry,
   type KeyspaceClient,
+  type SharedMap,
   type WaitOptions,
-} from "@mosaik/keyspace";
-import { isMosaikError } from "@mosaik/primitives";
+} from "@mosaik/store";
 import * as v from "valibot";
 
 /** The hits of one client in its current window, and the milliseconds until that window ends. */

@@ -1,6 +1,5 @@
-import type { CacheLimitOptions } from "@mosaik/collections";
-import type { WaitOptions } from "@mosaik/keyspace";
 import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import type { CacheLimitOptions, WaitOptions } from "@mosaik/store";
 import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";

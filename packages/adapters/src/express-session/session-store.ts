@@ -1,5 +1,3 @@
-import { type CacheLimitOptions, defineMap, type SharedMap } from "@mosaik/collections";
-import { ttlMsMax } from "@mosaik/keyspace";
 import {
   cborCodec,
   checkInteger,
@@ -7,6 +5,7 @@ import {
   type Logger,
   type OptionNames,
 } from "@mosaik/primitives";
+import { type CacheLimitOptions, defineMap, type SharedMap, ttlMsMax } from "@mosaik/store";
 import expressSession, { type SessionData } from "express-session";
 import * as v from "valibot";
 import {

@@ -1,5 +1,3 @@
-import { type CacheLimitOptions, defineMap, type SharedMap } from "@mosaik/collections";
-import { pageEntriesMax, type WaitOptions } from "@mosaik/keyspace";
 import {
   type Clock,
   cborCodec,
@@ -8,6 +6,13 @@ import {
   type Logger,
   type OptionNames,
 } from "@mosaik/primitives";
+import {
+  type CacheLimitOptions,
+  defineMap,
+  pageEntriesMax,
+  type SharedMap,
+  type WaitOptions,
+} from "@mosaik/store";
 import type { KeyvEntry } from "keyv";
 import * as v from "valibot";
 import { defaultNames, failureLogIntervalMs } from "../config.ts";

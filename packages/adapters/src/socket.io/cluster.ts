@@ -13,7 +13,7 @@ import {
   TokenBucket,
   waitAtMost,
 } from "@mosaik/primitives";
-import { defineTopic, type Loss, type Topics } from "@mosaik/topics";
+import { defineTopic, type Loss, type Topics } from "@mosaik/streams/topics";
 import { ClientHolds } from "./client-hold.ts";
 import { ClientWrites } from "./client-writes.ts";
 import { answerPartBytes, askAgainBackoff, introductionMsMax, joinHoldMsMax } from "./config.ts";

@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { checkInteger, checkOptions, type OptionNames, type PeerId } from "@mosaik/primitives";
-import type { Topics } from "@mosaik/topics";
+import type { Topics } from "@mosaik/streams/topics";
 import type { Namespace } from "socket.io";
 import type { Adapter } from "socket.io-adapter";
 import { MosaikAdapter } from "./adapter.ts";

@@ -1,5 +1,5 @@
-import { ttlMsMax } from "@mosaik/keyspace";
 import { checkType, digest } from "@mosaik/primitives";
+import { ttlMsMax } from "@mosaik/store";
 import { plainKeyLengthMax } from "../config.ts";
 
 // The libraries accept keys and TTLs that a map does not. These functions make them fit.

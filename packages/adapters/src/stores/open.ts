@@ -1,6 +1,5 @@
-import type { CacheLimitOptions } from "@mosaik/collections";
-import type { CollectionDefinition, KeyspaceServices } from "@mosaik/keyspace";
 import { checkType } from "@mosaik/primitives";
+import type { CacheLimitOptions, CollectionDefinition, KeyspaceServices } from "@mosaik/store";
 
 /** What a store needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
 export type StoreNode = Pick<KeyspaceServices, "data" | "open" | "transaction">;

@@ -1,5 +1,5 @@
-import type { WaitOptions } from "@mosaik/keyspace";
 import { abortable, type Clock, checkInteger, Deadline, MosaikError } from "@mosaik/primitives";
+import type { WaitOptions } from "@mosaik/store";
 
 /** Runs one call of a store. The work passes `wait` to each of its reads and writes. */
 export type TimeLimit = <Result>(work: (wait: WaitOptions) => Promise<Result>) => Promise<Result>;

@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline";
-import { DropCollectionAction, EditEntriesAction, type EntryEdit } from "@mosaik/keyspace";
+import { DropCollectionAction, EditEntriesAction, type EntryEdit } from "@mosaik/store";
 import type { ActFlags } from "../config/options.ts";
 import { readInput } from "../config/secrets.ts";
 import { openToWrite } from "../data/data-nodes.ts";

@@ -1,4 +1,4 @@
-import type { EntryEdit, EntryReport } from "@mosaik/keyspace";
+import type { EntryEdit, EntryReport } from "@mosaik/store";
 import { CliError } from "../errors.ts";
 import type { Facts } from "../output/printer.ts";
 

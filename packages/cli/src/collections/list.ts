@@ -1,5 +1,5 @@
-import { type CollectionReport, CollectionsSection } from "@mosaik/keyspace";
 import { formatBytes } from "@mosaik/primitives";
+import { type CollectionReport, CollectionsSection } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ListFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";

@@ -1,5 +1,5 @@
-import { EntriesSection, type EntryReport } from "@mosaik/keyspace";
 import { onAbort } from "@mosaik/primitives";
+import { EntriesSection, type EntryReport } from "@mosaik/store";
 import type { InspectFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";

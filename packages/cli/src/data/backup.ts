@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
-import { keyspaceMachineName } from "@mosaik/keyspace";
 import { formatBytes } from "@mosaik/primitives";
+import { keyspaceMachineName } from "@mosaik/store";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

@@ -3,7 +3,7 @@ import {
   LocksSection,
   type ScheduleReport,
   SchedulesSection,
-} from "@mosaik/keyspace";
+} from "@mosaik/store";
 import type { ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { withNode } from "../network/join.ts";

@@ -1,5 +1,5 @@
-import { type DataNodeReport, DataNodeSection, dataNodeOffer } from "@mosaik/keyspace";
 import type { PeerId } from "@mosaik/primitives";
+import { type DataNodeReport, DataNodeSection, dataNodeOffer } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";

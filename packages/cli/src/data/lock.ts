@@ -1,6 +1,6 @@
 import { discovery } from "@mosaik/discovery";
-import { keyspaceClient } from "@mosaik/keyspace";
 import { isMosaikError, onAbort } from "@mosaik/primitives";
+import { keyspaceClient } from "@mosaik/store";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import type { JoinFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";

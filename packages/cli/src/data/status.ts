@@ -1,6 +1,6 @@
-import type { DataNodeReport } from "@mosaik/keyspace";
-import { formatMargin } from "@mosaik/operations";
 import { formatBytes, type PeerId } from "@mosaik/primitives";
+import type { DataNodeReport } from "@mosaik/store";
+import { formatMargin } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

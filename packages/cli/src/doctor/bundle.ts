@@ -2,7 +2,6 @@ import { writeFileSync } from "node:fs";
 import { arch, platform, release } from "node:os";
 import { resolve } from "node:path";
 import { gzipSync } from "node:zlib";
-import { readReport } from "@mosaik/operations";
 import { formatBytes, isMosaikError } from "@mosaik/primitives";
 import {
   type DiagnosticEvent,
@@ -11,6 +10,7 @@ import {
   MetricsSection,
   type MissedEvents,
 } from "@mosaik/transport/advanced";
+import { readReport } from "mosaik/operations";
 import type { InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";

@@ -1,5 +1,5 @@
 import type { CatchUpProgress } from "@mosaik/groups";
-import { catchUpShare, formatCatchUp } from "@mosaik/operations";
+import { catchUpShare, formatCatchUp } from "mosaik/internal";
 import type { Column } from "../output/printer.ts";
 
 /** The width of the progress bar, in characters. */

@@ -1,7 +1,7 @@
 import { type GroupLogEntry, GroupLogSection, type GroupMembership } from "@mosaik/groups";
-import { formatMargin } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives";
+import { formatMargin } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

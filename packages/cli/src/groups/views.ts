@@ -1,13 +1,8 @@
 import { type GroupMembership, GroupsSection } from "@mosaik/groups";
-import type { NodeReport } from "@mosaik/operations";
-import {
-  assessNetwork,
-  type GroupHealth,
-  type NetworkHealth,
-  type Problem,
-} from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { assessNetwork } from "mosaik/internal";
+import type { GroupHealth, NetworkHealth, NodeReport, Problem } from "mosaik/operations";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

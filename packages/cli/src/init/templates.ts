@@ -124,7 +124,7 @@ const templates = {
     },
     run: ["node server.ts   # prints the URL of the page", "npx vite"],
   }),
-  // The sources are in templates/backend. A test copies them to backend.json.
+  // The sources are in tooling/templates/backend. A test copies them to backend.json.
   backend: (name: string): TemplateFiles => ({
     files: {
       ...backend,

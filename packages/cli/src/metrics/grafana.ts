@@ -1,5 +1,5 @@
-import { metricsByArea } from "@mosaik/operations";
 import type { Metric } from "@mosaik/primitives";
+import { metricsByArea } from "mosaik/internal";
 import type { Environment } from "../environment.ts";
 
 const widthPerPanel = 8;

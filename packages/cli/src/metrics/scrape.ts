@@ -1,6 +1,6 @@
-import { formatMetrics, type NodeMetrics } from "@mosaik/operations";
 import { sanitizeJson } from "@mosaik/primitives";
 import { MetricsSection } from "@mosaik/transport/advanced";
+import { formatMetrics, type NodeMetrics } from "mosaik/internal";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

@@ -1,6 +1,6 @@
-import { isObserver } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { isObserver } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";

@@ -297,7 +297,7 @@ export async function withCustomNode<Node extends CliNode>(
 
 /** The key that the programs of this user share on this machine, read when a node needs it. */
 async function findLocalKey(): Promise<string | undefined> {
-  return (await import("@mosaik/storage/node")).localKey();
+  return (await import("@mosaik/primitives/storage/node")).localKey();
 }
 
 /** Starts a node for inspecting others, which offers nothing itself. */

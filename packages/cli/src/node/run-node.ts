@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import { quotaBytesMin } from "@mosaik/keyspace";
-import { serveHealth, serveMetrics } from "@mosaik/operations";
+import { quotaBytesMin } from "@mosaik/store";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import { createNode } from "mosaik";
+import { serveHealth, serveMetrics } from "mosaik/operations";
 import type { NodeFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";

@@ -1,6 +1,6 @@
-import { explainDisconnect, type NodeReport, readReport } from "@mosaik/operations";
 import { type PeerId, sanitizeText, streamId } from "@mosaik/primitives";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
+import { explainDisconnect, type NodeReport, readReport } from "mosaik/operations";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { inspectNodes, inspectToRead, readKeyOf } from "../network/inspect.ts";

@@ -1,7 +1,7 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { assessNetwork, type ObservedNode } from "@mosaik/operations";
 import { type Infer, type PeerId, streamId } from "@mosaik/primitives";
 import { NodeSection } from "@mosaik/transport/advanced";
+import { assessNetwork, type ObservedNode } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { type InspectResult, inspectNodes, readKeyOf } from "../network/inspect.ts";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { AddJobAction, ChangeQueueAction, SignalJobAction } from "@mosaik/keyspace";
 import type { Infer } from "@mosaik/primitives";
+import { AddJobAction, ChangeQueueAction, SignalJobAction } from "@mosaik/store";
 import type { ActFlags } from "../config/options.ts";
 import { openToWrite } from "../data/data-nodes.ts";
 import { paced } from "../data/paced.ts";

@@ -1,4 +1,4 @@
-import { type CollectionReport, type JobReport, JobsSection } from "@mosaik/keyspace";
+import { type CollectionReport, type JobReport, JobsSection } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { findCollectionReport, readCollections } from "../collections/list.ts";
 import type { InspectFlags, ListFlags } from "../config/options.ts";

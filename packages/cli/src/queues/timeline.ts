@@ -5,7 +5,7 @@ import {
   parseValue,
   StepsSection,
   type TimelineRow,
-} from "@mosaik/keyspace";
+} from "@mosaik/store";
 import type { InspectFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { paced, pagesOf } from "../data/paced.ts";

@@ -1,9 +1,9 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
-import { roleFrom } from "@mosaik/operations";
 import { type PeerId, type Schema, validate } from "@mosaik/primitives";
 import type { Consumer, Delivery } from "@mosaik/streams";
+import { roleFrom } from "mosaik/internal";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";

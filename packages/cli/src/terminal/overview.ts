@@ -1,9 +1,5 @@
-import {
-  formatMargin,
-  type GroupHealth,
-  type NetworkHealth,
-  type Problem,
-} from "@mosaik/operations";
+import { formatMargin } from "mosaik/internal";
+import type { GroupHealth, NetworkHealth, Problem } from "mosaik/operations";
 import { cell, type Line, type Style, widthOf, wrap } from "./text.ts";
 
 /** The colours of the verdict. */

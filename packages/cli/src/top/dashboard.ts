@@ -1,4 +1,4 @@
-import { watchNetwork } from "@mosaik/operations";
+import { watchNetwork } from "mosaik/operations";
 import { pause } from "../output/repeat.ts";
 import { openScreen, type Screen } from "../terminal/screen.ts";
 import { paint } from "../terminal/text.ts";

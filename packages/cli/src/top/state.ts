@@ -1,6 +1,6 @@
-import type { NodeReport } from "@mosaik/operations";
-import { type GroupHealth, type NetworkHealth, nameFrom } from "@mosaik/operations";
 import type { PeerId } from "@mosaik/primitives";
+import { nameFrom } from "mosaik/internal";
+import type { GroupHealth, NetworkHealth, NodeReport } from "mosaik/operations";
 import { type GroupView, toGroupViews } from "../groups/views.ts";
 import { type StreamFacts, type StreamRow, streamRows } from "../streams/list.ts";
 

@@ -1,5 +1,5 @@
-import { assessNetwork } from "@mosaik/operations";
 import fc from "fast-check";
+import { assessNetwork } from "mosaik/internal";
 import { describe, expect, it } from "vitest";
 import { paint, widthOf } from "../terminal/text.ts";
 import { initialState, press, type TopRows, type TopState, tabs } from "./state.ts";

@@ -1,5 +1,6 @@
-import { formatMargin, type NetworkHealth } from "@mosaik/operations";
 import { formatBytes } from "@mosaik/primitives";
+import { formatMargin } from "mosaik/internal";
+import type { NetworkHealth } from "mosaik/operations";
 import { type Column, formatCount, formatDuration, layOut } from "../output/printer.ts";
 import type { StreamRow } from "../streams/list.ts";
 import { marginStyle, overviewLines, stateStyles } from "../terminal/overview.ts";

@@ -1,11 +1,11 @@
 import { discovery } from "@mosaik/discovery";
 import { defineMachine, GroupKey, groups, groupTimings } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
-import type { NetworkHealth } from "@mosaik/operations";
-import { watchNetwork } from "@mosaik/operations";
 import type { GroupId, PeerId } from "@mosaik/primitives";
 import { defineStream, type Producer, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
+import type { NetworkHealth } from "mosaik/operations";
+import { watchNetwork } from "mosaik/operations";
 import { SimulatedNetwork, type SimulatedNode } from "../../../discovery/test/simulated-network.ts";
 
 export const services = () => ({

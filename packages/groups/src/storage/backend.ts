@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8, isMosaikError, MosaikError } from "@mosaik/primitives";
-import type { Directory, OpenFile } from "@mosaik/storage";
+import type { Directory, OpenFile } from "@mosaik/primitives/storage";
 import { writeBuffers } from "../write-buffers.ts";
 import { snapshotBufferBytes } from "./port.ts";
 import { markBytes } from "./records.ts";

@@ -1,6 +1,6 @@
 import { digest } from "@mosaik/primitives";
-import type { Directory, OpenFile } from "@mosaik/storage";
-import { MemoryDisk } from "@mosaik/storage/memory";
+import type { Directory, OpenFile } from "@mosaik/primitives/storage";
+import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { expect, test } from "vitest";
 import { FileLogBackend } from "./backend.ts";
 

@@ -1,5 +1,5 @@
 import type { GroupId, PeerId } from "@mosaik/primitives";
-import type { Directory } from "@mosaik/storage";
+import type { Directory } from "@mosaik/primitives/storage";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
 

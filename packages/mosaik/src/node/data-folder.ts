@@ -1,8 +1,8 @@
 import { statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
-import { openIdentity } from "@mosaik/storage/node";
-import { blockFiles, checkpointFiles } from "@mosaik/store/node";
+import { openIdentity } from "@mosaik/primitives/storage/node";
+import { blockFiles, checkpointFiles } from "@mosaik/store/history/node";
 import type { DataFolder } from "../standard-services.ts";
 import { addressFile } from "./address-file.ts";
 

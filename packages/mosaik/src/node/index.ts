@@ -1,8 +1,8 @@
 // The Node.js version of `#platform`. `../browser.ts` exports the same names.
 export { fileStorage } from "@mosaik/groups/node";
-export { sqliteEngine } from "@mosaik/keyspace/node";
-export { localKey } from "@mosaik/storage/node";
-export { blockFiles, checkpointFiles } from "@mosaik/store/node";
+export { localKey } from "@mosaik/primitives/storage/node";
+export { blockFiles, checkpointFiles } from "@mosaik/store/history/node";
+export { sqliteEngine } from "@mosaik/store/node";
 export { openDataFolder } from "./data-folder.ts";
 export { joinRule } from "./join-rule.ts";
 export { registerDataNode } from "./local-data-nodes.ts";

@@ -3,9 +3,9 @@ import { readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises
 import { homedir, tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { backoffMs, isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
+import type { Directory } from "@mosaik/primitives/storage";
+import { openDirectory } from "@mosaik/primitives/storage/node";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import type { Directory } from "@mosaik/storage";
-import { openDirectory } from "@mosaik/storage/node";
 import type { LocalDataNode, LocalRegistration } from "../data-node.ts";
 
 /*

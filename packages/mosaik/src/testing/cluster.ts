@@ -1,5 +1,5 @@
-import { outlookOf } from "@mosaik/keyspace";
 import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
+import { outlookOf } from "@mosaik/store";
 import type { CloseOptions } from "@mosaik/transport";
 import { closeTimeoutOf } from "@mosaik/transport/advanced";
 import { libp2pLog } from "@mosaik/transport/libp2p";

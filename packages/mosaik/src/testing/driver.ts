@@ -1,5 +1,5 @@
-import type { Outlook } from "@mosaik/keyspace";
 import { detached } from "@mosaik/primitives";
+import type { Outlook } from "@mosaik/store";
 import { skipping, ticksPerPatience, waitLimitsMs } from "./config.ts";
 import { everyRealMs, RealWork, RealWorkWatch, tellAuthor } from "./real-work.ts";
 import { Timeline } from "./timeline.ts";

@@ -11,7 +11,7 @@ const kinds: Readonly<Record<string, CallKind>> = {
 };
 /** The steps and waits of a job. Their promises notice when they are awaited, and may be rejected before that. */
 const steps = /^run\.(step|sleep|waitForSignal|startChild|waitForChild)$/;
-/** The method by which such a promise can be followed without awaiting it. See `ObservedPromise` in `@mosaik/jobs`. */
+/** The method by which such a promise can be followed without awaiting it. See `ObservedPromise` in `@mosaik/store/jobs`. */
 const followStep = Symbol.for("mosaik.follow");
 type FollowStep = (onAwait: () => void) => Promise<unknown>;
 /** The methods that end something. After a crash there is nothing left for them to end. */

@@ -1,7 +1,7 @@
 import { groups } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
-import { dataNode, keyspaceClient } from "@mosaik/keyspace";
 import { type Clock, type Logger, type Random, sleep } from "@mosaik/primitives";
+import { dataNode, keyspaceClient } from "@mosaik/store";
 import type { VirtualClock } from "@mosaik/testing";
 import type { ServiceFactories } from "@mosaik/transport";
 import type { MemoryNetwork } from "@mosaik/transport/memory";

@@ -6,8 +6,6 @@ import {
   MemoryDisk,
   memoryStorage,
 } from "@mosaik/groups/memory";
-import { type DataNode, dataNode, keyspaceClient } from "@mosaik/keyspace";
-import { modelEngine } from "@mosaik/keyspace/memory";
 import {
   type Ed25519,
   hashText,
@@ -17,6 +15,8 @@ import {
   type Random,
   silentLogger,
 } from "@mosaik/primitives";
+import { type DataNode, dataNode, keyspaceClient } from "@mosaik/store";
+import { modelEngine } from "@mosaik/store/memory";
 import type { VirtualClock, World } from "@mosaik/testing";
 import { composeNode, diagnostics, type NodeHandle } from "@mosaik/transport";
 import type { DiagnosticsService } from "@mosaik/transport/advanced";

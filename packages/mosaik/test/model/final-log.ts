@@ -1,3 +1,4 @@
+import { KeyspaceMachine } from "../../../store/src/engine/machine.ts";
 import {
   decodeKey,
   decodeRankedItem,
@@ -5,9 +6,8 @@ import {
   itemPrefix,
   type Key,
   showValue,
-} from "../../../keyspace/src/index.ts";
-import { queueKeys } from "../../../keyspace/src/kinds/queue/index.ts";
-import { KeyspaceMachine } from "../../../keyspace/src/state/machine.ts";
+} from "../../../store/src/index.ts";
+import { queueKeys } from "../../../store/src/jobs/queue/operations/layout.ts";
 import type { Values } from "./events.ts";
 import { Book, Cache, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";

@@ -6,10 +6,10 @@ import { silentLogger } from "@mosaik/primitives";
 import { afterAll, expect, test } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
-import { formatProblems } from "../../../operations/src/prometheus.ts";
 import { createNode, defineQueue } from "../../src/index.ts";
 import { openTelemetry } from "../../src/opentelemetry.ts";
-import { watchNetwork } from "../../src/operations.ts";
+import { watchNetwork } from "../../src/operations/index.ts";
+import { formatProblems } from "../../src/operations/prometheus.ts";
 import { prometheusProvider, samplesOf } from "./prometheus.ts";
 
 const docs = join(import.meta.dirname, "../../../../docs/operations");

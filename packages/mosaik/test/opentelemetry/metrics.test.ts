@@ -1,9 +1,9 @@
-import { formatMetrics, metricsByArea } from "@mosaik/operations";
 import { InMemoryMeter, type Meter, teeMeter } from "@mosaik/primitives";
 import { metrics } from "@opentelemetry/api";
 import { afterEach, expect, it } from "vitest";
 import { createNode } from "../../src/index.ts";
 import { openTelemetry } from "../../src/opentelemetry.ts";
+import { formatMetrics, metricsByArea } from "../../src/operations/prometheus.ts";
 import { prometheusProvider, samplesOf } from "./prometheus.ts";
 
 afterEach(() => metrics.disable());

@@ -2,16 +2,11 @@
 // evict. Between the rounds, data nodes crash and come back with other capacities. At the end the key space is filled,
 // and everything that is promised to go on has to go on, within the reserves.
 import { deepStrictEqual, ok } from "node:assert/strict";
-import { defineMap, type SharedMap } from "@mosaik/collections";
-import { defineQueue } from "@mosaik/jobs";
 import { isMosaikError, randomInteger, rawCodec, seededRandom } from "@mosaik/primitives";
+import { defineMap, type SharedMap } from "@mosaik/store";
+import { defineQueue } from "@mosaik/store/jobs";
 import { z } from "zod";
-import {
-  type Client,
-  type Cluster,
-  inCluster,
-  type Server,
-} from "../../../keyspace/test/cluster.ts";
+import { type Client, type Cluster, inCluster, type Server } from "../../../store/test/cluster.ts";
 import { type Edit, Model, type ModelMap } from "./model.ts";
 
 const KiB = 1_024;

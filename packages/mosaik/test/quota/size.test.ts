@@ -1,13 +1,12 @@
-import { defineList, defineMap, defineSet } from "@mosaik/collections";
 import { discovery } from "@mosaik/discovery";
-import { defineQueue } from "@mosaik/jobs";
-import { keyspaceClient } from "@mosaik/keyspace";
+import { defineList, defineMap, defineSet, keyspaceClient } from "@mosaik/store";
+import { defineQueue } from "@mosaik/store/jobs";
 import { diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/advanced";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { recordingLogger } from "../../../jobs/test/setup.ts";
-import { inCluster } from "../../../keyspace/test/cluster.ts";
+import { recordingLogger } from "../../../store/src/jobs/test/setup.ts";
+import { inCluster } from "../../../store/test/cluster.ts";
 import { diskQuotaBytes, memoryQuotaBytes } from "../../src/default-quota.ts";
 
 const KiB = 1_024;

@@ -1,3 +1,4 @@
+import { isMosaikError } from "@mosaik/primitives";
 import {
   type Call,
   call,
@@ -7,43 +8,40 @@ import {
   keyspaceMachine,
   readPage,
   setEntries,
-} from "@mosaik/keyspace";
-import {
-  checkRun,
-  commitStep,
-  idInIndex,
-  readSteps,
-  reportRuns,
-  startChild,
-  tokenInAssignment,
-} from "@mosaik/keyspace/queue";
-import { isMosaikError } from "@mosaik/primitives";
+} from "@mosaik/store";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { groupIdentity } from "../../../groups/src/group-key.ts";
-import { peerLimits } from "../../../keyspace/src/config.ts";
-import { createCollection } from "../../../keyspace/src/kinds/common.ts";
+import { peerLimits } from "../../../store/src/config.ts";
+import { createCollection } from "../../../store/src/engine/common-operations.ts";
+import { readCounter } from "../../../store/src/engine/table.ts";
+import { idInIndex, tokenInAssignment } from "../../../store/src/jobs/queue/operations/layout.ts";
+import { checkRun, reportRuns } from "../../../store/src/jobs/queue/operations/queue-operations.ts";
+import {
+  scheduleKey,
+  schedulesCollection,
+  storeSchedule,
+} from "../../../store/src/jobs/schedule/operations.ts";
+import { startChild } from "../../../store/src/jobs/workflow/operations/family-operations.ts";
+import {
+  commitStep,
+  readSteps,
+} from "../../../store/src/jobs/workflow/operations/step-operations.ts";
 import {
   abandonLease,
   leasesCollection,
   releaseLease,
   renewLease,
-} from "../../../keyspace/src/kinds/leases.ts";
-import { locksCollection } from "../../../keyspace/src/kinds/locks.ts";
-import {
-  scheduleKey,
-  schedulesCollection,
-  storeSchedule,
-} from "../../../keyspace/src/kinds/schedules.ts";
-import { checkReads } from "../../../keyspace/src/kinds/transactions.ts";
-import { readCounter } from "../../../keyspace/src/table.ts";
+} from "../../../store/src/lock/lease-operations.ts";
+import { locksCollection } from "../../../store/src/lock/operations.ts";
+import { checkReads } from "../../../store/src/transaction/operations.ts";
 import {
   dataNodeOffer,
   encodeWrite,
   type KeyspaceMessage,
   KeyspaceProtocol,
-} from "../../../keyspace/src/wire.ts";
+} from "../../../store/src/wire.ts";
 import { defineMap, defineQueue } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 

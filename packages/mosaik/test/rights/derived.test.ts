@@ -1,10 +1,10 @@
 import type { PeerRule } from "@mosaik/discovery";
 import { rawCodec } from "@mosaik/primitives";
-import { defineZone } from "@mosaik/zones";
 import { describe, expect, it } from "vitest";
 import { warnings } from "../../../discovery/test/cluster.ts";
 import { NamingTracer } from "../../../discovery/test/naming-tracer.ts";
 import { defineStream, defineView } from "../../src/index.ts";
+import { defineZone } from "../../src/zones/define-zone.ts";
 import { holds, insiders, Scene } from "./scene.ts";
 import { alwaysOnline, collect } from "./stream-tools.ts";
 

@@ -2,9 +2,9 @@ import { readdirSync } from "node:fs";
 import { silentLogger } from "@mosaik/primitives";
 import type { TransportFactory } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
-import { zones } from "@mosaik/zones";
 import { describe, expect, it } from "vitest";
 import { createNode } from "../../src/index.ts";
+import { zones } from "../../src/zones/zones.ts";
 import { Scene } from "./scene.ts";
 import { columns, type Row, tryRow } from "./table.ts";
 

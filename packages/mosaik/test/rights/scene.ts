@@ -4,8 +4,8 @@ import { World } from "@mosaik/testing";
 import type { Grant, ServiceContext, ServiceFactory, TicketRule } from "@mosaik/transport";
 import { signRevocation, ticketId } from "@mosaik/transport/advanced";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
-import { zones } from "@mosaik/zones";
 import { createNode, type NodeOptions } from "../../src/index.ts";
+import { zones } from "../../src/zones/zones.ts";
 
 /**
  * What a ticket says. Tickets are plain JSON here, because JWTs are verified on a thread pool, which virtual time cannot

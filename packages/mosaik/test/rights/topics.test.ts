@@ -1,4 +1,4 @@
-import { type TopicDefinition, TopicsSection } from "@mosaik/topics";
+import { type TopicDefinition, TopicsSection } from "@mosaik/streams/topics";
 import type { Grant } from "@mosaik/transport";
 import { expect, it } from "vitest";
 import { defineTopic } from "../../src/index.ts";

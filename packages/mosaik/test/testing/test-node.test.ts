@@ -13,7 +13,7 @@ import {
   type Node,
 } from "../../src/index.ts";
 import { createTestNode } from "../../src/testing.ts";
-import { zones } from "../../src/zones.ts";
+import { zones } from "../../src/zones/index.ts";
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 const start = Date.UTC(2026, 0, 1);

@@ -1,7 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { peerId } from "@mosaik/primitives";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { indexedDbBlocks } from "@mosaik/store/browser";
+import { indexedDbBlocks } from "@mosaik/store/history/browser";
 import { defineStream, streams } from "@mosaik/streams";
 import { waitFor } from "@mosaik/testing";
 import { composeNode } from "@mosaik/transport";
@@ -9,7 +9,7 @@ import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { deleteDB, openDB } from "idb";
 import { beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { history, type StoredRecord } from "../../src/index.ts";
+import { history, type StoredRecord } from "../../src/history/index.ts";
 
 const Count = defineStream("count", { schema: z.number() });
 const database = `mosaik/history/${Count.id}`;

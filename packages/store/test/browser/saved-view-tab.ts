@@ -1,12 +1,12 @@
 import { discovery } from "@mosaik/discovery";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/browser";
+import { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/history/browser";
 import { streams } from "@mosaik/streams";
 import { composeNode } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
-import { checkpointDelayMs } from "../../src/config.ts";
-import { type CheckpointStorage, history, views } from "../../src/index.ts";
-import { Count, sums } from "../views/sums.ts";
+import { checkpointDelayMs } from "../../src/history/config.ts";
+import { type CheckpointStorage, history, views } from "../../src/history/index.ts";
+import { Count, sums } from "../../src/view/test/sums.ts";
 
 /*
  * A page that retains a stream, and folds a view of it with checkpoints.

@@ -1,7 +1,7 @@
 import { deleteDB } from "idb";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
-import { Count, sums } from "../views/sums.ts";
+import { Count, sums } from "../../src/view/test/sums.ts";
 import type { Found } from "./saved-view-tab.ts";
 
 const inTab = "/packages/store/test/browser/saved-view-tab.ts";

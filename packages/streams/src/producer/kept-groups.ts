@@ -67,7 +67,7 @@ export interface KeptGroupsOptions {
   open(group: KeptGroup): GroupFeed;
 }
 
-/** The consumer groups that a keeper coordinates for one stream, see `history.work()` of `@mosaik/store`. */
+/** The consumer groups that a keeper coordinates for one stream, see `history.work()` of `@mosaik/store/history`. */
 export class KeptGroups {
   readonly #environment: StreamsEnvironment;
   readonly #definition: StreamIdentity;

@@ -1,4 +1,4 @@
-import { createGateway } from "@mosaik/gateway";
+import { createGateway } from "@mosaik/adapters/gateway";
 import { defineQueue } from "mosaik";
 import { z } from "zod";
 import type { Context } from "../context.ts";

@@ -1,7 +1,7 @@
-import { blockFiles } from "@mosaik/store/node";
+import { blockFiles } from "@mosaik/store/history/node";
 import type { Node } from "mosaik";
 import type { Context } from "../context.ts";
-import { context as store } from "./store.ts";
+import { context as history } from "./history.ts";
 import { context as streams } from "./streams.ts";
 
 export const context = {
@@ -9,7 +9,7 @@ export const context = {
   /** Stands for a node with a `dir`: it retains streams on disk. */
   keeper: (node) => {
     const retain: Node["history"]["retain"] = (stream, options) =>
-      node.history.retain(stream, { ...options, storage: blockFiles(store.dir()) });
+      node.history.retain(stream, { ...options, storage: blockFiles(history.dir()) });
     return { history: { retain } };
   },
 } satisfies Context;

@@ -1,43 +1,40 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { defineStream, defineView, type Node } from "mosaik";
+import {
+  defineCell,
+  defineList,
+  defineMap,
+  defineOnce,
+  definePriorityQueue,
+  defineSet,
+} from "mosaik";
 import { z } from "zod";
 import type { Context } from "../context.ts";
 
-const Sales = defineStream("sales", { schema: z.object({ city: z.string(), amount: z.number() }) });
-const Revenue = defineView("revenue", {
-  from: Sales,
-  key: (sale) => sale.city,
-  initial: () => 0,
-  reduce: (total, sale) => total + sale.amount,
-});
-
-/** Retains the stream and sends one sale. Returns the position after it. */
-async function retainSale(node: Node) {
-  await node.history.retain(Sales);
-  const producer = node.streams.produce(Sales);
-  await producer.send({ city: "Bonn", amount: 30 });
-  return new Map([[node.peer, producer.position]]);
-}
+const Prices = defineMap("prices", { schema: z.number() });
+const Stock = defineMap("stock", { schema: z.number().min(0) });
+const Sessions = defineMap("sessions", { schema: z.object({ user: z.string() }) });
+const Orders = defineMap("orders", { schema: z.enum(["paid", "shipped"]) });
+const Banned = defineSet("banned", { schema: z.string() });
+const Banner = defineCell("banner", { schema: z.string() });
+const LastInvoice = defineCell("last-invoice", { schema: z.number() });
+const Currency = defineOnce("currency", { schema: z.string() });
+const Playlist = defineList("playlist", { schema: z.string() });
+const Scores = definePriorityQueue("scores", { schema: z.object({ level: z.number() }) });
 
 export const context = {
-  Sales: () => Sales,
-  Revenue: () => Revenue,
-  dir: () => {
-    const dir = mkdtempSync(join(tmpdir(), "mosaik-example-"));
-    process.once("exit", () => rmSync(dir, { recursive: true, force: true }));
-    return dir;
+  prices: (node) => node.open(Prices),
+  stock: (node) => node.open(Stock),
+  sessions: (node) => node.open(Sessions),
+  orders: (node) => node.open(Orders),
+  banned: (node) => node.open(Banned),
+  banner: (node) => node.open(Banner),
+  lastInvoice: (node) => node.open(LastInvoice),
+  currency: (node) => node.open(Currency),
+  playlist: async (node) => {
+    const playlist = await node.open(Playlist);
+    await playlist.pushMany(["Intro", "Theme", "Finale"]);
+    return playlist;
   },
-  /** A replay that is closed, so that a loop over it ends. */
-  replay: async (node) => {
-    await using replay = node.history.consume(Sales);
-    return replay;
-  },
-  revenue: async (node) => {
-    const position = await retainSale(node);
-    const view = node.views.fold(Revenue, { tuning: { snapshotWaitMs: 0 } });
-    await view.when.reaches(position);
-    return view;
-  },
+  scores: (node) => node.open(Scores),
+  sessionId: () => "4f9c2a",
+  ip: () => "203.0.113.7",
 } satisfies Context;

@@ -1,1 +1,1 @@
-export { context } from "./store.ts";
+export { context } from "./history.ts";

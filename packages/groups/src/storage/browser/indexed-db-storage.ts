@@ -1,5 +1,5 @@
 import { checkOptions, type OptionNames, sha256 } from "@mosaik/primitives";
-import { takeLock } from "@mosaik/storage/browser";
+import { takeLock } from "@mosaik/primitives/storage/browser";
 import {
   type DBSchema,
   deleteDB,

@@ -11,5 +11,5 @@ export {
   type DiskCallResult,
   MemoryDisk,
   type MemoryDiskOptions,
-} from "@mosaik/storage/memory";
+} from "@mosaik/primitives/storage/memory";
 export { type MemoryStorageOptions, memoryStorage } from "./memory-storage.ts";

@@ -1,4 +1,4 @@
-import { MemoryDisk } from "@mosaik/storage/memory";
+import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { logStorageSuite } from "../../conformance/index.ts";
 import { memoryStorage } from "./memory-storage.ts";
 

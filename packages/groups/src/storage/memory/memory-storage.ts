@@ -1,6 +1,6 @@
 import { checkOptions, MosaikError, type OptionNames, readTuning } from "@mosaik/primitives";
+import type { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { systemSha256 } from "@mosaik/primitives/system";
-import type { MemoryDisk } from "@mosaik/storage/memory";
 import type { SnapshotMeta } from "../../raft/log.ts";
 import { type ChunkStore, FileLogBackend, storageFailure } from "../backend.ts";
 import type { GroupLog, LogBatch, LogStorage, SnapshotSource, SnapshotStage } from "../port.ts";

@@ -1,8 +1,8 @@
 import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { openDirectory } from "@mosaik/primitives/storage/node";
 import { systemSha256 } from "@mosaik/primitives/system";
-import { openDirectory } from "@mosaik/storage/node";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { logStorageSuite } from "../../conformance/index.ts";
 import { batchOf, entriesOf, groupOf, nodeOf } from "../../conformance/suite.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Random, randomInteger } from "@mosaik/primitives";
 import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
-import { processEnv } from "../../../../../scripts/processes/env.ts";
+import { processEnv } from "../../../../../tooling/scripts/processes/env.ts";
 import { withSources } from "../../../../groups/test/plant.ts";
 import { Journal } from "../journal.ts";
 import type { Role } from "../program.ts";

@@ -1,12 +1,12 @@
 import { downloadSnapshot, GroupLogSection, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
+import { invariant } from "@mosaik/primitives";
 import {
   EditEntriesAction,
   EntriesSection,
   JobsSection,
   LocksSection,
   StepsSection,
-} from "@mosaik/keyspace";
-import { invariant } from "@mosaik/primitives";
+} from "@mosaik/store";
 import { StreamSampleSection } from "@mosaik/streams";
 import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/advanced";
 import { z } from "zod";

@@ -1,6 +1,6 @@
 import { decodeHex, encodeId } from "@mosaik/primitives";
 import type { StreamPolicy } from "@mosaik/streams";
-import { type HistoryMessage, HistoryProtocol } from "../../../../store/src/wire.ts";
+import { type HistoryMessage, HistoryProtocol } from "../../../../store/src/history/wire.ts";
 import { insiders, type Scene, type SceneNode } from "../scene.ts";
 import {
   alwaysOnline,

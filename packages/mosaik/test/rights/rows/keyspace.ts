@@ -1,7 +1,7 @@
-import { keyspaceGroupKey, keyspaceMachine } from "@mosaik/keyspace";
+import { keyspaceGroupKey, keyspaceMachine } from "@mosaik/store";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
-import { dataNodeOffer, encodeSuccess, KeyspaceProtocol } from "../../../../keyspace/src/wire.ts";
+import { dataNodeOffer, encodeSuccess, KeyspaceProtocol } from "../../../../store/src/wire.ts";
 import { defineMap, defineQueue } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";

@@ -1,7 +1,7 @@
 import { encodeId } from "@mosaik/primitives";
-import { defineZone } from "@mosaik/zones";
-import { type ZoneMessage, ZoneProtocol } from "../../../../zones/src/wire.ts";
 import { defineStream } from "../../../src/index.ts";
+import { defineZone } from "../../../src/zones/define-zone.ts";
+import { type ZoneMessage, ZoneProtocol } from "../../../src/zones/wire.ts";
 import { insiders } from "../scene.ts";
 import { alwaysOnline, listenTo, only } from "../stream-tools.ts";
 import type { Row } from "../table.ts";

@@ -1,0 +1,278 @@
+import {
+  abortable,
+  checkInteger,
+  checkOptions,
+  checkType,
+  inspectable,
+  type Logger,
+  type OptionNames,
+  onAbort,
+  waitAtMost,
+} from "@mosaik/primitives";
+import { ttlMsMax } from "@mosaik/store";
+import { type Context, Hono } from "hono";
+import { drainTimeoutMsDefault, idempotencyDefaults, limitDefaults } from "./config.ts";
+import { createEventStream, eventStreamHeaders } from "./event-stream.ts";
+import { type Exposed, routesOf } from "./exposed.ts";
+import { readBody, readParameters, requireToken } from "./guards.ts";
+import { Idempotency } from "./idempotency.ts";
+import { Components } from "./json-schema.ts";
+import { OpenRequests } from "./open-requests.ts";
+import { formatOpenApi } from "./openapi.ts";
+import { HttpProblem, type HttpReply, invalidRequest, problemKinds, problemOf } from "./problem.ts";
+import type { GatewayNode, Route } from "./route.ts";
+
+/** Options of {@link createGateway}. */
+export interface GatewayOptions extends Exposed {
+  /**
+   * The bearer token that every request must send. It needs at least 16 characters. To rotate
+   * tokens, pass a list with the old and the new token. Each token allows everything that the
+   * gateway exposes.
+   */
+  readonly token: string | readonly string[];
+  /** The path at which your server mounts the gateway, such as `/mosaik`. Default: the root. */
+  readonly basePath?: string | undefined;
+  /**
+   * The limits of this gateway. A body that is too large gets status 413, and requests beyond the
+   * other limits get 429.
+   */
+  readonly limits?:
+    | {
+        /** The maximum size of a request body, in bytes. Default: 1 MiB. */
+        readonly bodyBytes?: number | undefined;
+        /** The maximum number of requests in progress, not counting `streams`. Default: 1,024. */
+        readonly requests?: number | undefined;
+        /** The maximum number of open event streams and waits for job results. Default: 1,024. */
+        readonly streams?: number | undefined;
+      }
+    | undefined;
+  /** How requests with an `Idempotency-Key` are remembered. They are stored on the data nodes, and count against the quota. */
+  readonly idempotency?:
+    | {
+        /**
+         * The name of the map that stores the keys. Gateways that use the same name share their
+         * keys. Default: `gateway.idempotency`.
+         */
+        readonly name?: string | undefined;
+        /** The TTL of a key, in milliseconds. Default: 24 hours. */
+        readonly ttlMs?: number | undefined;
+      }
+    | undefined;
+}
+
+/** An HTTP gateway, as returned by {@link createGateway}. */
+export interface Gateway extends AsyncDisposable {
+  /**
+   * Answers an HTTP request. It never rejects, because errors become `application/problem+json`
+   * responses. It does not use `this`, so you can pass it on, as in
+   * `serve({ fetch: gateway.fetch })`.
+   *
+   * @example
+   * ```ts
+   * const response = await gateway.fetch(
+   *   new Request("http://localhost/queues/mails/jobs", {
+   *     method: "POST",
+   *     headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
+   *     body: JSON.stringify({ value: { to: "ann@example.com" } }),
+   *   }),
+   * );
+   * console.log(response.status); // 202
+   * ```
+   */
+  readonly fetch: (request: Request) => Promise<Response>;
+  /** The OpenAPI 3.1 document as JSON text. It is also served at `/openapi.json`. */
+  readonly openApi: string;
+  /**
+   * Shuts the gateway down gracefully. New requests get status 503, event streams and waits for
+   * jobs end, and all other requests are allowed to finish. This does not close the node, so close
+   * the node afterwards.
+   *
+   * @param options - `timeoutMs` is how long to wait for the requests, in milliseconds. Default:
+   * 20,000.
+   * @example
+   * ```ts
+   * await gateway.close({ timeoutMs: 5_000 });
+   * await node.close();
+   * ```
+   */
+  close(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
+}
+
+const gatewayOptions: OptionNames<GatewayOptions> = {
+  token: true,
+  functions: true,
+  queues: true,
+  maps: true,
+  streams: true,
+  basePath: true,
+  limits: true,
+  idempotency: true,
+};
+
+/**
+ * Creates an HTTP gateway, through which programs in any language can use the given functions,
+ * queues, maps and streams with JSON. The gateway opens no port. Pass its `fetch` to your server,
+ * or run `mosaik gateway` instead.
+ *
+ * @throws `TypeError` or `RangeError` if an option is invalid, for example if the token is too
+ * short or nothing is exposed.
+ * @example
+ * ```ts
+ * import { Hono } from "hono";
+ *
+ * await using gateway = createGateway(node, { token, queues: [Mails], basePath: "/mosaik" });
+ *
+ * const app = new Hono();
+ * app.all("/mosaik/*", (context) => gateway.fetch(context.req.raw));
+ * ```
+ */
+export function createGateway(node: GatewayNode, options: GatewayOptions): Gateway {
+  checkType(
+    "the first argument of createGateway",
+    "a node of createNode()",
+    node,
+    node?.data !== undefined,
+  );
+  const { basePath, limits, idempotency: remembering } = readOptions(options);
+  const authenticate = requireToken(options.token);
+  const { clock, random, log: nodeLog } = node.data.client.context;
+  const log = nodeLog.child("gateway");
+  const components = new Components((schema, error) => {
+    const message =
+      "a schema cannot be described: the OpenAPI document allows any value for it, and it gets plain JSON without dates, bigints or bytes";
+    log.warn(message, { schema, error });
+  });
+  const idempotency = new Idempotency(node, { ...remembering, random, log });
+  const routes = routesOf({ node, clock, components, idempotency }, options);
+  if ([options.maps, options.queues].flat().some((each) => each?.name === remembering.name)) {
+    throw new RangeError(
+      `the gateway cannot expose "${remembering.name}", because it keeps its idempotency keys there: choose another idempotency.name`,
+    );
+  }
+  const openApi = formatOpenApi(routes, components, basePath);
+  const open = new OpenRequests(limits);
+  // A closing node works until the server in front of it has drained, and a load balancer may still send requests
+  // meanwhile. So only the streams end here, because they would keep that server open.
+  const following = onAbort(node.closing, () => open.endStreams());
+
+  async function answer(context: Context, route: Route): Promise<Response> {
+    const parameters = readParameters(context, route);
+    const { signal, end } = open.begin(
+      route.isLongLived === true ? "streams" : "requests",
+      context.req.raw,
+    );
+    let isStreaming = false;
+    try {
+      const body = route.body && (await abortable(readBody(context, limits.bodyBytes), signal));
+      if (body === undefined && route.body?.required === true) {
+        throw invalidRequest({
+          in: "body",
+          path: [],
+          message: "expected JSON, but the body is empty",
+        });
+      }
+      const reply = await route.answer({ ...parameters, body, signal });
+      if (!("events" in reply)) return responseOf(reply);
+      // Hono answers HEAD by dropping the body of GET, which would leave the consumer open.
+      if (context.req.method === "HEAD") return new Response(null, { headers: eventStreamHeaders });
+      isStreaming = true;
+      const events = createEventStream(reply, {
+        clock,
+        signal,
+        report: (error) => report(log, context, error),
+        onEnd: end,
+      });
+      return new Response(events, { headers: eventStreamHeaders });
+    } finally {
+      if (!isStreaming) end();
+    }
+  }
+
+  const app = new Hono().basePath(basePath);
+  app.get("/openapi.json", authenticate, () =>
+    responseOf({ status: 200, headers: { "content-type": "application/json" }, body: openApi }),
+  );
+  // Names are parameters of the patterns, because they may contain characters that mean something to the router.
+  for (const [pattern, ofPattern] of Map.groupBy(routes, (route) => route.pattern)) {
+    const byName = Map.groupBy(ofPattern, (route) => route.name);
+    app.all(pattern, authenticate, (context) =>
+      answer(context, chooseRoute(context, byName.get(context.req.param("name") ?? ""))),
+    );
+  }
+  app.notFound(() => responseOf(new HttpProblem("NOT_FOUND").reply()));
+  app.onError((error, context) => responseOf(report(log, context, error).reply()));
+
+  const close: Gateway["close"] = async (closeOptions = {}) => {
+    checkOptions("close()", closeOptions, { timeoutMs: true });
+    const { timeoutMs = drainTimeoutMsDefault } = closeOptions;
+    following[Symbol.dispose]();
+    if (await waitAtMost(clock, timeoutMs, open.drain())) return;
+    log.warn("the gateway closes although some requests have not been answered", { timeoutMs });
+  };
+  return {
+    fetch: async (request) => app.fetch(request),
+    openApi,
+    close,
+    [Symbol.asyncDispose]: () => close(),
+  };
+}
+
+function readOptions(options: GatewayOptions) {
+  checkType(
+    "the options of createGateway",
+    "an object such as { token, functions }",
+    options,
+    Object(options) === options,
+  );
+  checkOptions("createGateway()", options, gatewayOptions);
+  checkOptions("limits", options.limits, limitDefaults);
+  checkOptions("idempotency", options.idempotency, idempotencyDefaults);
+  const { basePath = "" } = options;
+  if (!/^(\/[\w~-][\w.~-]*)*$/.test(basePath)) {
+    throw new RangeError(
+      `basePath must be a path such as "/mosaik", without a slash at its end, got "${basePath}"`,
+    );
+  }
+  const {
+    bodyBytes = limitDefaults.bodyBytes,
+    requests = limitDefaults.requests,
+    streams = limitDefaults.streams,
+  } = options.limits ?? {};
+  const limits = { bodyBytes, requests, streams };
+  for (const [name, value] of Object.entries(limits)) checkInteger(`limits.${name}`, value, 1);
+  const { name = idempotencyDefaults.name, ttlMs = idempotencyDefaults.ttlMs } =
+    options.idempotency ?? {};
+  // The record of a running call lives somewhat longer than `ttlMs`.
+  checkInteger("idempotency.ttlMs", ttlMs, 1, ttlMsMax / 2);
+  return { basePath, limits, idempotency: { name, ttlMs } };
+}
+
+/** @param routes - those of the request's path. @throws a problem if none has the request's method. */
+function chooseRoute({ req }: Context, routes: readonly Route[] | undefined): Route {
+  if (routes === undefined) throw new HttpProblem("NOT_FOUND");
+  const method = req.method === "HEAD" ? "GET" : req.method;
+  const found = routes.find((route) => route.method === method);
+  if (found !== undefined) return found;
+  throw new HttpProblem("METHOD_NOT_ALLOWED", {
+    headers: { allow: routes.map((route) => route.method).join(", ") },
+  });
+}
+
+/** Returns what the client may see of an error, and logs what it may not see. */
+function report(log: Logger, { req }: Context, thrown: unknown): HttpProblem {
+  const error = inspectable(thrown);
+  const problem = problemOf(error);
+  const isHidden =
+    problem !== error &&
+    (problemKinds[problem.code].status >= 500 || problem.code === "NOT_ALLOWED");
+  // A client that hangs up makes its request fail in many ways, and none of them is news.
+  if (isHidden && !req.raw.signal.aborted) {
+    const level = problem.code === "INTERNAL" ? "error" : "warn";
+    log[level]("a request has failed", { method: req.method, name: req.param("name"), error });
+  }
+  return problem;
+}
+
+function responseOf({ status, headers, body }: HttpReply): Response {
+  return new Response(body, { status, headers: { "cache-control": "no-store", ...headers } });
+}

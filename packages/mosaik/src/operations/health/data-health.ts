@@ -1,0 +1,179 @@
+import { formatBytes } from "@mosaik/primitives";
+import { dataNodeOffer } from "@mosaik/store";
+import type { ObservedGroup } from "./group-health.ts";
+import type { Look, ObservedNode } from "./network-state.ts";
+import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
+
+/**
+ * How long a starting or restarting data node may take to appear in the catalog, in milliseconds.
+ */
+const startMs = 5_000;
+
+/**
+ * Finds problems with the shared data. A lost quorum and a split brain are not among them, because
+ * they are reported as problems of the group `mosaik/keyspace`.
+ */
+export function dataProblems(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+  return [
+    ...withoutDataNode(look),
+    ...mixed(look),
+    ...lost(look),
+    ...full(look),
+    ...unserved(look, groups),
+    ...ofQueues(look),
+  ];
+}
+
+/** True if the network has data nodes, and none of them has a disk. */
+export function isDataInMemory({ nodes }: Look): boolean {
+  const reports = nodes.flatMap(({ dataNode }) => dataNode ?? []);
+  return reports.length > 0 && reports.every(({ durable }) => !durable);
+}
+
+const network = { kind: "node", id: "" } as const;
+
+function isDataNode({ offers, dataNode }: ObservedNode): boolean {
+  return dataNode !== undefined || offers[dataNodeOffer.kind] !== undefined;
+}
+
+function namesOf({ nameOf }: Look, nodes: readonly Pick<ObservedNode, "peer">[]): string {
+  return listOf(nodes.map(({ peer }) => nameOf(peer)).sort());
+}
+
+function withoutDataNode(look: Look): FoundProblem[] {
+  const waiting = look.nodes.filter(({ dataClient }) => dataClient?.state === "waiting");
+  if (waiting.length === 0 || look.nodes.some(isDataNode)) return [];
+  const gone = look.gone.filter(({ offers }) => offers[dataNodeOffer.kind] !== undefined);
+  return [
+    found({
+      id: "no data node",
+      severity: "error",
+      subject: network,
+      title: "The network has no data node",
+      evidence:
+        `${namesOf(look, waiting)} cannot use collections, queues, locks or schedules` +
+        (gone.length > 0 ? `; ${namesOf(look, gone)} disappeared` : ""),
+      remedy:
+        gone.length > 0
+          ? `start ${namesOf(look, gone)} again`
+          : 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process',
+      causedBy: gone.map(({ peer }) => peer),
+      graceMs: startMs,
+    }),
+  ];
+}
+
+function mixed(look: Look): FoundProblem[] {
+  const onDisk = look.nodes.filter(({ dataNode }) => dataNode?.durable === true);
+  const inMemory = look.nodes.filter(({ dataNode }) => dataNode?.durable === false);
+  if (onDisk.length === 0 || inMemory.length === 0) return [];
+  return [
+    found({
+      id: "mixed data nodes",
+      severity: "error",
+      subject: network,
+      title: "Data nodes in memory and on disk run in one network",
+      evidence: `they never share their data; on disk: ${namesOf(look, onDisk)}; in memory: ${namesOf(look, inMemory)}`,
+      remedy: `restart ${namesOf(look, inMemory)} without \`data: "memory"\``,
+    }),
+  ];
+}
+
+function lost(look: Look): FoundProblem[] {
+  const clients = look.nodes.filter(({ dataClient }) => dataClient?.state === "data-lost");
+  if (clients.length === 0) return [];
+  return [
+    found({
+      id: "data lost",
+      severity: "error",
+      subject: network,
+      title: "The data nodes have lost the shared data",
+      evidence: `they hold a new key space instead of the key space that ${namesOf(look, clients)} used`,
+      remedy:
+        "bring the previous data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
+    }),
+  ];
+}
+
+function full({ nodes, nameOf }: Look): FoundProblem[] {
+  // All data nodes have the same quota, but a node that is catching up reports an outdated size.
+  const [latest] = nodes
+    .flatMap(({ dataNode }) => dataNode ?? [])
+    .sort((a, b) => b.version - a.version);
+  if (latest?.quota === undefined || latest.quota.level === "ok") return [];
+  const { level, usedBytes, limitBytes, setBy, areJobsHeld } = latest.quota;
+  const isFull = level === "full";
+  return [
+    found({
+      id: `data ${level}`,
+      severity: isFull ? "error" : "warning",
+      subject: network,
+      title: isFull ? "The key space is full" : "The key space is nearly full",
+      evidence:
+        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, the quota of ${nameOf(setBy)}` +
+        (isFull ? "; writes that add data are refused" : "") +
+        (areJobsHeld ? ", and no job starts, because results have used up the reserve" : ""),
+      remedy:
+        "delete data (mosaik collections ls shows the sizes), or restart the data nodes one by one with a higher --quota or quotaBytes",
+    }),
+  ];
+}
+
+/** Data nodes whose group works, but which cannot serve requests for another reason. */
+function unserved(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+  const reports = look.nodes.flatMap(({ dataNode }) => dataNode ?? []);
+  const leader = reports.find(({ role }) => role === "leader");
+  const isWorking = groups.some(({ id, canCommit }) => id === leader?.group && canCommit);
+  if (leader?.problem === undefined || !isWorking) return [];
+  if (reports.some(({ problem }) => problem === undefined)) return [];
+  return [
+    found({
+      id: "data unserved",
+      severity: "error",
+      subject: { kind: "group", id: leader.group },
+      title: "No data node serves requests",
+      evidence: leader.problem,
+      remedy: "read the warnings in the logs of the data nodes",
+      graceMs: startMs,
+    }),
+  ];
+}
+
+/**
+ * Finds dead letters and stuck jobs. All data nodes report the same queues, so the leader's report
+ * is used if there is one.
+ */
+function ofQueues(look: Look): FoundProblem[] {
+  const reports = look.nodes.flatMap(({ dataNode }) => dataNode ?? []);
+  const report = reports.find(({ role }) => role === "leader") ?? reports[0];
+  const problems: FoundProblem[] = [];
+  for (const { name, deadLetters, stuck, unserved } of report?.troubledQueues ?? []) {
+    const warn = (kind: string, texts: Pick<FoundProblem, "title" | "evidence" | "remedy">) =>
+      problems.push(
+        found({ id: `${kind} ${name}`, severity: "warning", subject: network, ...texts }),
+      );
+    if (deadLetters > 0) {
+      warn("dead letters", {
+        title: `The queue ${name} has dead letters`,
+        evidence: `${countOf(deadLetters, "job")} failed permanently`,
+        remedy: `read the errors with \`mosaik queue jobs ${name}\`, then retry or remove the jobs`,
+      });
+    }
+    if (stuck > 0) {
+      warn("stuck handlers", {
+        title: `The queue ${name} has stuck handlers`,
+        evidence: `${countOf(stuck, "handler")} did not return after being aborted, and each still occupies a worker slot`,
+        remedy:
+          "restart those workers, and make the handler pass run.signal to everything it awaits",
+      });
+    }
+    if (unserved > 0) {
+      warn("no worker", {
+        title: `The queue ${name} has jobs but no worker`,
+        evidence: `it has ${countOf(unserved, "waiting job")}, and the oldest has waited for more than 5 minutes`,
+        remedy: "start a worker, or pause the queue if this is intended",
+      });
+    }
+  }
+  return problems;
+}

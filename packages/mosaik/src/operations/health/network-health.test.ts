@@ -1,0 +1,408 @@
+import type { GroupMembership } from "@mosaik/groups";
+import { expect, test } from "vitest";
+import { consumedStream, producedStream } from "../test/sections.ts";
+import { assessNetwork, type NetworkHealth } from "./network-health.ts";
+import type { ObservedEvent, ObservedNode } from "./network-state.ts";
+
+const now = 1_000_000;
+
+/** A node whose peer id is its name. */
+function node(name: string, of: Partial<ObservedNode> = {}): ObservedNode {
+  const tags = [name.replace(/-\d+$/, ""), `name=${name}`];
+  return { peer: name, tags, offers: {}, access: "open", groups: {}, ...of };
+}
+
+const gone = (name: string, at = now - 40_000, offers: Record<string, string[]> = {}) => ({
+  disappeared: { [name]: { tags: [...node(name).tags], offers, at } },
+});
+
+/** A node that produces a stream with an id like its name. */
+function producer(name: string, stream: string, load?: object, lag?: object): ObservedNode {
+  const consumers =
+    load === undefined ? {} : { "reader-1": { items: 0, dropped: 0, waitingBytes: 0, ...load } };
+  const produced = { [stream]: producedStream(stream, { consumers, ...(lag && { lag }) }) };
+  const streams = { produced, consumed: {} };
+  return node(name, { offers: { "stream.producer": [stream] }, streams });
+}
+
+function consumer(name: string, stream: string, of: object = {}): ObservedNode {
+  const consumed = { 1: consumedStream(stream, of) };
+  return node(name, { streams: { produced: {}, consumed } });
+}
+
+/** Members of the group `ledger`, the first of which leads. Those of `away` are not connected. */
+function members(names: readonly string[], away: readonly string[] = [], of: object = {}) {
+  const all = names.map((peer) => [
+    `${peer}#1`,
+    { peer, kind: "data", voting: true, bonded: !away.includes(peer) },
+  ]);
+  const hasQuorum = (names.length - away.length) * 2 > names.length;
+  const present = names.filter((name) => !away.includes(name));
+  return present.map((me): ObservedNode => {
+    const report: GroupMembership = {
+      machine: "ledger",
+      preference: "normal",
+      me: `${me}#1`,
+      version: 1,
+      state: "running",
+      term: 1,
+      role: me === present[0] ? "leader" : "follower",
+      leader: `${present[0]}#1`,
+      instance: "i",
+      conflicts: [],
+      online: hasQuorum,
+      durable: true,
+      commit: 9,
+      alarms: [],
+      lastIndex: 9,
+      applied: 9,
+      lag: 0,
+      observers: 0,
+      members: Object.fromEntries(all),
+      ...of,
+    };
+    return node(me, { groups: { g: report } });
+  });
+}
+
+const trio = ["aggregator-1", "aggregator-2", "aggregator-3"];
+
+const look = (nodes: readonly ObservedNode[], events: readonly ObservedEvent[] = []) =>
+  assessNetwork({ at: now, nodes, events });
+const titles = ({ problems }: NetworkHealth) => problems.map(({ title }) => title);
+
+test("a healthy network has no problem, and says how many losses it survives", () => {
+  const healthy = look([
+    ...members(trio),
+    producer("sensor-1", "readings", { waitingItems: 3 }),
+    consumer("reader-1", "readings", { producers: { "sensor-1": {} } }),
+  ]);
+  expect(healthy).toMatchObject({ state: "healthy", problems: [] });
+  expect(healthy.summary).toBe(
+    "5 nodes, 1 group healthy, 1 stream active, no problems; survives 1 more loss",
+  );
+  expect(look(members(trio.slice(1))).summary).toContain("no problems; the next loss stops writes");
+});
+
+test("a node that disappeared without a goodbye is one problem, with what it means for its group", () => {
+  const [first, second] = members(trio, ["aggregator-3"]);
+  const { state, problems } = look([
+    { ...first, ...gone("aggregator-3") },
+    second,
+  ] as ObservedNode[]);
+  expect(state).toBe("degraded");
+  expect(problems).toMatchObject([
+    {
+      title: "aggregator-3 disappeared",
+      evidence:
+        "it did not leave gracefully: it crashed, froze or was cut off; ledger: the next loss stops writes",
+      remedy: "start aggregator-3 again, or check its connection",
+      since: now - 40_000,
+    },
+  ]);
+});
+
+test("a node that disappeared is forgotten when it is back, also with another key", () => {
+  const seed = node("seed", gone("sensor-1"));
+  expect(titles(look([seed]))).toEqual(["sensor-1 disappeared"]);
+  expect(titles(look([seed, node("sensor-1")]))).toEqual([]);
+  expect(titles(look([seed, { ...node("sensor-1"), peer: "another key" }]))).toEqual([]);
+});
+
+test("a node without a name is replaced by one with the same tags that started since", () => {
+  const disappeared = { old: { tags: ["worker"], offers: {}, at: now - 40_000 } };
+  const seed = node("seed", { disappeared });
+  const worker = (startedAt: number) =>
+    ({
+      ...node("new"),
+      tags: ["worker"],
+      readAt: now,
+      node: { now, startedAt, packages: {} },
+    }) as unknown as ObservedNode;
+  expect(titles(look([seed, worker(now - 90_000)]))).toEqual(["old… disappeared"]);
+  expect(titles(look([seed, worker(now - 30_000)]))).toEqual([]);
+});
+
+test("a sibling that started shortly before a crash does not replace the crashed node", () => {
+  // The clock of the seed is five seconds ahead of the reader's.
+  const there = now + 5_000;
+  const old = { tags: ["worker"], offers: {}, aliveAt: there - 42_000, at: there - 40_000 };
+  const running = (now: number, startedAt: number) =>
+    ({ now, startedAt, packages: {} }) as unknown as ObservedNode["node"];
+  const seed = node("seed", { disappeared: { old }, readAt: now, node: running(there, 0) });
+  const reported = (startedAt: number): boolean => {
+    const worker = node("new", { tags: ["worker"], readAt: now, node: running(now, startedAt) });
+    return titles(look([seed, worker])).includes("old… disappeared");
+  };
+  expect(reported(now - 45_000)).toBe(true);
+  expect(reported(now - 41_000)).toBe(false);
+});
+
+test("commands and inspectors come and go without a problem", () => {
+  const disappeared = { x: { tags: ["cli"], offers: {}, at: now } };
+  const slow = { waitingItems: 32 };
+  const watcher = { ...consumer("reader-1", "readings"), tags: ["cli"] };
+  expect(titles(look([{ ...producer("a", "readings", slow), disappeared }, watcher]))).toEqual([]);
+});
+
+test("a lost quorum names who is missing and what to do, once", () => {
+  const [only] = members(trio, ["aggregator-2", "aggregator-3"]);
+  const dead = {
+    ...gone("aggregator-2", now - 9_000).disappeared,
+    ...gone("aggregator-3").disappeared,
+  };
+  const { state, problems, summary } = look([{ ...only, disappeared: dead } as ObservedNode]);
+  expect(state).toBe("failing");
+  expect(problems).toMatchObject([
+    {
+      title: "ledger cannot commit",
+      evidence: "1 of 3 voters are present; missing: aggregator-2 and aggregator-3",
+      remedy: expect.stringMatching(/^start 1 of them again with its data; .* groups recover g$/),
+      since: now - 9_000,
+    },
+  ]);
+  expect(summary).toBe("1 node, 0 of 1 group healthy, 1 problem");
+});
+
+test.each([1, 3])("a reader that reaches none of %i nodes blames none of them", (count) => {
+  const silent = trio.slice(0, count).map((name) => node(name, { access: "silent" }));
+  const reader = node("reader", { ...gone("aggregator-1"), tags: ["cli"] });
+  for (const health of [look(silent), look([reader, ...silent.slice(1)])]) {
+    expect(titles(health)).toEqual(["No node can be reached from here"]);
+    expect(health.summary).toBe("State unknown: no node can be reached from here");
+  }
+});
+
+test("a voter that is cut off from its group is missing, although the catalog has it", () => {
+  const nodes = [...members(trio, ["aggregator-3"]), node("aggregator-3")];
+  expect(titles(look(nodes))).toEqual(["aggregator-3 is missing from ledger"]);
+});
+
+test("a dead member that the catalog still has is not also a node that cannot be inspected", () => {
+  const [only] = members(trio, ["aggregator-2", "aggregator-3"]);
+  const dead = ["aggregator-2", "aggregator-3"].map((name) => node(name, { access: "silent" }));
+  expect(titles(look([only as ObservedNode, ...dead]))).toEqual(["ledger cannot commit"]);
+});
+
+test("members that have not answered yet are not missing", () => {
+  const [first] = members(trio.slice(1), [], { online: false });
+  const silent = node("aggregator-3", { access: "opening", groups: undefined });
+  expect(titles(look([first as ObservedNode, silent]))).toEqual([]);
+});
+
+test("different states, two instances and halted members are errors", () => {
+  const at = (hash: string) => ({ checkpoint: { position: 8, hash } });
+  const [first, second] = [members(trio, [], at("x"))[0], members(trio, [], at("y"))[1]];
+  expect(titles(look([first, second] as ObservedNode[]))).toEqual(["ledger has diverged"]);
+  expect(titles(look(members(trio, [], { conflicts: ["j"] })))).toEqual([
+    "ledger has split in two (split brain)",
+  ]);
+  const halt = { state: "halted", reason: "the disk is full", haltedBy: "full-disk" } as const;
+  const halted = members(trio.slice(2), [], halt);
+  expect(look(halted).problems).toMatchObject([
+    {
+      title: "aggregator-3 halted in ledger",
+      evidence: "the disk is full; ledger: the next loss stops writes",
+      remedy: "free up space on its disk; the node then resumes by itself",
+    },
+  ]);
+});
+
+test("the remedy for a halt or an alarm does not depend on the words of its reason", () => {
+  const remedies = (of: Partial<GroupMembership>) =>
+    look(members(trio.slice(2), [], of)).problems.map(({ remedy }) => remedy);
+  const reason = "the state machine 'disk-space' threw an error";
+  expect(remedies({ state: "halted", reason, haltedBy: "check" })).toContain(
+    "fix the cause, then restart the node",
+  );
+  const alarm = { peer: "aggregator-3", kind: "slow-disk", reason: "/workspace is slow", count: 1 };
+  expect(remedies({ alarms: [alarm] })).toContain(
+    "use a faster or dedicated disk, because writes may be waiting for it",
+  );
+});
+
+test("a stream that lost its last producers is an error, and one that waits for the first a warning", () => {
+  const reader = consumer("reader-1", "readings");
+  expect(look([reader]).problems).toMatchObject([
+    { severity: "warning", title: "readings has no producer", evidence: "1 consumer waits" },
+  ]);
+  const offers = { "stream.producer": ["readings"] };
+  const { problems } = look([{ ...reader, ...gone("sensor-1", now - 5_000, offers) }]);
+  expect(problems).toMatchObject([
+    {
+      severity: "error",
+      evidence: "1 consumer waits; sensor-1 disappeared unexpectedly",
+      remedy: "start sensor-1 again",
+      since: now - 5_000,
+    },
+  ]);
+});
+
+test("a slow consumer of several producers is one problem, with its rates", () => {
+  const sensors = [1, 2].map((number) => {
+    const load = { waitingItems: 32, items: 20, dropped: 90 };
+    const sensor = producer(`sensor-${number}`, "readings", load);
+    const value = producer("x", "readings", { waitingItems: 0, items: 18, dropped: 50 }).streams;
+    return { ...sensor, streamsBefore: { value, elapsedMs: 2_000 } } as ObservedNode;
+  });
+  const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
+  expect(look([...sensors, reader]).problems).toMatchObject([
+    {
+      severity: "warning",
+      title: "reader-1 cannot keep up with readings",
+      evidence: "reads 2/s of 42/s, loses 40/s; 64 of at most 64 items are queued",
+    },
+  ]);
+});
+
+test("a consumer for which its producer waits is slow, also if the bytes of its queue are the limit", () => {
+  const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
+  const problemsAt = (waitingItems: number, policy: string) => {
+    const load = { waitingItems, waitingBytes: waitingItems * 1_028 };
+    const lag = { policy, itemsMax: 65_536, bytesMax: 8 * 1024 * 1024 };
+    return look([producer("sensor-1", "readings", load, lag), reader]).problems;
+  };
+  expect(problemsAt(4_081, "disconnect")).toMatchObject([
+    { evidence: "4081 of at most 8161 items are queued, 0 were dropped" },
+  ]);
+  expect([problemsAt(4_080, "disconnect"), problemsAt(4_081, "wait")]).toEqual([[], []]);
+  expect(problemsAt(8_161, "wait")).toHaveLength(1);
+});
+
+test("a consumer that takes nothing for a while is slow, and has stopped only if it does not answer", () => {
+  const load = { waitingItems: 32, items: 20, dropped: 90 };
+  const value = producer("x", "readings", { ...load, dropped: 50 }).streams;
+  const sensor = {
+    ...producer("sensor-1", "readings", load),
+    streamsBefore: { value, elapsedMs: 2_000 },
+  } as ObservedNode;
+  const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
+  expect(titles(look([sensor, reader]))).toEqual(["reader-1 cannot keep up with readings"]);
+  const silent = node("reader-1", { access: "silent" });
+  expect(titles(look([sensor, silent]))).toEqual(["reader-1 has stopped reading readings"]);
+});
+
+test("refusals are a problem only for a consumer that no producer is left for", () => {
+  const producers = ["sensor-1", "sensor-2"].map((name) => producer(name, "readings"));
+  const refusals = { "sensor-1": "not-wanted" };
+  const served = consumer("reader-1", "readings", { refusals, producers: { "sensor-2": {} } });
+  expect(titles(look([...producers, served]))).toEqual([]);
+  const all = { "sensor-1": "not-allowed", "sensor-2": "not-allowed" };
+  const starved = consumer("reader-1", "readings", { refusals: all });
+  expect(look([...producers, starved]).problems).toMatchObject([
+    {
+      title: "reader-1 receives nothing from readings",
+      evidence: expect.stringMatching(/^no subscription to 2 producers: .*`allow` rule/),
+    },
+  ]);
+});
+
+test("a leader that changes often is one problem, and a single election none", () => {
+  const changes = (count: number) =>
+    Array.from({ length: count }, (_, term) => ({
+      at: now - 50_000 + term,
+      peer: "aggregator-1",
+      name: "group.leader-changed",
+      facts: { group: "g", term },
+    }));
+  expect(titles(look(members(trio), changes(1)))).toEqual([]);
+  for (const count of [8, 11]) {
+    expect(look(members(trio), changes(count)).problems).toMatchObject([
+      {
+        title: "ledger keeps changing its leader", // alerts tell problems apart by their titles
+        evidence: expect.stringContaining(`${count} changes in the last minute`),
+      },
+    ]);
+  }
+});
+
+test("one wrong clock is that of the node, many are that of the reader", () => {
+  const withClock = (name: string, aheadMs: number) =>
+    ({
+      ...node(name),
+      readAt: now,
+      node: { now: now + aheadMs, startedAt: 0, packages: {} },
+    }) as unknown as ObservedNode;
+  expect(titles(look([withClock("a", 0), withClock("b", 60_000)]))).toEqual([
+    "The clock of b is wrong",
+  ]);
+  expect(titles(look(["a", "b", "c"].map((name) => withClock(name, -60_000))))).toEqual([
+    "The clock of this machine is wrong",
+  ]);
+});
+
+test("over time, an election does not count, and problems stay for ten seconds after their end", () => {
+  const fine = members(trio);
+  const electing = members(trio, [], { online: false });
+  let health: NetworkHealth = assessNetwork({ at: 0, nodes: [] });
+  const at = (ms: number, nodes: readonly ObservedNode[]) => {
+    health = assessNetwork({ at: now + ms, nodes }, health);
+    return health.problems;
+  };
+  expect(at(0, fine)).toEqual([]);
+  expect(at(10_000, electing)).toEqual([]);
+  expect(at(11_000, electing)).toEqual([]);
+  expect(at(11_500, fine)).toEqual([]);
+  expect(at(20_000, electing)).toEqual([]);
+  const since = now + 20_000;
+  expect(at(22_000, electing)).toMatchObject([{ title: "ledger has no leader", since }]);
+  expect(at(23_000, fine)).toMatchObject([{ since, endedAt: now + 23_000 }]);
+  expect(at(31_900, fine)).toHaveLength(1);
+  expect(at(32_000, fine)).toEqual([]);
+});
+
+test("twice as many nodes take twice as many steps, also if many are silent or cannot be dialed", () => {
+  const steps = (count: number): number => {
+    let reads = 0;
+    const counted = (of: ObservedNode): ObservedNode =>
+      new Proxy(of, {
+        get: (target, key) => {
+          reads += 1;
+          return Reflect.get(target, key);
+        },
+      });
+    const failed = [
+      { at: now, ok: false, tried: [{ address: "/ip4/10.0.0.1", reason: "refused" }] },
+    ];
+    const nodes = Array.from({ length: count }, (_, place) => {
+      const dials = { [`node-${(place + 2) % count}`]: failed };
+      const access = place % 2 === 0 ? "open" : "silent";
+      return {
+        ...node(`node-${place}`, { access, connections: {} }),
+        node: { now, packages: {} },
+        dials,
+      };
+    }) as unknown as ObservedNode[];
+    expect(look(nodes.map(counted)).problems).toHaveLength(1 + count / 2);
+    return reads;
+  };
+  expect(steps(200)).toBeLessThanOrEqual(2 * steps(100));
+});
+
+test("a disk that fails under a history, or damages files, is a problem of its node", () => {
+  const history = {
+    stream: "orders",
+    state: "retaining",
+    durability: "fsync",
+    items: 0,
+    bytes: 0,
+    durableItems: 0,
+    damagedBlocks: 0,
+    producers: 0,
+    runs: {},
+  } as const;
+  const recorder = (of: object) => node("recorder-1", { histories: { s: { ...history, ...of } } });
+  expect(look([recorder({})]).state).toBe("healthy");
+  const failed = look([recorder({ state: "failed" })]);
+  expect(failed.state).toBe("failing");
+  expect(titles(failed)).toEqual(["recorder-1 no longer keeps the history of orders"]);
+  const damaged = { at: now - 60_000, peer: "recorder-1", name: "group.log-damaged", facts: {} };
+  const { problems } = look([recorder({ damagedBlocks: 2 })], [damaged]);
+  expect(problems).toMatchObject([
+    {
+      title: "The disk of recorder-1 damaged files",
+      evidence: expect.stringMatching(/^1 log and 2 blocks of the history of orders could not/),
+    },
+  ]);
+  expect(look([recorder({})], [{ ...damaged, at: now - 130_000 }]).state).toBe("healthy");
+});

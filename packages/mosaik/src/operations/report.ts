@@ -1,0 +1,123 @@
+import { CatalogSection, DisappearedSection } from "@mosaik/discovery";
+import { GroupsSection } from "@mosaik/groups";
+import { type Clock, checkOptions, type Infer, type OptionNames } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import { ClientSection, DataNodeSection } from "@mosaik/store";
+import { RetainedStreamsSection } from "@mosaik/store/history";
+import { StreamsSection } from "@mosaik/streams";
+import {
+  ConnectionsSection,
+  type DiagnosticsClient,
+  DialsSection,
+  NodeSection,
+  ReachabilitySection,
+  RefusalsSection,
+  RelaySection,
+  type Section,
+} from "@mosaik/transport/advanced";
+
+/**
+ * What one node says about itself: the sections of its diagnostics, as its services publish them.
+ * A section is absent if the node does not have it or if it was not read, so `{ peer }` is the
+ * report of a node that does not answer.
+ */
+export interface NodeReport {
+  /** The id of the node. */
+  readonly peer: string;
+  /** When `node` was read, in milliseconds by the reader's wall clock. It reveals clocks that differ. */
+  readonly readAt?: number | undefined;
+  /** The node's network, tags, clock and package versions. */
+  readonly node?: Infer<typeof NodeSection.value> | undefined;
+  /** Its open connections, by peer id. */
+  readonly connections?: Infer<typeof ConnectionsSection.value> | undefined;
+  /** Its recent attempts to connect. */
+  readonly dials?: Infer<typeof DialsSection.value> | undefined;
+  /** The connections that were refused recently. */
+  readonly refusals?: Infer<typeof RefusalsSection.value> | undefined;
+  /** Whether other nodes can dial it. */
+  readonly reachability?: Infer<typeof ReachabilitySection.value> | undefined;
+  /** Its use as a relay. */
+  readonly relay?: Infer<typeof RelaySection.value> | undefined;
+  /** The peers that it knows. */
+  readonly catalog?: Infer<typeof CatalogSection.value> | undefined;
+  /** The peers that disappeared in the last hour without leaving gracefully. */
+  readonly disappeared?: Infer<typeof DisappearedSection.value> | undefined;
+  /** The streams that it produces and consumes. */
+  readonly streams?: Infer<typeof StreamsSection.value> | undefined;
+  /** Its memberships of groups, by group id. */
+  readonly groups?: Infer<typeof GroupsSection.value> | undefined;
+  /** The shared data that it holds, if it is a data node. */
+  readonly dataNode?: Infer<typeof DataNodeSection.value> | undefined;
+  /** Its state as a client of the data nodes. */
+  readonly dataClient?: Infer<typeof ClientSection.value> | undefined;
+  /** The streams whose history it retains. */
+  readonly histories?: Infer<typeof RetainedStreamsSection.value> | undefined;
+}
+
+/** Options of {@link readReport}. */
+export interface ReadReportOptions {
+  /** Cancels the reading. */
+  readonly signal?: AbortSignal | undefined;
+  /** The reader's clock, for tests in virtual time. Default: the system clock. */
+  readonly clock?: Clock | undefined;
+}
+
+const optionNames: OptionNames<ReadReportOptions> = { signal: true, clock: true };
+
+/**
+ * Reads the report of a node, including its whole catalog. See `explainDisconnect` for an example.
+ *
+ * @param client - A connection to the node's diagnostics, from `node.diagnostics.inspect(peer)`.
+ * @throws the errors of `client.read`, and the reason of `signal` when it aborts.
+ */
+export async function readReport(
+  client: DiagnosticsClient,
+  options?: ReadReportOptions,
+): Promise<NodeReport> {
+  checkOptions("readReport()", options, optionNames);
+  const { signal = new AbortController().signal, clock = systemClock } = options ?? {};
+  const report = await readBriefReport(client, signal, clock);
+  if (report.catalog === undefined) return report;
+  const { next, ...catalog } = report.catalog;
+  const peers = { ...catalog.peers };
+  for (let from = next; from !== undefined; ) {
+    const page = await client.read(CatalogSection, { query: { from, limit: 512 }, signal });
+    Object.assign(peers, page.peers);
+    from = page.next;
+  }
+  return { ...report, catalog: { ...catalog, peers } };
+}
+
+/** Reads a report with only the first peer of the catalog, so that its size does not grow with the network. */
+export async function readBriefReport(
+  client: DiagnosticsClient,
+  signal: AbortSignal,
+  clock: Clock,
+): Promise<NodeReport> {
+  const askedAt = clock.now();
+  const node = await client.read(NodeSection, { signal });
+  const readAt = (askedAt + clock.now()) / 2;
+
+  const read = <Value>(section: Section<Value>): Promise<Value> | undefined =>
+    client.sections.has(section.name) ? client.read(section, { signal }) : undefined;
+  const pending = {
+    connections: read(ConnectionsSection),
+    dials: read(DialsSection),
+    refusals: read(RefusalsSection),
+    reachability: read(ReachabilitySection),
+    catalog: client.sections.has(CatalogSection.name)
+      ? client.read(CatalogSection, { query: { from: "", limit: 1 }, signal })
+      : undefined,
+    disappeared: read(DisappearedSection),
+    streams: read(StreamsSection),
+    groups: read(GroupsSection),
+    relay: read(RelaySection),
+    dataNode: read(DataNodeSection),
+    dataClient: read(ClientSection),
+    histories: read(RetainedStreamsSection),
+  } satisfies { [Name in keyof NodeReport]?: Promise<NodeReport[Name]> | undefined };
+  const sections = await Promise.all(
+    Object.entries(pending).map(async ([name, value]) => [name, await value]),
+  );
+  return { peer: client.peer, node, readAt, ...Object.fromEntries(sections) };
+}

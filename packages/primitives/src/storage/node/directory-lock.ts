@@ -1,0 +1,78 @@
+import { access, constants, readFile, writeFile } from "node:fs/promises";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import type { DatabaseSync } from "node:sqlite";
+import { MosaikError } from "../../error.ts";
+
+/** The open locks: without a reference they would be collected as garbage, and released. */
+const held = new Set<DatabaseSync>();
+
+/** SQLite's code for a database that another connection has locked. */
+const busy = 5;
+/** SQLite's codes for a file system that cannot lock: `SQLITE_IOERR_LOCK` and `SQLITE_PROTOCOL`. */
+const cannotLock: readonly unknown[] = [3_850, 15];
+
+/**
+ * Takes the lock on a directory: an exclusive transaction on an empty SQLite database in it, which
+ * the operating system ends with the process. Containers that share the directory have the same lock,
+ * and so have machines, if their network file system supports locks. Resolves with a function that
+ * releases it, which is idempotent.
+ *
+ * **Reading the file `lock` in the process that holds it releases the lock** on POSIX systems: do not
+ * copy an open directory there.
+ *
+ * @throws `STORAGE_LOCKED`, or the error of the operating system; its code is `ENOLCK` if the file system has
+ * no locks.
+ */
+export async function takeLock(directory: string): Promise<() => void> {
+  const { DatabaseSync } = loadSqlite();
+  const file = lockFile(directory);
+  const database = new DatabaseSync(file, { open: false });
+  const holder = join(directory, "locked-by");
+  try {
+    database.open();
+    database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
+  } catch (cause) {
+    if (database.isOpen) database.close();
+    const { errcode } = cause as { readonly errcode?: unknown }; // read as unknown
+    if (errcode !== busy) {
+      const { R_OK, W_OK, X_OK } = constants;
+      await access(directory, W_OK | X_OK); // its error says more than that of SQLite
+      await access(file, R_OK | W_OK);
+      throw cannotLock.includes(errcode) ? Object.assign(new Error(), { code: "ENOLCK" }) : cause;
+    }
+    const unnamed = "another process, or is on a network drive without locks";
+    const name = await readFile(holder, "utf8").catch(() => unnamed);
+    throw new MosaikError(
+      "STORAGE_LOCKED",
+      `${directory} is in use by ${name}; stop it first, or give this node a directory of its own`,
+    );
+  }
+  held.add(database);
+  const release = (): void => {
+    if (held.delete(database)) database.close();
+  };
+  try {
+    await writeFile(holder, `process ${process.pid} on ${hostname()}`, { mode: 0o600 });
+    return release;
+  } catch (cause) {
+    release();
+    throw cause;
+  }
+}
+
+/** Loads SQLite when it is needed, without the warning of Node.js 22 that it is experimental. */
+export function loadSqlite(): typeof import("node:sqlite") {
+  const { emitWarning } = process;
+  process.emitWarning = () => {};
+  try {
+    return process.getBuiltinModule("node:sqlite");
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
+
+/** The file of a directory that is locked while the directory is open. */
+export function lockFile(directory: string): string {
+  return join(directory, "lock");
+}

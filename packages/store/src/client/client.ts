@@ -1,0 +1,514 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  abortable,
+  every,
+  MosaikError,
+  type Watch,
+  WatchSource,
+  waitAtMost,
+} from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import {
+  clientCloseWaitMs,
+  pingIntervalMs,
+  readBytesMax,
+  requestTimeoutMs,
+  reservedPrefix,
+  writeBytesMax,
+} from "../config.ts";
+import type { ClientReport } from "../diagnostics/client-section.ts";
+import { catalogCollection, probe } from "../engine/common-operations.ts";
+import { type Call, type CollectionRef, call } from "../engine/operation.ts";
+import {
+  type DataNodeStatus,
+  decodeOutcome,
+  encodeRead,
+  encodeWrite,
+  type KeyspaceMessage,
+  type ReadPoint,
+} from "../wire.ts";
+import { DataNodeConnection } from "./connection.ts";
+import { Gatherer, type ListOperation } from "./gatherer.ts";
+import { Leases } from "./leases.ts";
+import { ReadQueue } from "./read-queue.ts";
+import type { QueueHost } from "./requests.ts";
+import { type ChangeListener, type SubscribeOptions, Subscriptions } from "./subscriptions.ts";
+import { WriteSession } from "./write-session.ts";
+
+/** Options of every call that waits for the data nodes. */
+export interface WaitOptions {
+  /** Ends the wait with the signal's reason. A write that has been sent may still be applied. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Carries out calls: a client does so on the data nodes, and a transaction on its own view of them. */
+export interface Executor {
+  /**
+   * Carries out one call and resolves with its output. Rejects with a `MosaikError` if the call is
+   * refused or fails.
+   */
+  run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output>;
+}
+
+/** The result of an atomic write. */
+export interface Written {
+  /** The version of the write. Versions rise in the order of the log, and never repeat. */
+  readonly version: number;
+  /** The output of each call. */
+  readonly outputs: readonly unknown[];
+}
+
+/**
+ * What the client knows about the key space, from the last status of a data node that was ready.
+ */
+interface Known extends Pick<DataNodeStatus, "origin" | "epoch" | "now" | "wallMs"> {
+  version: number;
+  /** When that status arrived, on the monotonic clock. */
+  readonly monotonicMs: number;
+}
+
+/** The key space that a client has lost, and the key space that it found instead. */
+interface Loss {
+  readonly lostOrigin: string;
+  foundOrigin: string;
+  readonly error: MosaikError;
+  readonly problem: Disposable;
+}
+
+/**
+ * A client of the key space. It keeps no data: it sends reads and writes to a data node, and follows the leader. The
+ * handles of collections, transactions and locks are all built on it.
+ *
+ * A request waits while those before it are being answered, and for ten seconds if nothing is. It ends with its outcome
+ * or with one of these errors:
+ *
+ * - `UNAVAILABLE` or `NO_QUORUM`: it was not carried out. The message gives the cause and the remedy.
+ * - `UNKNOWN_OUTCOME`: a write was sent, and may or may not have been applied, at most once.
+ * - `TOO_LARGE`, `OVERLOADED`, `DATA_LOST` or `CLOSED`: it was not sent.
+ * - `NOT_ALLOWED`: this node lacks the grant that the message names. Nothing has changed.
+ * - The error with which its operation refused it, in which case nothing has changed.
+ */
+export class KeyspaceClient implements Executor {
+  readonly context: ServiceContext;
+  readonly leases: Leases;
+  readonly #connection: DataNodeConnection;
+  readonly #writes: WriteSession;
+  readonly #leaseWrites: WriteSession;
+  readonly #gatherer: Gatherer;
+  readonly #reads: ReadQueue;
+  readonly #subscriptions: Subscriptions;
+  readonly #catalog: Disposable;
+  readonly #reviews: Disposable;
+  readonly #epoch = new WatchSource(0);
+  #known: Known | undefined;
+  /** The leader that was last named over the present link. */
+  #leader: string | undefined;
+  #firstVersion: number | undefined;
+  /**
+   * Set once a data node has reported a different key space from the key space that this client was
+   * using.
+   */
+  #loss: Loss | undefined;
+  /** The origin of another key space that the client is willing to switch to. */
+  #nextOrigin: string | undefined;
+  #stopPinging: (() => void) | undefined;
+  /**
+   * The clock that deadlines use. It counts pings, so that data nodes are not blamed for time in
+   * which this process was paused.
+   */
+  #waitedMs = 0;
+  #closing: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(context: ServiceContext, discovery: Discovery) {
+    this.context = context;
+    this.#connection = new DataNodeConnection(context, discovery, {
+      accepts: (status) => this.#accepts(status),
+      metOther: (status) => this.#metOther(status),
+      detached: () => {
+        this.#leader = undefined;
+        for (const part of [this.#leaseWrites, this.#writes, this.#reads, this.#subscriptions])
+          part.detached();
+      },
+      refused: (error) => this.#subscriptions.fail(error, () => true),
+      status: (status) => this.#learn(status),
+      message: (message) => this.#receive(message),
+    });
+    const host: QueueHost = {
+      clock: context.clock,
+      random: context.random,
+      link: () => this.#connection.link,
+      position: () => this.#known ?? { epoch: 0, version: 0 },
+      explain: () => this.#connection.explain(),
+      waitedMs: () => this.#waitedMs,
+    };
+    let lastId = 0;
+    this.#writes = new WriteSession(host, () => ++lastId);
+    this.#leaseWrites = new WriteSession(host, () => ++lastId);
+    this.#gatherer = new Gatherer(context.clock, (gathered) => this.run(gathered));
+    this.#reads = new ReadQueue(host);
+    this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
+    this.leases = new Leases(context, {
+      firstVersion: async () => {
+        if (this.#closing !== undefined) throw closed();
+        if (this.#connection.link === undefined)
+          await this.read(call(catalogCollection, probe, null));
+        return this.#firstVersion ?? 0;
+      },
+      write: (calls) => this.#write(this.#leaseWrites, calls, undefined),
+      wake: () => this.#wake(),
+    });
+    this.#catalog = discovery.catalog.subscribe(() => {
+      if (this.#stopPinging !== undefined) this.#connection.review();
+    });
+    this.#reviews = context.gate.onReview(() => {
+      if (!context.gate.checksGrants) return;
+      this.#connection.dropUntrusted();
+      if (this.#stopPinging !== undefined) this.#connection.review();
+    });
+  }
+
+  /** The version at which the key space was last started, restored or recovered; 0 before the first contact. */
+  get epoch(): Watch<number> {
+    return this.#epoch;
+  }
+
+  /**
+   * An estimate of the time of the key space, and of the wall-clock time that the data nodes agree on, in milliseconds
+   * since 1970. Both are at most a moment behind, and are this node's own wall clock before the first contact.
+   */
+  time(): { readonly now: number; readonly wallMs: number } {
+    const { clock } = this.context;
+    const known = this.#known;
+    if (known === undefined) return { now: clock.now(), wallMs: clock.now() };
+    const elapsedMs = Math.floor(clock.monotonic() - known.monotonicMs);
+    return { now: known.now + elapsedMs, wallMs: known.wallMs + elapsedMs };
+  }
+
+  /** The state of this client, for the diagnostics of its node. */
+  report(): ClientReport {
+    if (this.#loss !== undefined) return { state: "data-lost" };
+    if (this.#connection.isSearching)
+      return { state: "waiting", reason: this.#connection.explain().message };
+    return { state: this.#known === undefined ? "unused" : "served" };
+  }
+
+  /** Carries out one call, as a linearizable read or as a write, and resolves with its output. */
+  async run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
+    if (call.operation.access === "read") return (await this.read(call, options)).output;
+    return (await this.write([call], options)).outputs[0] as Output; // the output of that call
+  }
+
+  /**
+   * Adds one item of about this many bytes to a write that takes a list, and resolves with the
+   * output for that item. Successive calls in one turn of the event loop share a write, so they
+   * succeed or fail together. Use it only for items that cannot be refused individually.
+   */
+  runGathered<Item, Output>(
+    collection: CollectionRef,
+    operation: ListOperation<Item, Output>,
+    item: Item,
+    bytes: number,
+  ): Promise<Output> {
+    return this.#gatherer.add(collection, operation, item, bytes);
+  }
+
+  /**
+   * Carries out writes one after the other, and passes each output to `take`. The first error ends
+   * the series, so no write is applied after a failed write. Later writes of this client wait until
+   * the series has ended.
+   */
+  async runSeries<Output>(
+    calls: readonly Call<Output>[],
+    take: (output: Output) => void,
+    options?: WaitOptions,
+  ): Promise<void> {
+    // A single write keeps its place anyway, and other writes need not wait for its answer.
+    const series = calls.length > 1 ? Symbol("series") : undefined;
+    try {
+      for (const call of calls) {
+        const { outputs } = await this.#write(this.#writes, [call], options?.signal, series);
+        take(outputs[0] as Output); // the output of that call
+      }
+    } finally {
+      if (series !== undefined) this.#writes.endSeries(series);
+    }
+  }
+
+  /**
+   * Makes a linearizable read, or a read at the `point` of an earlier read.
+   *
+   * @throws the errors that the class describes, and `CONFLICT` if the data node can no longer read
+   * at that point.
+   */
+  async read<Output>(
+    call: Call<Output>,
+    options?: WaitOptions & { readonly point?: ReadPoint | undefined },
+  ): Promise<{ readonly output: Output; readonly point: ReadPoint }> {
+    this.#check([call], options?.signal);
+    const bytes = checkSize("read", [call], encodeRead(call, options?.point), readBytesMax);
+    const { numbers, outputs } = await this.#request(this.#reads, bytes, options?.signal);
+    this.#check([call], undefined);
+    const [version = 0, committedAt = 0, readAt = 0] = numbers;
+    return { output: outputs[0] as Output, point: { version, committedAt, readAt } }; // the output of that call
+  }
+
+  /**
+   * Carries out calls as one atomic write: in order, and all of them or none. A read among them sees the writes before
+   * it, and can refuse the whole write. The writes of a client are applied in the order in which it makes them.
+   */
+  write(calls: readonly Call[], options?: WaitOptions): Promise<Written> {
+    return this.#write(this.#writes, calls, options?.signal);
+  }
+
+  /**
+   * Follows the changes of a collection until the result is disposed of. The subscription reaches the data node before
+   * any later request of this client does.
+   *
+   * @throws `OVERLOADED`, `DATA_LOST` or `CLOSED`.
+   */
+  subscribe(
+    collection: CollectionRef,
+    options: SubscribeOptions,
+    listener: ChangeListener,
+  ): Disposable {
+    this.#check([{ collection }], undefined);
+    const subscription = this.#subscriptions.add(collection, options, listener);
+    this.#wake();
+    this.#resume();
+    return subscription;
+  }
+
+  /** Asks the data node to confirm now, rather than with the next ping, how far the subscriptions are current. */
+  confirmSubscriptions(): void {
+    const { link } = this.#connection;
+    if (link !== undefined && !link.full) link.send({ kind: "ping" });
+  }
+
+  /** Continues with the key space that the data nodes have now, after calls have failed with `DATA_LOST`. */
+  acceptDataLoss(): void {
+    if (this.#loss === undefined) return;
+    this.#nextOrigin = this.#loss.foundOrigin;
+    this.#endLoss();
+    this.#connection.review();
+  }
+
+  /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    this.#gatherer.flush();
+    // Without a data node nothing can finish, and closing should not take seconds to find that out.
+    const waitMs =
+      this.#connection.link === undefined ? 0 : this.context.lifecycle.limitMs(clientCloseWaitMs);
+    // The writes go first, because they may have been made under a lock.
+    const finishing = this.#writes
+      .idle()
+      .then(() => this.leases.releaseAll())
+      .then(() => this.#leaseWrites.idle());
+    await waitAtMost(this.context.clock, waitMs, finishing);
+    this.#isClosed = true;
+    void this.leases.releaseAll();
+    this.#stopPinging?.();
+    this.#catalog[Symbol.dispose]();
+    this.#reviews[Symbol.dispose]();
+    this.#connection.close();
+    for (const queue of [this.#leaseWrites, this.#writes, this.#reads]) queue.failAll(closed());
+    this.#subscriptions.fail(closed(), () => true);
+    this.#endLoss();
+    this.#epoch.close();
+  }
+
+  async #write(
+    session: WriteSession,
+    calls: readonly Call[],
+    signal: AbortSignal | undefined,
+    series?: symbol,
+  ): Promise<Written> {
+    this.#gatherer.flush();
+    this.#check(calls, signal);
+    const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
+    const { numbers, outputs } = await this.#request(session, bytes, signal, series);
+    return { version: numbers[0] ?? 0, outputs };
+  }
+
+  #check(calls: readonly Pick<Call, "collection">[], signal: AbortSignal | undefined): void {
+    signal?.throwIfAborted();
+    if (this.#isClosed) throw closed();
+    if (this.#loss === undefined) return;
+    // Locks, elections and schedules go on in a new key space in memory. Only the application's data is refused.
+    const isFollowing = this.#known?.origin === this.#loss.foundOrigin;
+    if (!isFollowing || calls.some(({ collection }) => isOfApplication(collection)))
+      throw this.#loss.error;
+  }
+
+  #request(
+    queue: WriteSession | ReadQueue,
+    bytes: Uint8Array,
+    signal: AbortSignal | undefined,
+    series?: symbol,
+  ): Promise<{ numbers: readonly number[]; outputs: unknown[] }> {
+    const outcome = new Promise<{ numbers: readonly number[]; outputs: unknown[] }>(
+      (resolve, failed) => {
+        const answered = (answer: Uint8Array): void => {
+          const decoded = decodeOutcome(answer);
+          if (!decoded.ok) return failed(decoded.error);
+          this.#sawVersion(decoded.value.numbers[0] ?? 0);
+          resolve(decoded.value);
+        };
+        const deadlineMs = this.#waitedMs + requestTimeoutMs;
+        queue.add({ bytes, deadlineMs, signal, series, answered, failed });
+      },
+    );
+    this.#wake();
+    return signal === undefined ? outcome : abortable(outcome, signal);
+  }
+
+  /** Keeps the connection alive and checks deadlines for as long as the client has work. */
+  #wake(): void {
+    if (this.#stopPinging !== undefined || this.#isClosed) return;
+    const { clock } = this.context;
+    const queues = [this.#leaseWrites, this.#writes, this.#reads];
+    this.#stopPinging = every(clock, pingIntervalMs, () => {
+      this.#waitedMs += pingIntervalMs;
+      for (const queue of queues) queue.expire();
+      // After a loss the client keeps looking, because the former data nodes or a backup may come back.
+      const isBusy = [...queues, this.#subscriptions, this.leases].some((part) => part.isBusy);
+      if (isBusy || this.#loss !== undefined) return this.#connection.ping();
+      this.#stopPinging?.();
+      this.#stopPinging = undefined;
+    });
+    this.#connection.review();
+  }
+
+  #resume(): void {
+    const { link } = this.#connection;
+    if (link === undefined || this.#known === undefined) return;
+    this.#subscriptions.send(link, this.#known.version);
+    for (const queue of [this.#leaseWrites, this.#writes, this.#reads]) queue.resume();
+  }
+
+  #accepts({ origin, epoch }: DataNodeStatus): boolean {
+    const known = this.#known;
+    if (known === undefined) return true;
+    // A data node that has missed a restore or a recovery still serves the former epoch.
+    if (origin === known.origin) return epoch >= known.epoch;
+    return origin === this.#nextOrigin || origin === this.#loss?.lostOrigin;
+  }
+
+  /**
+   * Called if no data node with this client's key space is ready, but a data node with another key
+   * space is.
+   */
+  #metOther({ origin, isDurable }: DataNodeStatus): void {
+    if (this.#known === undefined || origin === this.#known.origin) return;
+    // A fleet without disks must keep its locks and elections after a restart of all its data nodes.
+    if (!isDurable) this.#nextOrigin = origin;
+    if (this.#loss !== undefined) {
+      this.#loss.foundOrigin = origin;
+      return;
+    }
+    const message =
+      "the data nodes hold a new key space instead of the one that this node has used, so its data is lost or out of " +
+      "reach. Bring the former data nodes back, or restore a backup. To continue without that data, call " +
+      "node.data.acceptDataLoss() or restart this process";
+    const error = new MosaikError("DATA_LOST", message);
+    const facts = { used: this.#known.origin, found: origin };
+    this.context.log.error(message, facts);
+    const problem = this.context.diagnostics.addProblem("data.lost", message, facts);
+    this.#loss = { error, problem, lostOrigin: this.#known.origin, foundOrigin: origin };
+    this.#writes.failAll(error);
+    this.#reads.failAll(error);
+    this.#subscriptions.fail(error, isOfApplication);
+  }
+
+  #endLoss(): void {
+    this.#loss?.problem[Symbol.dispose]();
+    this.#loss = undefined;
+  }
+
+  #learn(status: DataNodeStatus): void {
+    const { origin, epoch, version, now, wallMs, areWatchesCurrent, leader } = status;
+    const before = this.#known;
+    const isSameEpoch = before?.origin === origin && before.epoch === epoch;
+    const monotonicMs = this.context.clock.monotonic();
+    const latest = isSameEpoch ? Math.max(version, before.version) : version;
+    this.#known = { origin, epoch, version: latest, now, wallMs, monotonicMs };
+    this.#firstVersion ??= version;
+    this.#nextOrigin = undefined;
+    // The former data nodes are back, or a backup of their key space was restored.
+    if (origin === this.#loss?.lostOrigin) this.#endLoss();
+    if (before !== undefined && !isSameEpoch) {
+      for (const part of [this.#leaseWrites, this.#writes, this.#subscriptions, this.leases])
+        part.epochChanged();
+    } else if (areWatchesCurrent) this.#subscriptions.advance(version);
+    this.#epoch.set(epoch);
+    if (leader !== this.#leader) this.leases.proveAlive();
+    this.#leader = leader;
+    this.#resume();
+  }
+
+  #sawVersion(version: number): void {
+    if (this.#known !== undefined && version > this.#known.version) this.#known.version = version;
+  }
+
+  #receive(message: KeyspaceMessage): void {
+    switch (message.kind) {
+      case "written":
+        this.#writes.written(message.id, message.outcomes);
+        return this.#leaseWrites.written(message.id, message.outcomes);
+      case "not-written":
+        this.#sawVersion(message.version);
+        this.#writes.notWritten(message.id, message.failure);
+        return this.#leaseWrites.notWritten(message.id, message.failure);
+      case "answers":
+        return this.#reads.answered(message.answers);
+      case "not-read":
+        return this.#reads.notRead(message.ids);
+      case "changes":
+        return this.#subscriptions.changes(message.id, message.version, message.changes);
+      case "not-watched":
+        return this.#subscriptions.refused(message.id, message.outcome);
+      case "resync":
+        return this.#subscriptions.resync(message.id, message.version);
+      default:
+        return this.#connection.attachedLink?.close(
+          "protocol-violation",
+          `a data node does not send "${message.kind}"`,
+        );
+    }
+  }
+}
+
+function isOfApplication({ name }: CollectionRef): boolean {
+  return !name.startsWith(reservedPrefix);
+}
+
+function checkSize(
+  what: "read" | "write",
+  calls: readonly Call[],
+  bytes: Uint8Array,
+  bytesMax: number,
+): Uint8Array {
+  if (bytes.byteLength <= bytesMax) return bytes;
+  const collections = [
+    ...new Set(
+      calls
+        .map(({ collection }) => collection)
+        .filter(isOfApplication)
+        .map(({ name }) => name),
+    ),
+  ];
+  const names = collections.map((name) => `"${name}"`).join(", ");
+  const message =
+    `the ${what} of ${names || "the key space"} has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; ` +
+    "split it, or store large values elsewhere and keep a reference";
+  throw new MosaikError("TOO_LARGE", message, { data: { bytes: bytes.byteLength, collections } });
+}
+
+function closed(): MosaikError {
+  return new MosaikError("CLOSED", "the node is closed");
+}

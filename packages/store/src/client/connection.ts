@@ -1,0 +1,350 @@
+import type { Discovery, PeerEntry } from "@mosaik/discovery";
+import {
+  backoffMs,
+  Deadline,
+  isMosaikError,
+  MosaikError,
+  type PeerId,
+  sample,
+} from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
+import { keepData } from "../engine/rights.ts";
+import {
+  type DataNodeStatus,
+  dataNodeOffer,
+  type KeyspaceLink,
+  type KeyspaceMessage,
+  KeyspaceProtocol,
+} from "../wire.ts";
+
+/** A data node that the client has a link to, or is dialling. */
+interface Candidate {
+  readonly peer: PeerId;
+  link: KeyspaceLink | undefined;
+  status: DataNodeStatus | undefined;
+  /** The number of pings since its last message. */
+  missedPings: number;
+}
+
+/** What a connection tells its client. */
+export interface ConnectionListener {
+  /**
+   * True if the client can use this ready data node. It cannot if the key space there is outdated
+   * or foreign.
+   */
+  accepts(status: DataNodeStatus): boolean;
+  /**
+   * Called if no usable data node has turned up for a while, but a data node that the client does
+   * not accept is ready.
+   */
+  metOther(status: DataNodeStatus): void;
+  /** The link in use has ended or was given up. No further answers arrive over it. */
+  detached(): void;
+  /** The data nodes no longer admit this node, so waiting for them is of no use until it has a new ticket. */
+  refused(error: MosaikError): void;
+  /** The data node at the other end of the link in use has sent its status, or the link is new. */
+  status(status: DataNodeStatus): void;
+  message(message: KeyspaceMessage): void;
+}
+
+/**
+ * Keeps a client linked to one data node that is ready, and to the leader if the leader is
+ * reachable.
+ *
+ * Any data node can serve any request, and requests are safe to repeat. So the client switches
+ * freely, and keeps its current link until a better link is ready. An idle client sends nothing and
+ * dials nobody.
+ */
+export class DataNodeConnection {
+  readonly #context: ServiceContext;
+  readonly #discovery: Discovery;
+  readonly #listener: ConnectionListener;
+  readonly #candidates = new Map<PeerId, Candidate>();
+  /**
+   * Data nodes whose last dial or link failed, and the monotonic time until which they are not
+   * dialled again.
+   */
+  readonly #failed = new Map<PeerId, { readonly count: number; readonly untilMs: number }>();
+  readonly #closing = new AbortController();
+  #current: Candidate | undefined;
+  /** The number of pings since the client last had a usable link. */
+  #pingsWithoutLink = 0;
+  #lastDialError: unknown;
+  #hasBeenServed = false;
+  /** True if a data node has refused to admit this node since it was last served. */
+  #isRefused = false;
+  readonly #disconnects: Disposable;
+
+  constructor(context: ServiceContext, discovery: Discovery, listener: ConnectionListener) {
+    this.#context = context;
+    this.#discovery = discovery;
+    this.#listener = listener;
+    this.#disconnects = context.onDisconnect((peer, { name, by }) => {
+      if (name === "not-admitted" && by === "remote") this.#refusedBy(peer);
+    });
+  }
+
+  /** The link to send requests over, while its data node is ready. */
+  get link(): KeyspaceLink | undefined {
+    return this.#current !== undefined && this.#isReady(this.#current)
+      ? this.#current.link
+      : undefined;
+  }
+
+  /** The link that earlier requests went over, even if its data node is not ready at the moment. */
+  get attachedLink(): KeyspaceLink | undefined {
+    return this.#current?.link;
+  }
+
+  /** Whether the client has looked for a data node for a while, and has not found a usable one since. */
+  get isSearching(): boolean {
+    return this.#pingsWithoutLink > missedPingsMax;
+  }
+
+  /** Asks all linked data nodes for a sign of life. Call it at regular intervals while the client has work. */
+  ping(): void {
+    for (const candidate of this.#candidates.values()) {
+      if (candidate.link === undefined) continue;
+      // Pings are counted rather than time, so a client whose own event loop was blocked blames nobody.
+      candidate.missedPings++;
+      if (!candidate.link.full) candidate.link.send({ kind: "ping" });
+    }
+    if (!this.#isUsable(this.#current) && ++this.#pingsWithoutLink > missedPingsMax) {
+      for (const candidate of this.#candidates.values()) {
+        const { status } = candidate;
+        if (status !== undefined && status.problem === undefined && !this.#isReady(candidate)) {
+          this.#listener.metOther(status);
+        }
+      }
+    }
+    this.review();
+  }
+
+  /** Chooses the best available link, and dials data nodes if a better link may exist. */
+  review(): void {
+    if (this.#closing.signal.aborted) return;
+    const usable = [...this.#candidates.values()].filter((candidate) => this.#isUsable(candidate));
+    const leader = usable.find(({ peer, status }) => status?.leader === peer);
+    const current = usable.find((candidate) => candidate === this.#current);
+    // Two data nodes may both claim to lead for a moment. The client then stays where it is.
+    const isAtLeader = current !== undefined && current.status?.leader === current.peer;
+    const best = isAtLeader ? current : (leader ?? current ?? usable[0]);
+    if (best === undefined) return this.#search();
+    this.#pingsWithoutLink = 0;
+    if (best !== this.#current) this.#attach(best);
+    const wanted = best.status?.leader;
+    for (const other of [...this.#candidates.values()]) {
+      if (other !== best && other.peer !== wanted) this.#drop(other);
+    }
+    if (wanted === best.peer) return;
+    const next = this.#dataNodes().find((peer) => peer === wanted);
+    if (next !== undefined) this.#dial(next);
+  }
+
+  /** Closes the links to data nodes that no longer have the grant to keep data. */
+  dropUntrusted(): void {
+    for (const candidate of [...this.#candidates.values()]) {
+      const { peer, link } = candidate;
+      if (link && !this.#context.gate.stillAllows({ peer }, keepData)) this.#giveUp(candidate);
+    }
+  }
+
+  /** The error for a request that no data node has carried out: the cause, and the remedy. */
+  explain(): MosaikError {
+    const answering = [...this.#candidates.values()].filter(
+      ({ missedPings }) => missedPings <= missedPingsMax,
+    );
+    const problem = answering.find(({ status }) => status?.problem !== undefined)?.status?.problem;
+    if (problem !== undefined) return new MosaikError("NO_QUORUM", problem);
+    if (this.#isUsable(this.#current)) {
+      const message =
+        "the data nodes did not answer in time; check their load and their warnings with `mosaik status`";
+      return new MosaikError("NO_QUORUM", message);
+    }
+    if (this.#isRefused) return notAdmitted();
+    const known = this.#dataNodes().length;
+    if (known > 0) {
+      const message = `none of the ${known} data nodes answers; check that they run, and that this node can reach them`;
+      return new MosaikError("UNAVAILABLE", message, { cause: this.#lastDialError });
+    }
+    const untrusted = this.#offering().length;
+    if (untrusted > 0) {
+      const message = `none of the ${untrusted} nodes that offer the key space has the grant "keep:data", so this node does not use them; give the data nodes tickets with that grant`;
+      return new MosaikError("UNAVAILABLE", message);
+    }
+    // The advice to start a data node would be harmful here: the data is in the folders of those that are gone.
+    if (this.#hasBeenServed) {
+      const message = "all data nodes have stopped, or this node is cut off from them; check both";
+      return new MosaikError("UNAVAILABLE", message, { cause: this.#lastDialError });
+    }
+    const where = this.#discovery.joined.value
+      ? "the network has no data node"
+      : "this node has not joined its network, so check its seeds and its secret first. It knows no data node";
+    const remedy =
+      'pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir`';
+    return new MosaikError("UNAVAILABLE", `${where}: ${remedy}`);
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#disconnects[Symbol.dispose]();
+    for (const candidate of [...this.#candidates.values()]) this.#drop(candidate);
+  }
+
+  #refusedBy(peer: PeerId): void {
+    const isServedByAnother = this.#current?.peer !== peer && this.#isUsable(this.#current);
+    if (isServedByAnother || !this.#dataNodes().includes(peer)) return;
+    this.#isRefused = true;
+    this.#listener.refused(notAdmitted());
+  }
+
+  #isReady({ status }: Candidate): boolean {
+    return status !== undefined && status.problem === undefined && this.#listener.accepts(status);
+  }
+
+  #isUsable(candidate: Candidate | undefined): boolean {
+    return (
+      candidate !== undefined && candidate.missedPings <= missedPingsMax && this.#isReady(candidate)
+    );
+  }
+
+  #attach(candidate: Candidate): void {
+    if (this.#current !== undefined) this.#drop(this.#current);
+    this.#current = candidate;
+    this.#hasBeenServed = true;
+    this.#isRefused = false;
+    this.#failed.delete(candidate.peer);
+    if (candidate.status !== undefined) this.#listener.status(candidate.status);
+  }
+
+  #drop(candidate: Candidate): void {
+    if (this.#candidates.get(candidate.peer) !== candidate) return;
+    this.#candidates.delete(candidate.peer);
+    candidate.link?.close();
+    if (candidate !== this.#current) return;
+    this.#current = undefined;
+    this.#listener.detached();
+  }
+
+  /** The nodes that offer the key space and may keep it. Any other node could make up its answers. */
+  #dataNodes(): PeerId[] {
+    const { gate } = this.#context;
+    return this.#offering()
+      .filter((entry) => gate.allows(entry, keepData))
+      .map(({ peer }) => peer);
+  }
+
+  #offering(): readonly PeerEntry[] {
+    const catalog = this.#discovery.catalog.value;
+    const { kind, id } = dataNodeOffer;
+    const others = catalog.offering(kind, id);
+    return catalog.me.offers.get(kind)?.has(id) ? [catalog.me, ...others] : others;
+  }
+
+  /** Dials more data nodes, because none of the linked data nodes is usable. */
+  #search(): void {
+    const { peer: me, connections, random, clock } = this.#context;
+    const known = this.#dataNodes();
+    for (const peer of this.#failed.keys()) if (!known.includes(peer)) this.#failed.delete(peer);
+    const nowMs = clock.monotonic();
+    const untried = known.filter(
+      (peer) => !this.#candidates.has(peer) && (this.#failed.get(peer)?.untilMs ?? nowMs) <= nowMs,
+    );
+    const connected = untried.filter((peer) => peer === me || connections.value.has(peer));
+    // A new connection costs far more than a link over an existing connection, so connected data
+    // nodes are tried first.
+    const hasNearby = connected.length > 0 || this.#candidates.size > 0;
+    const choice = hasNearby && this.#pingsWithoutLink === 0 ? connected : untried;
+    if (
+      choice.length > 0 &&
+      this.#candidates.size >= candidatesMax &&
+      this.#pingsWithoutLink > 2 * missedPingsMax
+    ) {
+      // With more data nodes than candidates, the oldest candidate makes room, so that each gets its turn.
+      const oldest = [...this.#candidates.values()].find(
+        (one) => one !== this.#current && one.link,
+      );
+      if (oldest !== undefined) this.#giveUp(oldest);
+      this.#pingsWithoutLink = 1;
+    }
+    const room = Math.max(0, candidatesMax - this.#candidates.size);
+    for (const peer of sample(random, choice, room)) this.#dial(peer);
+  }
+
+  #dial(peer: PeerId): void {
+    const untilMs = this.#failed.get(peer)?.untilMs;
+    if (
+      this.#candidates.has(peer) ||
+      (untilMs !== undefined && untilMs > this.#context.clock.monotonic())
+    )
+      return;
+    const candidate: Candidate = { peer, link: undefined, status: undefined, missedPings: 0 };
+    this.#candidates.set(peer, candidate);
+    void this.#open(candidate);
+  }
+
+  async #open(candidate: Candidate): Promise<void> {
+    const deadline = new Deadline(this.#context.clock, dataNodeDialTimeoutMs, {
+      signal: this.#closing.signal,
+    });
+    let link: KeyspaceLink;
+    try {
+      link = await this.#context.open(KeyspaceProtocol, candidate.peer, {
+        signal: deadline.signal,
+      });
+    } catch (error) {
+      this.#lastDialError = error;
+      if (isMosaikError(error, "NOT_ALLOWED", "not-admitted")) this.#refusedBy(candidate.peer);
+      return this.#lost(candidate);
+    } finally {
+      deadline[Symbol.dispose]();
+    }
+    // The catalog may be out of date. The tickets that the data node has shown on its connection decide.
+    if (!this.#context.gate.allows({ peer: candidate.peer }, keepData)) {
+      link.close();
+      return this.#lost(candidate);
+    }
+    candidate.link = link;
+    link.listen({
+      message: (message) => this.#receive(candidate, message),
+      closed: () => this.#lost(candidate),
+    });
+    if (this.#candidates.get(candidate.peer) === candidate) link.send({ kind: "ping" });
+    else link.close();
+  }
+
+  #receive(candidate: Candidate, message: KeyspaceMessage): void {
+    candidate.missedPings = 0;
+    if (message.kind === "status") {
+      candidate.status = message.status;
+      if (candidate === this.#current && this.#isReady(candidate))
+        this.#listener.status(message.status);
+      this.review();
+    } else if (candidate === this.#current) this.#listener.message(message);
+  }
+
+  #lost(candidate: Candidate): void {
+    if (this.#candidates.get(candidate.peer) !== candidate) return;
+    const wasCurrent = candidate === this.#current;
+    this.#giveUp(candidate);
+    // Other failures wait for the next ping, which comes only while the client has work.
+    if (wasCurrent) this.review();
+  }
+
+  #giveUp(candidate: Candidate): void {
+    const { clock, random } = this.#context;
+    const count = (this.#failed.get(candidate.peer)?.count ?? 0) + 1;
+    this.#failed.set(candidate.peer, {
+      count,
+      untilMs: clock.monotonic() + backoffMs(dialBackoff, count, random),
+    });
+    this.#drop(candidate);
+  }
+}
+
+function notAdmitted(): MosaikError {
+  const message =
+    "the data nodes do not admit this node: its ticket has expired or was revoked, or it was banned; give it a new ticket";
+  return new MosaikError("NOT_ALLOWED", message, { detail: "not-admitted" });
+}

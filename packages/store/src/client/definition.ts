@@ -1,0 +1,54 @@
+import { checkType, type Schema } from "@mosaik/primitives";
+import { collectionNameMax, reservedPrefix } from "../config.ts";
+import type { Call, CollectionRef } from "../engine/operation.ts";
+import type { Executor, KeyspaceClient } from "./client.ts";
+
+/** What the handle of a collection uses inside a transaction. */
+export interface TransactionExecutor extends Executor {
+  /**
+   * Adds a write whose output is not needed. It runs on the data nodes as a part of the commit, so it causes no
+   * conflict, and later reads of the transaction do not see it. Adding a job works this way.
+   */
+  defer(call: Call): void;
+}
+
+/**
+ * The definition of a collection or a queue, as `defineMap` and similar functions return it. A
+ * definition creates nothing by itself: pass it to `node.open`, or to `tx.open` in a transaction.
+ */
+export interface CollectionDefinition<Handle, InTransaction = unknown> extends CollectionRef {
+  /** The schemas of a map or a queue, for tools that describe it, such as the HTTP gateway. */
+  readonly schemas?: {
+    /** The schema of the values. */
+    readonly value: Schema;
+    /** The schema of a map's keys, if it has one. */
+    readonly key?: Schema | undefined;
+    /** The schema of a queue's results, if it has one. */
+    readonly result?: Schema | undefined;
+  };
+  /** Creates the handle that `node.open` returns. */
+  createHandle(client: KeyspaceClient): Handle;
+  /** Creates the handle that `tx.open` returns. */
+  createTransactionHandle(transaction: TransactionExecutor, client: KeyspaceClient): InTransaction;
+}
+
+/** @throws `TypeError` for anything but the definition of a collection or a queue, such as a handle that is open. */
+export function checkCollectionDefinition(owner: string, definition: unknown): void {
+  const isValid =
+    typeof definition === "object" && definition !== null && "createHandle" in definition;
+  const expected = "a definition made by defineMap(), defineQueue() or the like";
+  checkType(`the first argument of ${owner}`, expected, definition, isValid);
+}
+
+/** @throws `TypeError` or `RangeError` if a text cannot be the name of a collection. */
+export function checkCollectionName(name: string): void {
+  checkType("the name of a collection", "a string", name, typeof name === "string");
+  if (name.length === 0 || name.length > collectionNameMax || !name.isWellFormed()) {
+    throw new RangeError(
+      `the name of a collection must be well-formed text of 1 to ${collectionNameMax} characters, got ${name.length}`,
+    );
+  }
+  if (name.startsWith(reservedPrefix)) {
+    throw new RangeError(`names that begin with "${reservedPrefix}" are reserved, got "${name}"`);
+  }
+}

@@ -1,0 +1,122 @@
+import type { Discovery } from "@mosaik/discovery";
+import { checkOptions, checkType, MosaikError, waitOptions } from "@mosaik/primitives";
+import type { Service, ServiceFactory } from "@mosaik/transport";
+import { reservedPrefix } from "../config.ts";
+import { ClientSection } from "../diagnostics/client-section.ts";
+import {
+  catalogCollection,
+  dropCollection,
+  listCollections,
+  lookUpCollection,
+} from "../engine/common-operations.ts";
+import { type CollectionInfo, call } from "../engine/operation.ts";
+import { version } from "../version.ts";
+import { KeyspaceClient, type WaitOptions } from "./client.ts";
+
+/**
+ * The type of `node.data`, which manages the shared data of a network as a whole. To use a
+ * collection, call `node.open`.
+ */
+export interface Keyspace extends Service {
+  /**
+   * Lists the application's collections and queues, sorted by name.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer. `NOT_ALLOWED` if the
+   * network uses tickets and this node lacks the grant `list:data`.
+   * @example
+   * ```ts
+   * for (const { name, kind, entries, bytes } of await node.data.list()) {
+   *   console.log(`${name} (${kind}): ${entries} entries, ${bytes} bytes`);
+   * }
+   * ```
+   */
+  list(options?: WaitOptions): Promise<CollectionInfo[]>;
+  /**
+   * Deletes a collection or a queue with all its entries, so that its name can be used for any
+   * kind. **This cannot be undone.** Handles that are still open see an empty collection, and their
+   * next write creates it again.
+   *
+   * @returns True if a collection with this name existed.
+   * @throws `REJECTED` if the name begins with `mosaik/`. `NOT_ALLOWED` if the network uses tickets
+   * and this node lacks the grant `manage:collection:NAME` or `manage:queue:NAME`.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await node.data.drop("old-sessions");
+   * ```
+   */
+  drop(name: string, options?: WaitOptions): Promise<boolean>;
+  /**
+   * Continues with the key space that the data nodes have now, after calls have failed with
+   * `DATA_LOST`. Open handles work again, but watches and replicas have ended and must be started
+   * again. At any other time, the call has no effect. It never throws.
+   * @example
+   * ```ts
+   * const pages = await node.open(defineMap("pages", { schema: z.string() }));
+   * try {
+   *   await pages.get("/");
+   * } catch (error) {
+   *   if (!isMosaikError(error, "DATA_LOST")) throw error;
+   *   node.data.acceptDataLoss(); // this network holds only caches
+   * }
+   * ```
+   */
+  acceptDataLoss(): void;
+  /**
+   * The low-level client on which collections, transactions and locks are built. Applications do
+   * not need it.
+   */
+  readonly client: KeyspaceClient;
+}
+
+/** The client of the key space as a service. It costs nothing until it is used. */
+export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
+  return {
+    package: { name: "@mosaik/store", version },
+    dependencies: ["discovery"],
+    create: (context, { discovery }) => {
+      const client = new KeyspaceClient(context, discovery);
+      context.diagnostics.addSection(ClientSection, () => client.report());
+      return {
+        client,
+        list: async (options) => {
+          checkOptions("list()", options, waitOptions);
+          return list(client, options);
+        },
+        drop: async (name, options) => {
+          checkType("the name of a collection", "a string", name, typeof name === "string");
+          checkOptions("drop()", options, waitOptions);
+          if (name.startsWith(reservedPrefix)) {
+            throw new MosaikError(
+              "REJECTED",
+              `"${name}" belongs to mosaik itself, and cannot be dropped`,
+            );
+          }
+          const collection = await client.run(
+            call(catalogCollection, lookUpCollection, name),
+            options,
+          );
+          if (collection !== undefined)
+            await client.run(call(collection, dropCollection, null), options);
+          return collection !== undefined;
+        },
+        acceptDataLoss: () => client.acceptDataLoss(),
+        close: () => client.close(),
+      };
+    },
+  };
+}
+
+async function list(
+  client: KeyspaceClient,
+  options: WaitOptions | undefined,
+): Promise<CollectionInfo[]> {
+  const all: CollectionInfo[] = [];
+  for (;;) {
+    const after = all.at(-1)?.name ?? "";
+    const page = await client.run(call(catalogCollection, listCollections, { after }), options);
+    if (page.length === 0) return all.filter(({ name }) => !name.startsWith(reservedPrefix));
+    all.push(...page);
+  }
+}

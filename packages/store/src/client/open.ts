@@ -1,0 +1,67 @@
+import { checkOptions, isMosaikError, MosaikError, waitOptions } from "@mosaik/primitives";
+import type { Service, ServiceFactory } from "@mosaik/transport";
+import { createCollection, exists } from "../engine/common-operations.ts";
+import { call } from "../engine/operation.ts";
+import type { WaitOptions } from "./client.ts";
+import { type CollectionDefinition, checkCollectionDefinition } from "./definition.ts";
+import type { Keyspace } from "./keyspace.ts";
+
+/** The type of `node.open`. */
+export interface Open extends Service {
+  /**
+   * Opens a collection or a job queue, and creates it if it does not exist. The handle holds no
+   * data and needs no closing, so you can open it once at startup. The same calls work on a data
+   * node and on a client.
+   *
+   * @param definition - the result of `defineMap`, `defineQueue` or a similar function.
+   * @throws `INCOMPATIBLE` if the name is already in use with another kind or codec. The message
+   * says what is stored there.
+   * @throws `UNAVAILABLE` if no data node answers within ten seconds, and `NO_QUORUM` if a majority
+   * of them is missing. It is always safe to call `open` again.
+   * @throws `NOT_ALLOWED` if the network uses tickets and this node has no grant for the collection
+   * or queue.
+   * @example
+   * ```ts
+   * const Accounts = defineMap("accounts", { schema: z.number() });
+   *
+   * const accounts = await node.open(Accounts);
+   * await accounts.set("ann", 100);
+   * ```
+   */
+  <Handle>(definition: CollectionDefinition<Handle>, options?: WaitOptions): Promise<Handle>;
+}
+
+/** `node.open` as a service. */
+export function openService(): ServiceFactory<Open, { data: Keyspace }> {
+  return {
+    dependencies: ["data"],
+    create: (_context, { data: { client } }) => {
+      const open = async <Handle>(
+        definition: CollectionDefinition<Handle>,
+        options?: WaitOptions,
+      ) => {
+        checkCollectionDefinition("open()", definition);
+        checkOptions("open()", options, waitOptions);
+        // Most collections exist already, and a read spares the log an entry for each process that starts.
+        // A limit is written in any case, because it may have changed.
+        const hasLimit = definition.limit !== undefined;
+        const find = () => client.run(call(definition, exists, null), options);
+        if (hasLimit || !(await find())) {
+          await client
+            .run(call(definition, createCollection, null), options)
+            .catch((error: unknown) => {
+              // A node that may only read sees an empty collection until a writer creates it.
+              if (isMosaikError(error, "NOT_ALLOWED")) return find();
+              // Opening again is always safe, so the caller only needs to know why there was no answer.
+              if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
+              throw isMosaikError(error.cause)
+                ? error.cause
+                : new MosaikError("UNAVAILABLE", error.message);
+            });
+        }
+        return definition.createHandle(client);
+      };
+      return Object.assign(open, { close: async () => {} });
+    },
+  };
+}

@@ -1,0 +1,420 @@
+import { isMosaikError, MosaikError, OncePerTurn } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import {
+  bookkeepingBytes,
+  encodedKeyBytesMax,
+  frameWritesMax,
+  messageBytesTarget,
+  peerLimits,
+  readBytesMax,
+} from "../config.ts";
+import { unlessEngineFails } from "../engine/engine.ts";
+import type { Reader, Stamp } from "../engine/machine.ts";
+import type { Registry } from "../engine/registry.ts";
+import type { Requirement } from "../engine/rights.ts";
+import {
+  type DataNodeStatus,
+  type FrameFailure,
+  inParts,
+  type KeyspaceLink,
+  type KeyspaceMessage,
+  type Numbered,
+  numberedBytes,
+  type Reply,
+  type Request,
+  type WriteFrame,
+} from "../wire.ts";
+import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
+import type { KeyspaceMember } from "./member.ts";
+import type { PeerLoad } from "./peer-loads.ts";
+import type { ReadSlices } from "./read-slices.ts";
+import type { ServedWatch, Watches } from "./watches.ts";
+
+/** What a link needs from its data node. */
+export interface Server {
+  readonly context: ServiceContext;
+  readonly member: KeyspaceMember;
+  readonly registry: Registry;
+  readonly watches: Watches;
+  readonly readSlices: ReadSlices;
+  /** The time for a request; `undefined` if this data node cannot serve requests yet. */
+  stamp(): Stamp | undefined;
+  status(): Omit<DataNodeStatus, "areWatchesCurrent">;
+}
+
+/** A read that has passed the barrier and may be answered. `readAt` is the time at which it arrived. */
+interface ReadyRead {
+  readonly read: Numbered;
+  readonly readAt: number;
+}
+
+/** A data node's end of the link to one client. */
+export class ClientLink {
+  readonly #link: KeyspaceLink;
+  readonly #server: Server;
+  readonly #load: PeerLoad;
+  readonly #rights: ClientRights;
+  readonly #reader: Reader;
+  readonly #watches = new Map<number, ServedWatch>();
+  /** Watches that wait for a barrier or for the gate before they start. */
+  readonly #starting = new Set<ServedWatch>();
+  #readyReads: ReadyRead[] = [];
+  /** Watches that have started, but are behind and not in a feed. */
+  readonly #behind = new Set<ServedWatch>();
+  readonly #nextCatchUp: OncePerTurn;
+  readonly #fellBehind = (watch: ServedWatch): void => {
+    this.#behind.add(watch);
+    this.#nextCatchUp.schedule();
+  };
+  readonly #work = (): void => {
+    this.#answerReads();
+    this.#catchUp();
+  };
+  /** The refusals that were sent since the link was last seen to have room. */
+  #unreadRefusals = 0;
+  /** Whether the peer has asked for the status, and so wants to hear when it changes. */
+  #wantsStatus = false;
+
+  constructor(link: KeyspaceLink, server: Server, load: PeerLoad, closed: () => void) {
+    this.#link = link;
+    this.#server = server;
+    this.#load = load;
+    const { gate, clock } = server.context;
+    this.#nextCatchUp = new OncePerTurn(clock, () => this.#catchUp());
+    const rights = new ClientRights(gate, server.registry, link.peer);
+    this.#rights = rights;
+    const check = gate.checksGrants ? rights.check.bind(rights) : undefined;
+    this.#reader = { peer: link.peer, check };
+    load.links++;
+    link.listen({
+      message: (message) => this.#receive(message),
+      drained: () => this.#resume(),
+      closed: () => {
+        for (const id of this.#watches.keys()) this.#unwatch(id);
+        load.reads -= this.#readyReads.splice(0).length;
+        load.links--;
+        closed();
+      },
+    });
+  }
+
+  /** False for the links over which data nodes only compare their clocks. */
+  get isOfClient(): boolean {
+    return this.#wantsStatus;
+  }
+
+  get watchCount(): number {
+    return this.#watches.size;
+  }
+
+  sendStatus(): void {
+    // The traffic on a full link already shows that this node is alive. The status is sent once the
+    // link has drained.
+    if (!this.#wantsStatus || this.#link.full) return;
+    this.#server.watches.flush();
+    const areWatchesCurrent = this.#starting.size + this.#behind.size === 0;
+    this.#link.send({ kind: "status", status: { ...this.#server.status(), areWatchesCurrent } });
+  }
+
+  /** Ends the watches for which the peer no longer has the right. */
+  reviewRights(): void {
+    // A peer may have thousands of watches, but they depend on only a few grants.
+    const verdicts = new Map<string, boolean>();
+    for (const watch of this.#watches.values()) {
+      const { requirement } = watch;
+      if (requirement === undefined || this.#starting.has(watch)) continue;
+      const [grant] = requirement.anyOf;
+      const isMet = verdicts.get(grant) ?? this.#rights.meets(requirement);
+      verdicts.set(grant, isMet);
+      if (!isMet) this.#refuse(watch, requirement);
+    }
+  }
+
+  close(): void {
+    this.#link.close("going-away");
+  }
+
+  #receive(message: KeyspaceMessage): void {
+    switch (message.kind) {
+      case "write":
+        return void this.#write(message.id, message.frame);
+      case "read":
+        return void this.#read(message.reads);
+      case "watch":
+        return void this.#watch(message);
+      case "unwatch":
+        return this.#unwatch(message.id);
+      case "ping":
+        this.#wantsStatus = true;
+        return this.sendStatus();
+      case "what-time":
+        if (this.#link.full) return;
+        return void this.#link.send({
+          kind: "time",
+          round: message.round,
+          wallMs: this.#server.context.clock.now(),
+        });
+      default:
+        return this.#link.close("protocol-violation", `a client does not send "${message.kind}"`);
+    }
+  }
+
+  #resume(): void {
+    this.sendStatus();
+    this.#work();
+  }
+
+  /**
+   * True if this peer may use processor time now. If not, its work continues in a later time slice.
+   */
+  #admit(): boolean {
+    if (this.#server.readSlices.admit(this.#load.resume)) return true;
+    this.#load.waiting.add(this.#work);
+    return false;
+  }
+
+  /** Lets lagging watches catch up for as long as the link has room for their changes. */
+  #catchUp(): void {
+    const { readSlices, watches } = this.#server;
+    for (const watch of this.#behind) {
+      if (this.#link.full || !this.#admit()) return;
+      readSlices.run(() => watches.catchUp(watch));
+      if (watch.feed !== undefined) this.#behind.delete(watch);
+    }
+  }
+
+  async #write(id: number, frame: WriteFrame): Promise<void> {
+    const link = this.#link;
+    if (frame.writes.length === 0 || frame.writes.length > frameWritesMax) {
+      return link.close("protocol-violation", `a frame has 1 to ${frameWritesMax} writes`);
+    }
+    const stamp = this.#server.stamp();
+    const load = this.#load;
+    if (stamp === undefined || load.frameBytes > peerLimits.frameBytes) {
+      return this.#notWritten(id, "refused");
+    }
+    const { checked, isOfWriter } = this.#rights.checkFrame(frame);
+    // The client may have shown a new ticket just before this frame. It sends the frame again in a moment.
+    const isLimited = checked.refused !== undefined || checked.blind !== undefined;
+    if (isLimited && this.#rights.pending !== undefined) return this.#notWritten(id, "refused");
+    const bytes = frame.writes.reduce((sum, write) => sum + write.byteLength, 1_024);
+    if (!isOfWriter) {
+      const nowMs = this.#server.context.clock.monotonic();
+      if (load.idleBytes.available(nowMs) <= 0) return this.#notWritten(id, "refused");
+      const refusals = checked.refused ?? [];
+      load.idleBytes.spend(
+        nowMs,
+        refusals.reduce((sum, one) => sum + numberedBytes(one), bytes),
+      );
+    }
+    load.frameBytes += bytes;
+    try {
+      const result = await this.#server.member.group.execute({
+        kind: "frame",
+        ...stamp,
+        peer: link.peer,
+        ...checked,
+      });
+      if (typeof result === "string") return this.#notWritten(id, result);
+      // The changes go first, so that a client's own watches have seen its write when the write resolves.
+      this.#server.watches.flush();
+      const numbered = result.map((outcome, at): Numbered => [at, outcome]);
+      for (const outcomes of inParts(numbered, numberedBytes))
+        link.send({ kind: "written", id, outcomes });
+    } catch (error) {
+      if (isMosaikError(error, "TOO_LARGE")) return link.close("protocol-violation", error.message);
+      const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");
+      this.#notWritten(id, hadNoEffect ? "refused" : "uncertain");
+    } finally {
+      load.frameBytes -= bytes;
+    }
+  }
+
+  #notWritten(id: number, failure: FrameFailure): void {
+    this.#sendRefusal({ kind: "not-written", id, failure, version: this.#server.status().version });
+  }
+
+  /** Refusals are sent even if the link is full, so a peer that never reads them is cut off before they pile up. */
+  #sendRefusal(refusal: Reply): void {
+    this.#unreadRefusals = this.#link.full ? this.#unreadRefusals + 1 : 0;
+    if (this.#unreadRefusals > peerLimits.watches) this.#link.close("overloaded");
+    else this.#link.send(refusal);
+  }
+
+  async #read(reads: readonly Numbered[]): Promise<void> {
+    if (
+      this.#load.reads + reads.length > peerLimits.reads ||
+      reads.some(([, read]) => read.byteLength > readBytesMax)
+    ) {
+      return this.#link.close("overloaded", "too many or too large reads");
+    }
+    if (reads.length === 0) return; // it would wait at the barrier without counting against the limit
+    this.#load.reads += reads.length;
+    const readAt = this.#server.stamp()?.now;
+    if (readAt === undefined || !(await this.#barrier())) return this.#notRead(reads);
+    // The client may have shown a new ticket just before these reads.
+    const { pending } = this.#rights;
+    if (pending !== undefined) await pending;
+    this.#makeReady(reads.map((read) => ({ read, readAt })));
+  }
+
+  #makeReady(reads: readonly ReadyRead[]): void {
+    if (this.#link.closed) return this.#notRead(reads.map(({ read }) => read));
+    this.#readyReads.push(...reads);
+    this.#answerReads();
+  }
+
+  /** Waits until the state has every write that was acknowledged before; false if no majority confirms that. */
+  async #barrier(): Promise<boolean> {
+    try {
+      await this.#server.member.group.query(null, { consistency: "strong" });
+      return this.#server.member.hasBegun && !this.#link.closed;
+    } catch {
+      return false; // The status tells the client why, and the client tries again until its deadline.
+    }
+  }
+
+  /**
+   * Answers reads while the link has room, so that the large answers for a slow client are never
+   * all in memory.
+   */
+  #answerReads(): void {
+    const link = this.#link;
+    const { readSlices, member } = this.#server;
+    const waiting = this.#readyReads;
+    this.#readyReads = [];
+    const needTime: ReadyRead[] = [];
+    let answers: Numbered[] = [];
+    let bytes = 0;
+    let at = 0;
+    const send = (): void => {
+      if (answers.length > 0) link.send({ kind: "answers", answers });
+      this.#load.reads -= answers.length;
+      answers = [];
+      bytes = 0;
+    };
+    for (
+      let next = waiting[at];
+      next !== undefined && !link.full && !link.closed && this.#admit();
+      next = waiting[++at]
+    ) {
+      const {
+        read: [id, request],
+        readAt,
+      } = next;
+      const outcome = readSlices.run(() =>
+        unlessEngineFails(() => member.machine.read(request, readAt, this.#reader) ?? "needs-time"),
+      );
+      if (outcome === undefined) this.#notRead([next.read]);
+      else if (outcome === "needs-time") needTime.push(next);
+      else {
+        answers.push([id, outcome]);
+        bytes += outcome.byteLength + 16;
+        if (bytes >= messageBytesTarget) send();
+      }
+    }
+    send();
+    if (link.closed) this.#load.reads -= waiting.length - at;
+    else this.#readyReads = waiting.slice(at);
+    if (needTime.length > 0) void this.#readAfterTick(needTime);
+  }
+
+  /** Commits the present time, because the reads depend on entries that have just expired, and then answers them. */
+  async #readAfterTick(reads: readonly ReadyRead[]): Promise<void> {
+    const stamp = this.#server.stamp();
+    const ticking =
+      stamp && this.#server.member.group.execute({ kind: "tick", ...stamp, writes: [] });
+    // As after a failed barrier, the status tells the client why.
+    const hasTicked = (await ticking?.catch(() => undefined)) !== undefined;
+    if (!hasTicked) return this.#notRead(reads.map(({ read }) => read));
+    this.#makeReady(reads);
+  }
+
+  #notRead(reads: readonly Numbered[]): void {
+    this.#load.reads -= reads.length;
+    this.#sendRefusal({ kind: "not-read", ids: reads.map(([id]) => id) });
+  }
+
+  async #watch(request: WatchRequest): Promise<void> {
+    const { id, collection, prefix, after } = request;
+    const load = this.#load;
+    if (this.#watches.has(id) || sizeOf(request) > 2 * encodedKeyBytesMax) {
+      return this.#link.close("protocol-violation", "a watch is too large, or its id is in use");
+    }
+    let requirement: Requirement | undefined;
+    try {
+      if (load.watches >= peerLimits.watches || load.watchBytes >= peerLimits.watchBytes) {
+        const message = `this node has ${load.watches} watches at a data node, which allows it no more; end some of them first`;
+        throw new MosaikError("OVERLOADED", message);
+      }
+      if (this.#server.context.gate.checksGrants)
+        requirement = this.#rights.needToWatch(collection, prefix);
+    } catch (error) {
+      return this.#notWatched(request, error);
+    }
+    const { version } = this.#server.member.machine.head;
+    const cursor = after ?? version;
+    const watch: ServedWatch = {
+      link: this.#link,
+      id,
+      collection,
+      prefix,
+      requirement,
+      cursor,
+      feed: undefined,
+      fellBehind: this.#fellBehind,
+    };
+    this.#watches.set(id, watch);
+    load.watches++;
+    load.watchBytes += sizeOf(watch) + bookkeepingBytes;
+    this.#starting.add(watch);
+    try {
+      if (cursor > version) {
+        // The client may come from a data node that is ahead of this node. Only the barrier
+        // distinguishes that from an invalid version.
+        if (!(await this.#barrier())) return this.close();
+      }
+      // The client may have shown a new ticket just before this request.
+      while (requirement !== undefined && !this.#rights.meets(requirement)) {
+        const { pending } = this.#rights;
+        if (this.#watches.get(id) !== watch) return;
+        if (pending === undefined) return this.#refuse(watch, requirement);
+        await pending;
+      }
+    } finally {
+      this.#starting.delete(watch);
+    }
+    if (this.#watches.get(id) !== watch) return;
+    // A watch from the present version has nothing to search the change log for, so it need not wait for its turn.
+    if (cursor === this.#server.member.machine.head.version) this.#server.watches.catchUp(watch);
+    if (watch.feed !== undefined) return;
+    this.#behind.add(watch);
+    this.#catchUp();
+  }
+
+  #refuse(watch: ServedWatch, requirement: Requirement): void {
+    this.#unwatch(watch.id);
+    this.#notWatched(watch, unmetError(requirement));
+  }
+
+  #notWatched({ id, collection }: Pick<WatchRequest, "id" | "collection">, error: unknown): void {
+    this.#sendRefusal({ kind: "not-watched", id, outcome: encodeRefusal(collection, error) });
+  }
+
+  #unwatch(id: number): void {
+    const watch = this.#watches.get(id);
+    if (watch === undefined) return;
+    this.#watches.delete(id);
+    this.#behind.delete(watch);
+    this.#load.watches--;
+    this.#load.watchBytes -= sizeOf(watch) + bookkeepingBytes;
+    this.#server.watches.remove(watch);
+  }
+}
+
+type WatchRequest = Extract<Request, { kind: "watch" }>;
+
+function sizeOf({ collection, prefix }: Pick<WatchRequest, "collection" | "prefix">): number {
+  const { name, kind, codec } = collection;
+  return prefix.length + name.length + kind.length + codec.length;
+}

@@ -1,0 +1,477 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  defineMachine,
+  GroupKey,
+  type GroupStatus,
+  type Groups,
+  type GroupTimings,
+  type GroupTuning,
+  type JoinOptions,
+  type LogStorage,
+  type MachineDefinition,
+} from "@mosaik/groups";
+import {
+  type Codec,
+  cborCodec,
+  checkInteger,
+  checkOptions,
+  digest,
+  encodeId,
+  MosaikError,
+  type NetworkId,
+  OncePerTurn,
+  type OptionNames,
+} from "@mosaik/primitives";
+import {
+  missingGrant,
+  type Service,
+  type ServiceContext,
+  type ServiceFactory,
+} from "@mosaik/transport";
+import { logMemoryBytes, peerLimits, quotaBytesDefault, quotaBytesMin } from "../config.ts";
+import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
+import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
+import type { LoggedChange } from "../engine/change-log.ts";
+import { isEngineFailure, memoryEngine, unlessEngineFails } from "../engine/engine.ts";
+import { builtInKinds } from "../engine/kinds.ts";
+import {
+  type CommandResult,
+  type KeyspaceCommand,
+  KeyspaceMachine,
+  type MachineHost,
+  type ReplacedState,
+  type Stamp,
+} from "../engine/machine.ts";
+import type { Capacity } from "../engine/quota.ts";
+import { Registry } from "../engine/registry.ts";
+import { keepData } from "../engine/rights.ts";
+import { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";
+import { version } from "../version.ts";
+import {
+  type DataNodeStatus,
+  dataNodeOffer,
+  KeyspaceProtocol,
+  keyspaceMachineName,
+  lent,
+} from "../wire.ts";
+import { AgreedClock } from "./agreed-clock.ts";
+import { ClientLink, type Server } from "./client-link.ts";
+import { CrashedHolders } from "./crashed-holders.ts";
+import { LeaderDuties } from "./leader-duties.ts";
+import { LeaseTimers } from "./lease-timers.ts";
+import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
+import { OtherKeyspaces } from "./other-keyspaces.ts";
+import { PeerLoads } from "./peer-loads.ts";
+import { QuotaKeeper } from "./quota-keeper.ts";
+import { ReadSlices } from "./read-slices.ts";
+import { Watches } from "./watches.ts";
+
+/** Options of {@link dataNode}. */
+export interface DataNodeOptions {
+  /**
+   * The data nodes that start the key space together: their number, or their tags or peer ids (see `groups.join`).
+   *
+   * With `"this-node"` this node starts it alone and at once, **without looking for a running key space by mDNS**.
+   * With `"another-node"` it never starts one. Beside a single founder, a second data node stays a spare that may stop
+   * at any time; with a third, all three vote.
+   */
+  readonly founders: number | readonly string[] | "this-node" | "another-node";
+  /**
+   * The advice in the errors that clients get while the key space has not started. Default: to
+   * start the other founders.
+   */
+  readonly remedy?: string | undefined;
+  /** Where this data node keeps its log. Default: the storage of the node's groups. */
+  readonly storage?: LogStorage | undefined;
+  /**
+   * Keeps the data in files beside a durable log, such as `sqliteEngine` of `@mosaik/store/node`. Default: the data
+   * is on the heap, and a restart loads it from a snapshot.
+   */
+  readonly engine?: DataEngine | undefined;
+  /**
+   * How much data this node can hold, in bytes. The smallest value among the data nodes is the quota of the key space.
+   * Default: 8 GiB with an `engine` on disk, and otherwise 256 MiB.
+   */
+  readonly quotaBytes?: number | undefined;
+  /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
+  readonly timings?: Partial<GroupTimings> | undefined;
+  /** Limits for experts, such as how often snapshots are taken. */
+  readonly tuning?: GroupTuning | undefined;
+}
+
+const optionNames: OptionNames<DataNodeOptions> = {
+  founders: true,
+  remedy: true,
+  storage: true,
+  quotaBytes: true,
+  engine: true,
+  timings: true,
+  tuning: true,
+};
+
+/** A change of leader must take well under the four seconds of a lease, or it would cost every holder its lock. */
+const keyspaceTimings: Partial<GroupTimings> = {
+  heartbeatMs: 250,
+  electionMinMs: 1_000,
+  electionMaxMs: 1_500,
+};
+
+/**
+ * The name of the only founder, for `"this-node"` and `"another-node"`. Both must use the same name, because nodes that
+ * disagree about their founders keep each other from starting a group.
+ */
+const loneFounderTag = "mosaik-founder";
+
+/** The part of a node that keeps the key space and serves it to clients: `node.dataNode`. */
+export interface DataNode extends Service {
+  /**
+   * True if this data node serves requests, has caught up, and reaches every voter, so that another data node may be
+   * stopped now. `/readyz` waits for it.
+   */
+  readonly settled: boolean;
+  /** This node's membership of the group that replicates the key space. */
+  readonly group: Pick<
+    KeyspaceGroup,
+    "id" | "me" | "status" | "when" | "configure" | "leave" | "transferLeadership"
+  >;
+}
+
+/**
+ * Makes a node of `composeNode` a data node. It stores bytes and runs only built-in operations, so it needs none of
+ * the application's definitions. `createNode` adds this service if it is given `dir` or `data: "memory"`.
+ *
+ * A node with `admit` or `grants` checks the grants of its clients. It needs the grant `keep:data` itself, and fails to
+ * start with `NOT_ALLOWED` without it.
+ *
+ * @example
+ * ```ts
+ * import { dataNode } from "@mosaik/store";
+ *
+ * console.log(dataNode({ founders: 3 }).dependencies); // [ 'discovery', 'groups' ]
+ * ```
+ */
+export function dataNode(
+  options: DataNodeOptions,
+): ServiceFactory<DataNode, { discovery: Discovery; groups: Groups }> {
+  checkOptions("dataNode()", options, optionNames);
+  if (options.quotaBytes !== undefined)
+    checkInteger("quotaBytes", options.quotaBytes, quotaBytesMin);
+  return {
+    package: { name: "@mosaik/store", version },
+    dependencies: ["discovery", "groups"],
+    create: async (context, { discovery, groups }) => {
+      await checkMayKeepData(context);
+      const storage = options.storage ?? groups.storage;
+      // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
+      let running: RunningDataNode | undefined;
+      const host: MachineHost = {
+        changed: (source, changes) => running?.changed(source, changes),
+        settled: (source) => running?.applied(source),
+        failed: (error) =>
+          context.log.error("an operation of the key space failed; please report this", { error }),
+      };
+      const machine = keyspaceMachine(host, options.engine);
+      const { founders, remedy } = options;
+      const named = typeof founders === "string" ? [loneFounderTag] : founders;
+      const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
+      const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
+        key: keyspaceGroupKey(context.network, storage.durable),
+        machine,
+        storage,
+        founders: named,
+        preference: "normal",
+        grant: keepData.grant,
+        timings: { ...keyspaceTimings, ...options.timings },
+        tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
+      };
+      // The group reads the tags when it is joined, and nobody else needs this tag.
+      if (founders === "this-node") discovery.addTags(loneFounderTag);
+      const group = await groups.join(joining);
+      if (founders === "this-node") discovery.removeTags(loneFounderTag);
+      const current = await group.query(null).then(
+        ({ value }) => value,
+        (error: unknown) => {
+          if (!isEngineFailure(error)) throw error;
+          // The engine has failed while the log was replayed. The group repairs that only if this
+          // node keeps running, so an empty machine, which serves nothing, stands in until the
+          // group has a new machine.
+          return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
+        },
+      );
+      running = new RunningDataNode({
+        context,
+        discovery,
+        group,
+        machine: current,
+        isDurable: storage.durable,
+        quotaBytes:
+          options.quotaBytes ??
+          quotaBytesDefault[storage.durable && options.engine ? "disk" : "memory"],
+        remedy,
+      });
+      return running;
+    },
+  };
+}
+
+/** Without the grant the other data nodes would refuse this node, and it might start a key space that no client uses. */
+async function checkMayKeepData({ gate, peer }: ServiceContext): Promise<void> {
+  if (!gate.checksGrants || (await gate.decide({ peer }, keepData))) return;
+  const { code, message, detail, data } = missingGrant(keepData.grant);
+  const remedy = "or pass `data: false` to run it as a client";
+  throw new MosaikError(code, `a data node cannot start, because ${message}, ${remedy}`, {
+    detail,
+    data,
+  });
+}
+
+/**
+ * The key of the group that replicates a network's key space. It is not a secret, because the grant
+ * `keep:data` protects the group. In-memory data nodes use a different key from data nodes on disk,
+ * so that neither kind ever takes over the other's log.
+ */
+export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupKey {
+  const storage = isDurable ? "disk" : "memory";
+  return GroupKey.of(encodeId(digest("mosaik/keyspace/group", network, storage)));
+}
+
+/** The definition of the state machine. Without a host it serves to read a backup. */
+export function keyspaceMachine(
+  host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
+  engine?: DataEngine,
+): MachineDefinition<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
+  const registry = new Registry(builtInKinds);
+  return defineMachine(keyspaceMachineName, {
+    // Only data nodes make commands and results, and those are plain data of these types.
+    commandCodec: {
+      ...cborCodec,
+      decode: (bytes) => cborCodec.decode(lent(bytes)),
+    } as Codec<KeyspaceCommand>,
+    resultCodec: cborCodec as Codec<CommandResult>,
+    sharesPositions: true,
+    create: () => new KeyspaceMachine(memoryEngine(), registry, host),
+    ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),
+  });
+}
+
+interface RunningInit {
+  readonly context: ServiceContext;
+  readonly discovery: Discovery;
+  readonly group: KeyspaceGroup;
+  readonly machine: KeyspaceMachine;
+  readonly isDurable: boolean;
+  readonly quotaBytes: number;
+  readonly remedy: string | undefined;
+}
+
+class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode {
+  readonly context: ServiceContext;
+  readonly group: KeyspaceGroup;
+  readonly clock: AgreedClock;
+  readonly leases: LeaseTimers;
+  readonly readSlices: ReadSlices;
+  readonly registry = new Registry(builtInKinds);
+  readonly schedules: ScheduleTimers;
+  machine: KeyspaceMachine;
+  watches: Watches;
+  predecessor: ReplacedState = { version: 0, longestLeaseMs: 0 };
+  readonly capacity: Capacity;
+  readonly isDurable: boolean;
+  readonly #remedy: string | undefined;
+  readonly #others: OtherKeyspaces;
+  readonly #duties: LeaderDuties;
+  readonly #crashes: CrashedHolders;
+  readonly #quota: QuotaKeeper;
+  readonly #links = new Set<ClientLink>();
+  readonly #flush: OncePerTurn;
+  readonly #resources: Disposable[];
+  /** The members at the last review. The group keeps the same array while nothing in it changes. */
+  #members: GroupStatus["members"] | undefined;
+  /** The part of the status that clients are notified about, as it was last sent. */
+  #announced = "";
+  #closing: Promise<void> | undefined;
+
+  constructor({ context, discovery, group, machine, isDurable, quotaBytes, remedy }: RunningInit) {
+    this.context = context;
+    this.group = group;
+    this.machine = machine;
+    this.isDurable = isDurable;
+    this.capacity = { peer: context.peer, bytes: quotaBytes };
+    this.#remedy = remedy;
+    this.watches = new Watches(machine);
+    this.readSlices = new ReadSlices(context.clock);
+    this.leases = new LeaseTimers(context.clock);
+    this.schedules = new ScheduleTimers(context.log);
+    this.#loadTimers();
+    this.#duties = new LeaderDuties(context, this);
+    this.#quota = new QuotaKeeper(context, this);
+    this.#flush = new OncePerTurn(context.clock, () => this.#review());
+    this.clock = new AgreedClock(context, () => this.#flush.schedule());
+    const changed = (): void => this.#flush.schedule();
+    this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
+    this.#crashes = new CrashedHolders(context, this.leases, changed);
+    const loads = new PeerLoads(context.clock);
+    this.#resources = [
+      this.#crashes,
+      new Reporter(context, discovery, this),
+      context.serve(KeyspaceProtocol, (link) => {
+        const load = loads.of(link.peer);
+        if (load.links >= peerLimits.links) return link.close("overloaded", "too many links");
+        const served: ClientLink = new ClientLink(link, this, load, () =>
+          this.#links.delete(served),
+        );
+        this.#links.add(served);
+      }),
+      context.gate.onReview(() => {
+        if (context.gate.checksGrants) for (const link of this.#links) link.reviewRights();
+      }),
+      discovery.offer(dataNodeOffer.kind, dataNodeOffer.id),
+      group.status.subscribe(
+        () => this.#flush.schedule(),
+        () => this.#stopServing(),
+      ),
+    ];
+    this.#review();
+  }
+
+  get member(): KeyspaceMember {
+    return this;
+  }
+
+  get settled(): boolean {
+    return this.#problem() === undefined && this.group.status.value.settled;
+  }
+
+  get hasBegun(): boolean {
+    const { instance } = this.group.status.value;
+    return instance !== "" && instance === this.machine.head.instance;
+  }
+
+  get load(): ReportedNode["load"] {
+    const clients = [...this.#links].filter(({ isOfClient }) => isOfClient);
+    const watches = clients.reduce((sum, { watchCount }) => sum + watchCount, 0);
+    return { clients: clients.length, watches };
+  }
+
+  stamp(): Stamp | undefined {
+    return this.hasBegun ? this.clock.stamp() : undefined;
+  }
+
+  status(): Omit<DataNodeStatus, "areWatchesCurrent"> {
+    const { origin, epoch, version, now } = this.machine.head;
+    return {
+      problem: this.#problem(),
+      leader: this.group.status.value.leader?.split("#")[0],
+      isDurable: this.isDurable,
+      origin,
+      epoch,
+      version,
+      ...(this.clock.stamp() ?? { now, wallMs: now }),
+    };
+  }
+
+  changed(machine: KeyspaceMachine, changes: readonly LoggedChange[]): void {
+    if (machine !== this.machine) return;
+    for (const change of changes) {
+      this.leases.follow(change);
+      this.schedules.follow(change);
+    }
+  }
+
+  applied(machine: KeyspaceMachine): void {
+    if (machine !== this.machine) this.#replace(machine);
+    this.clock.advanceTo(machine.head.now);
+    this.#flush.schedule();
+  }
+
+  close(): Promise<void> {
+    // Clients are served until the group has handed over, and learn of the next leader from the status meanwhile.
+    this.#closing ??= this.group.close().finally(() => {
+      this.#stopServing();
+      this.#others[Symbol.dispose]();
+    });
+    return this.#closing;
+  }
+
+  /**
+   * Switches to a machine that was loaded from a snapshot, which may be a backup with an earlier
+   * state.
+   */
+  #replace(machine: KeyspaceMachine): void {
+    // The files of the old machine may be closed or damaged, so this uses only what is in memory.
+    const { head } = this.machine;
+    const { longestLeaseMs } = this.leases;
+    this.predecessor = {
+      version: Math.max(this.predecessor.version, head.version),
+      longestLeaseMs: Math.max(this.predecessor.longestLeaseMs, longestLeaseMs),
+    };
+    // The cursors of their watches belong to the old machine. Clients come back and say where they were.
+    for (const link of [...this.#links]) link.close();
+    this.machine = machine;
+    this.watches = new Watches(machine);
+    this.#loadTimers();
+  }
+
+  #loadTimers(): void {
+    unlessEngineFails(() => {
+      this.leases.load(this.machine);
+      this.schedules.load(this.machine);
+    });
+  }
+
+  /** Acts on what has changed in the state or in the status of the group. */
+  #review(): void {
+    if (this.#resources.length === 0) return;
+    const { members, leader, role } = this.group.status.value;
+    if (members !== this.#members) {
+      this.#members = members;
+      const voters = members.filter(({ voting }) => voting).map(({ peer }) => peer);
+      this.clock.setVoters([...new Set(voters)]);
+    }
+    this.watches.flush();
+    this.#duties.review();
+    this.#quota.review();
+    const problem = this.#problem();
+    if (problem === undefined) this.#others.serving();
+    this.#crashes.setLeading(role === "leader" && problem === undefined);
+    const announced = `${leader} ${this.machine.head.epoch} ${problem}`;
+    if (announced === this.#announced) return;
+    this.#announced = announced;
+    for (const link of this.#links) link.sendStatus();
+  }
+
+  /** The reason why this data node cannot serve requests, or `undefined` if it can. */
+  #problem(): string | undefined {
+    const status = this.group.status.value;
+    if (status.state !== "running")
+      return `a data node has stopped: ${status.reason ?? "it was closed"}`;
+    if (!status.online) return this.#others.refusal ?? whyOffline(status, this.#remedy);
+    if (this.#others.problem !== undefined) return this.#others.problem;
+    if (this.clock.stamp() === undefined)
+      return "the data nodes have not compared their clocks yet";
+    return this.hasBegun ? undefined : "the key space is starting";
+  }
+
+  #stopServing(): void {
+    this.#duties.close();
+    this.#quota.close();
+    this.clock.close();
+    for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
+    for (const link of [...this.#links]) link.close();
+  }
+}
+
+/** The cause and the remedy for a data node that has no leader, or has not caught up with it. */
+function whyOffline({ members, reason, leader }: GroupStatus, remedy: string | undefined): string {
+  if (reason !== undefined) {
+    if (remedy !== undefined) return `the key space has not started: ${remedy}`;
+    return `the key space has not started yet (${reason}); start the other data nodes, or, in a new network, pass founders: 1 to the only one`;
+  }
+  if (leader !== undefined) return "the data node is still catching up with its leader";
+  const voters = members.filter(({ voting }) => voting);
+  const present = voters.filter(({ bonded }) => bonded).length;
+  const count = `${present} of ${voters.length} voting data nodes can be reached`;
+  return present * 2 > voters.length
+    ? `${count}, but they have not elected a leader; if this lasts, read their warnings, and if some have lost their data, see \`mosaik data recover\``
+    : `only ${count}, and more than half are needed; start the missing ones`;
+}

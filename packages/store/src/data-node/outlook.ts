@@ -1,0 +1,36 @@
+import { CronTimes } from "@mosaik/primitives/cron";
+import { scheduleLateMs } from "../config.ts";
+import { prefixRange } from "../engine/table.ts";
+import { readSchedule, recordPrefix, schedulesCollection } from "../jobs/schedule/operations.ts";
+import type { DataNode } from "./data-node.ts";
+import type { KeyspaceMember } from "./member.ts";
+
+/** What will happen next in a key space if no client does anything. */
+export interface Outlook {
+  /**
+   * When something is due next, in milliseconds since 1970: the end of a TTL or a retention, a delayed job, or a time of
+   * a schedule. It is `Infinity` if nothing is, and may lie in the past.
+   */
+  readonly dueMs: number;
+  /** The duration of the longest lease, in milliseconds, or 0. */
+  readonly longestLeaseMs: number;
+}
+
+/**
+ * Looks ahead from a data node, so that a simulation can skip the time in which nothing happens. Returns `undefined`
+ * unless the node leads and reaches a majority.
+ */
+export function outlookOf(node: DataNode): Outlook | undefined {
+  const { group, clock, machine, leases } = node as DataNode & KeyspaceMember; // as `dataNode()` creates it
+  const { role, online } = group.status.value;
+  const stamp = role === "leader" && online ? clock.stamp() : undefined;
+  if (stamp === undefined) return undefined;
+  let dueMs = machine.store.hasChores ? stamp.now : machine.store.nextExpiry;
+  for (const [, entry] of machine.view(schedulesCollection).scan(prefixRange(recordPrefix))) {
+    const { cron, timeZone, doneMs } = readSchedule(entry);
+    // A schedule that no node runs stays behind for ever. Its missed times are not due any more.
+    const afterMs = Math.max(doneMs, stamp.wallMs - scheduleLateMs);
+    dueMs = Math.min(dueMs, new CronTimes(cron, timeZone).next(afterMs));
+  }
+  return { dueMs, longestLeaseMs: leases.durationsMs().reduce((a, b) => Math.max(a, b), 0) };
+}

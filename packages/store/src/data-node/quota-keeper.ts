@@ -1,0 +1,92 @@
+import { backoffMs, formatBytes, type Timer } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { quotaCalmShare, retryBackoff } from "../config.ts";
+import type { QuotaLevel } from "../engine/quota.ts";
+import type { KeyspaceMember } from "./member.ts";
+
+/**
+ * Keeps this data node's capacity in the replicated state, where the smallest capacity is the quota, and warns when the
+ * data comes near the quota. As the leader, it also removes the capacities of data nodes that are no longer members.
+ */
+export class QuotaKeeper {
+  readonly #context: ServiceContext;
+  readonly #member: KeyspaceMember;
+  #isBusy = false;
+  #isClosed = false;
+  #failures = 0;
+  #retry: Timer | undefined;
+  #warning: { readonly level: QuotaLevel; readonly problem: Disposable } | undefined;
+
+  constructor(context: ServiceContext, member: KeyspaceMember) {
+    this.#context = context;
+    this.#member = member;
+  }
+
+  /** Call it whenever the state or the status of the member has changed. */
+  review(): void {
+    const { group, hasBegun } = this.#member;
+    if (this.#isClosed || !hasBegun || !group.status.value.online) return;
+    this.#warn();
+    if (!this.#isBusy) this.#declare();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+    this.#warning?.problem[Symbol.dispose]();
+  }
+
+  #declare(): void {
+    const { group, machine, capacity } = this.#member;
+    const { role, members } = group.status.value;
+    const isMember = (peer: string) => members.some((member) => member.peer === peer);
+    // A data node that was removed must not undo what the leader has cleaned up.
+    if (!isMember(capacity.peer)) return;
+    const { capacities } = machine.head.quota;
+    const gone = role === "leader" ? capacities.filter(({ peer }) => !isMember(peer)) : [];
+    const declared = capacities.find(({ peer }) => peer === capacity.peer);
+    if (declared?.bytes === capacity.bytes && gone.length === 0) return;
+    this.#isBusy = true;
+    const proceed = (): void => {
+      this.#isBusy = false;
+      this.review();
+    };
+    group.execute({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer) }).then(
+      () => {
+        this.#failures = 0;
+        proceed();
+      },
+      (error: unknown) => {
+        if (this.#isClosed) return;
+        const { clock, log, random } = this.#context;
+        log.debug("the capacity of this data node was not stored, and is sent again", { error });
+        this.#retry = clock.after(backoffMs(retryBackoff, ++this.#failures, random), proceed);
+      },
+    );
+  }
+
+  #warn(): void {
+    const { log, diagnostics } = this.#context;
+    const { quota, head } = this.#member.machine;
+    const { level, usedBytes, limitBytes: quotaBytes } = quota;
+    const shown = this.#warning?.level ?? "ok";
+    if (level === shown) return;
+    // Data that hovers around a threshold must not flood the log, so a warning ends only well below it.
+    const isRising = shown === "ok" || level === "full";
+    if (!isRising && usedBytes > quotaBytes * quotaCalmShare[shown]) return;
+    this.#warning?.problem[Symbol.dispose]();
+    this.#warning = undefined;
+    const facts = { usedBytes, quotaBytes, setBy: head.quota.capacities[0]?.peer };
+    if (level === "ok") return log.info("the key space has room again", facts);
+    const state =
+      level === "full"
+        ? "is full, so writes that grow the data are refused"
+        : "is nearly full, and will refuse writes that grow the data";
+    const message =
+      `the key space ${state}: it uses ${formatBytes(usedBytes)} of its quota of ${formatBytes(quotaBytes)}. ` +
+      "Delete data, or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
+    if (level === "full") log.error(message, facts);
+    else log.warn(message, facts);
+    this.#warning = { level, problem: diagnostics.addProblem(`data.${level}`, message, facts) };
+  }
+}

@@ -1,0 +1,208 @@
+import type { PeerId } from "@mosaik/primitives";
+import { messageBytesTarget, peerLimits } from "../config.ts";
+import { changeBytes, type LoggedChange } from "../engine/change-log.ts";
+import type { KeyspaceMachine } from "../engine/machine.ts";
+import type { CollectionRef } from "../engine/operation.ts";
+import type { Requirement } from "../engine/rights.ts";
+import type { Key } from "../engine/table.ts";
+import { type Change, encodeChanges, type KeyspaceLink } from "../wire.ts";
+
+/** One client's watch of the keys of a collection that begin with a prefix. */
+export interface ServedWatch {
+  readonly link: KeyspaceLink;
+  readonly id: number;
+  readonly collection: CollectionRef;
+  readonly prefix: Key;
+  /**
+   * The requirement that its client must meet for as long as the watch runs, or `undefined` if
+   * every peer has every right.
+   */
+  readonly requirement: Requirement | undefined;
+  /** The version up to which it has been sent all changes. It is kept only while the watch is not in a feed. */
+  cursor: number;
+  /** The feed that it is in while it is up to date. */
+  feed: Feed | undefined;
+  /** Called when it has left its feed, and has to catch up. */
+  readonly fellBehind: (watch: ServedWatch) => void;
+}
+
+/** The up-to-date watches of the same keys. Their changes are collected and encoded once for all of them. */
+interface Feed {
+  readonly watches: Set<ServedWatch>;
+  pending: Change[];
+}
+
+/** Changes for one message, and the version up to which they are complete. */
+interface Part {
+  readonly version: number;
+  readonly changes: Uint8Array;
+  /** False if it ends in the middle of a later version. */
+  readonly isWhole: boolean;
+}
+
+/**
+ * Sends changes to the watches of all clients.
+ *
+ * Nothing is buffered for a slow client. When its link is full, its watch leaves its feed and remembers a version;
+ * when the link has drained, it catches up from the change log, or gets a `resync` if that no longer reaches back.
+ */
+export class Watches {
+  readonly #machine: KeyspaceMachine;
+  /** Feeds by collection, then by the length of their prefix, then by the prefix: a change needs few lookups. */
+  readonly #feeds = new Map<string, Map<number, Map<Key, Feed>>>();
+  /** The version up to which the feeds have been sent all changes. */
+  #sentVersion: number;
+
+  constructor(machine: KeyspaceMachine) {
+    this.#machine = machine;
+    this.#sentVersion = machine.head.version;
+  }
+
+  /** Sends the feeds what has changed since the last call. */
+  flush(): void {
+    const { store, head } = this.#machine;
+    const from = this.#sentVersion;
+    this.#sentVersion = head.version;
+    if (this.#feeds.size === 0 || from === head.version) return;
+    if (!store.log.covers(from)) {
+      for (const watch of this.#watchesInFeeds()) this.#resync(watch);
+      return;
+    }
+    const touched = new Set<Feed>();
+    let last: CollectionRef | undefined;
+    let byLength: Map<number, Map<Key, Feed>> | undefined;
+    for (const { collection, change } of store.log.after(from)) {
+      // Changes come in long runs of one collection, and its key is costly to build and to hash.
+      if (collection !== last) byLength = this.#feeds.get(feedKey(collection));
+      last = collection;
+      if (byLength === undefined) continue;
+      for (const feed of feedsOf(byLength, change)) {
+        feed.pending.push(change);
+        touched.add(feed);
+      }
+    }
+    for (const feed of touched) {
+      const parts = [...inMessages(feed.pending, from, head.version)];
+      feed.pending = [];
+      // One peer with thousands of watches of the same keys must not delay every write to those keys.
+      const served =
+        feed.watches.size > peerLimits.sameWatches ? new Map<PeerId, number>() : undefined;
+      for (const watch of [...feed.watches]) {
+        const count = (served?.get(watch.link.peer) ?? 0) + 1;
+        served?.set(watch.link.peer, count);
+        if (watch.link.full || count > peerLimits.sameWatches) {
+          this.remove(watch);
+          watch.cursor = from;
+          watch.fellBehind(watch);
+        } else
+          for (const { version, changes } of parts)
+            watch.link.send({ kind: "changes", id: watch.id, version, changes });
+      }
+    }
+  }
+
+  /**
+   * Sends a watch the changes after its cursor while its link has room, and then adds the watch to
+   * its feed.
+   */
+  catchUp(watch: ServedWatch): void {
+    this.flush();
+    const { link, id, cursor } = watch;
+    const { log } = this.#machine.store;
+    if (!log.covers(cursor) || cursor > this.#sentVersion) this.#resync(watch);
+    else {
+      for (const { isWhole, ...part } of inMessages(
+        changesFor(watch, log.after(cursor, watch.collection.name, watch.prefix)),
+        cursor,
+        this.#sentVersion,
+      )) {
+        link.send({ kind: "changes", id, ...part });
+        watch.cursor = part.version;
+        // A version must not be sent in part and then again, so the watch pauses only at the end of
+        // a version.
+        if (isWhole && link.full && part.version < this.#sentVersion) return;
+      }
+    }
+    this.#add(watch);
+  }
+
+  remove(watch: ServedWatch): void {
+    const { feed, collection, prefix } = watch;
+    watch.feed = undefined;
+    feed?.watches.delete(watch);
+    if (feed?.watches.size !== 0) return;
+    const byLength = this.#feeds.get(feedKey(collection));
+    const byPrefix = byLength?.get(prefix.length);
+    byPrefix?.delete(prefix);
+    if (byPrefix?.size === 0) byLength?.delete(prefix.length);
+    if (byLength?.size === 0) this.#feeds.delete(feedKey(collection));
+  }
+
+  #add(watch: ServedWatch): void {
+    const { collection, prefix } = watch;
+    const byLength = this.#feeds.get(feedKey(collection)) ?? new Map<number, Map<Key, Feed>>();
+    const byPrefix = byLength.get(prefix.length) ?? new Map<Key, Feed>();
+    watch.feed = byPrefix.get(prefix) ?? { watches: new Set(), pending: [] };
+    watch.feed.watches.add(watch);
+    this.#feeds.set(
+      feedKey(collection),
+      byLength.set(prefix.length, byPrefix.set(prefix, watch.feed)),
+    );
+  }
+
+  #resync({ link, id }: ServedWatch): void {
+    link.send({ kind: "resync", id, version: this.#sentVersion });
+  }
+
+  *#watchesInFeeds(): Generator<ServedWatch> {
+    for (const byLength of this.#feeds.values()) {
+      for (const byPrefix of byLength.values())
+        for (const feed of byPrefix.values()) yield* feed.watches;
+    }
+  }
+}
+
+function* feedsOf(byLength: Map<number, Map<Key, Feed>>, change: Change): Generator<Feed> {
+  for (const [length, byPrefix] of byLength) {
+    if (change.kind === "cleared") yield* byPrefix.values();
+    else if (length <= change.key.length) {
+      const feed = byPrefix.get(change.key.slice(0, length));
+      if (feed !== undefined) yield feed;
+    }
+  }
+}
+
+/** A name may be dropped and used for another kind, whose entries the old watchers could not read. */
+function feedKey({ name, kind, codec }: CollectionRef): string {
+  return `${kind}\n${codec}\n${name}`;
+}
+
+function* changesFor(watch: ServedWatch, logged: Iterable<LoggedChange>): Generator<Change> {
+  const { kind, codec } = watch.collection;
+  for (const { collection, change } of logged) {
+    if (collection.kind === kind && collection.codec === codec) yield change;
+  }
+}
+
+/**
+ * Splits the changes after the version `from`, which are complete up to the version `upTo`, into
+ * messages.
+ */
+function* inMessages(changes: Iterable<Change>, from: number, upTo: number): Generator<Part> {
+  let version = from;
+  let part: Change[] = [];
+  let bytes = 0;
+  for (const change of changes) {
+    const last = part.at(-1)?.version;
+    if (last !== undefined && bytes >= messageBytesTarget) {
+      const isWhole = last < change.version;
+      if (isWhole) version = last;
+      yield { version, isWhole, changes: encodeChanges(part) };
+      part = [];
+      bytes = 0;
+    }
+    part.push(change);
+    bytes += changeBytes(change);
+  }
+  yield { version: upTo, isWhole: true, changes: encodeChanges(part) };
+}

@@ -1,0 +1,81 @@
+import { defineMetric } from "@mosaik/primitives";
+import type { JobState } from "../jobs/queue/operations/layout.ts";
+
+const gauge = (name: string, unit: string, help: string) =>
+  defineMetric(`mosaik_keyspace_${name}`, { kind: "gauge", unit, help });
+
+/**
+ * The metrics of a data node. The metrics of its group, such as commit latency, are in
+ * `groupsMetrics`.
+ */
+export const keyspaceMetrics = {
+  collections: gauge("collections", "collections", "Collections and queues in the key space."),
+  entries: gauge("entries", "entries", "Stored entries, including indexes, locks and schedules."),
+  bytes: gauge("bytes", "bytes", "Size of all keys and values in the key space."),
+  quota: gauge("quota_bytes", "bytes", "The quota of the key space."),
+  quotaUsed: gauge(
+    "quota_used_bytes",
+    "bytes",
+    "What counts against the quota, with the overhead of each entry.",
+  ),
+  leases: gauge("leases", "leases", "Leases of locks, elections, scheduled runs and workers."),
+  clients: gauge("clients", "clients", "Clients that are linked to this data node."),
+  watches: gauge("watches", "watches", "Watches and replicas that this data node serves."),
+} as const;
+
+const jobs = (state: JobState, help: string) =>
+  defineMetric(`mosaik_queue_jobs_${state}`, { kind: "gauge", unit: "jobs", label: "queue", help });
+
+const seconds = [0.001, 0.01, 0.1, 0.5, 1, 5, 15, 60, 300, 1_800, 7_200];
+
+/**
+ * The metrics of job queues. Every data node reports the same gauges. The counters and histograms come from the nodes
+ * with workers, each for its own runs.
+ */
+export const queueMetrics = {
+  waiting: jobs("waiting", "Jobs that wait for a worker."),
+  delayed: jobs("delayed", "Jobs that wait for their start time, or for their next attempt."),
+  running: jobs("running", "Jobs that a worker is running."),
+  sleeping: jobs("sleeping", "Jobs whose handlers wait for a time, a signal or a child."),
+  completed: jobs("completed", "Completed jobs that the queue still keeps."),
+  failed: jobs("failed", "Dead letters: jobs whose attempts have all failed."),
+  cancelled: jobs("cancelled", "Cancelled jobs that the queue still keeps."),
+  workers: defineMetric("mosaik_queue_workers", {
+    kind: "gauge",
+    unit: "workers",
+    label: "queue",
+    help: "Workers that hold a lease.",
+  }),
+  stuck: defineMetric("mosaik_queue_stuck_handlers", {
+    kind: "gauge",
+    unit: "handlers",
+    label: "queue",
+    help: "Handlers that have not returned since their signal aborted.",
+  }),
+  oldestWaiting: defineMetric("mosaik_queue_oldest_waiting_seconds", {
+    kind: "gauge",
+    unit: "seconds",
+    label: "queue",
+    help: "How long the oldest waiting job has been waiting for a worker.",
+  }),
+  failures: defineMetric("mosaik_queue_failures_total", {
+    kind: "counter",
+    unit: "runs",
+    label: "queue",
+    help: "Runs on this node that have thrown or timed out.",
+  }),
+  waitTime: defineMetric("mosaik_queue_wait_seconds", {
+    kind: "histogram",
+    unit: "seconds",
+    label: "queue",
+    help: "Runs that this node has started, and how long each job had waited for a worker.",
+    buckets: seconds,
+  }),
+  runTime: defineMetric("mosaik_queue_run_seconds", {
+    kind: "histogram",
+    unit: "seconds",
+    label: "queue",
+    help: "Handlers that have returned or thrown on this node, and how long each took.",
+    buckets: seconds,
+  }),
+} as const;

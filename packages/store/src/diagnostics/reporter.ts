@@ -1,0 +1,188 @@
+import type { Discovery } from "@mosaik/discovery";
+import { every } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { KeyspaceClient } from "../client/client.ts";
+import { metricsIntervalMs } from "../config.ts";
+import type { KeyspaceMember } from "../data-node/member.ts";
+import { dropCollection } from "../engine/common-operations.ts";
+import { unlessEngineFails } from "../engine/engine.ts";
+import { type Call, call } from "../engine/operation.ts";
+import {
+  addJobCall,
+  describeJobs,
+  queueCall,
+  queueStatuses,
+  signalCall,
+  troubledQueues,
+} from "../jobs/queue/diagnostics.ts";
+import { jobStates } from "../jobs/queue/operations/layout.ts";
+import { describeSteps } from "../jobs/workflow/diagnostics.ts";
+import { leasesCollection } from "../lock/lease-operations.ts";
+import type { DataNodeStatus } from "../wire.ts";
+import { applicationCollections, describeCollections, getCollection } from "./collections.ts";
+import { describeLocks, describeSchedules } from "./coordination.ts";
+import { countChanged, describeEntries, editCalls } from "./entries.ts";
+import { browseLimits } from "./limits.ts";
+import { keyspaceMetrics, queueMetrics } from "./metrics.ts";
+import {
+  AddJobAction,
+  ChangeQueueAction,
+  CollectionsSection,
+  type DataNodeReport,
+  DataNodeSection,
+  DropCollectionAction,
+  EditEntriesAction,
+  EntriesSection,
+  JobsSection,
+  LocksSection,
+  SchedulesSection,
+  SignalJobAction,
+  StepsSection,
+} from "./sections.ts";
+
+/** What the diagnostics need from their data node. */
+export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine" | "capacity"> {
+  /** The number of clients that are linked to it, and of their watches. */
+  readonly load: { readonly clients: number; readonly watches: number };
+  status(): Omit<DataNodeStatus, "areWatchesCurrent">;
+}
+
+/** Publishes the diagnostics sections, the actions and the metrics of a data node. */
+export class Reporter implements Disposable {
+  readonly #context: ServiceContext;
+  readonly #node: ReportedNode;
+  readonly #registered: Disposable[];
+  readonly #stopMeasuring: () => void;
+  /** The queues that had gauges at the last measurement. */
+  #queues = new Set<string>();
+
+  constructor(context: ServiceContext, discovery: Discovery, node: ReportedNode) {
+    this.#context = context;
+    this.#node = node;
+    const { diagnostics } = context;
+    // An action writes like any client, so it is checked in the same way and is applied at most once.
+    const write = async (calls: readonly Call[]) => {
+      const client = new KeyspaceClient(context, discovery);
+      try {
+        return await client.write(calls);
+      } finally {
+        await client.close();
+      }
+    };
+    this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
+      unlessEngineFails(() => this.#measure()),
+    );
+    this.#registered = [
+      diagnostics.addSection(DataNodeSection, () => this.#report()),
+      diagnostics.addSection(CollectionsSection, (query) =>
+        describeCollections(node.machine, node.status().now, query?.start),
+      ),
+      diagnostics.addSection(
+        EntriesSection,
+        (query) => describeEntries(node.machine, query),
+        ({ collection }) => `read:collection:${collection}`,
+      ),
+      diagnostics.addSection(
+        JobsSection,
+        (query) => describeJobs(node.machine, query),
+        ({ queue }) => `read:queue:${queue}`,
+      ),
+      diagnostics.addSection(
+        StepsSection,
+        (query) => describeSteps(node.machine, node.status().now, query),
+        ({ queue }) => `read:queue:${queue}`,
+      ),
+      diagnostics.addSection(
+        LocksSection,
+        () => describeLocks(node.machine),
+        () => "list:data",
+      ),
+      diagnostics.addSection(SchedulesSection, () => describeSchedules(node.machine)),
+      diagnostics.addAction(EditEntriesAction, async (input) => {
+        const { version, outputs } = await write(editCalls(node.machine, input));
+        return { changed: countChanged(input.change, outputs), version };
+      }),
+      diagnostics.addAction(DropCollectionAction, async ({ collection }) => {
+        const dropping = call(getCollection(node.machine, collection), dropCollection, null);
+        return { version: (await write([dropping])).version };
+      }),
+      diagnostics.addAction(AddJobAction, async (input) => {
+        const [added] = (await write([addJobCall(node.machine, input)])).outputs;
+        return { isNew: Array.isArray(added) && added[0] !== null };
+      }),
+      diagnostics.addAction(SignalJobAction, async (input) => {
+        const [isSent] = (await write([signalCall(node.machine, input)])).outputs;
+        return { isSent: isSent === true };
+      }),
+      diagnostics.addAction(ChangeQueueAction, async (input) => {
+        const [output] = (await write([queueCall(node.machine, input)])).outputs;
+        return { changed: typeof output === "number" ? output : 0 };
+      }),
+    ];
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopMeasuring();
+    for (const registered of this.#registered.splice(0)) registered[Symbol.dispose]();
+  }
+
+  #report(): DataNodeReport {
+    const { group, machine, load } = this.#node;
+    const { problem, isDurable, origin, epoch, version, now } = this.#node.status();
+    const { role, members } = group.status.value;
+    const isVoter = members.some(({ id, voting }) => id === group.me && voting);
+    const [, entries, bytes] = machine.store.totals;
+    const { quota } = machine;
+    const [smallest] = machine.head.quota.capacities;
+    const troubled = troubledQueues(machine, now);
+    return {
+      group: group.id,
+      role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
+      ...(problem !== undefined && { problem: problem.slice(0, browseLimits.textLength) }),
+      durable: isDurable,
+      origin,
+      epoch,
+      version,
+      now,
+      ...load,
+      collections: applicationCollections(machine).length,
+      entries,
+      bytes,
+      leases: unlessEngineFails(() => machine.view(leasesCollection).count()) ?? 0,
+      ...(smallest && {
+        quota: {
+          usedBytes: quota.usedBytes,
+          limitBytes: smallest.bytes,
+          setBy: smallest.peer,
+          capacityBytes: this.#node.capacity.bytes,
+          level: quota.level,
+          areJobsHeld: quota.exceeds(1),
+        },
+      }),
+      ...(troubled.length > 0 && { troubledQueues: troubled }),
+    };
+  }
+
+  #measure(): void {
+    const { meter } = this.#context;
+    const report = this.#report();
+    for (const name of ["collections", "entries", "bytes", "leases", "clients", "watches"] as const)
+      meter.gauge(keyspaceMetrics[name]).set(report[name]);
+    if (report.quota !== undefined) {
+      meter.gauge(keyspaceMetrics.quotaUsed).set(report.quota.usedBytes);
+      meter.gauge(keyspaceMetrics.quota).set(report.quota.limitBytes);
+    }
+
+    const statuses = queueStatuses(this.#node.machine, report.now);
+    // A gauge cannot be removed, so the gauges of a dropped queue are set to zero.
+    for (const name of new Set([...this.#queues, ...statuses.keys()])) {
+      const status = statuses.get(name);
+      for (const state of jobStates)
+        meter.gauge(queueMetrics[state], name).set(status?.counts[state] ?? 0);
+      meter.gauge(queueMetrics.workers, name).set(status?.workers ?? 0);
+      meter.gauge(queueMetrics.stuck, name).set(status?.stuck ?? 0);
+      meter.gauge(queueMetrics.oldestWaiting, name).set((status?.oldestWaitingMs ?? 0) / 1_000);
+    }
+    this.#queues = new Set(statuses.keys());
+  }
+}

@@ -1,0 +1,169 @@
+import { MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
+import { deleteSchedulesOf } from "../jobs/schedule/operations.ts";
+import { checkReads, fetchEntries } from "../transaction/operations.ts";
+import {
+  type AnyOperation,
+  type CollectionInfo,
+  type CollectionRef,
+  counterSchema,
+  defineRead,
+  defineWrite,
+  type Kind,
+  keySchema,
+  type ReadOperation,
+  type WriteOperation,
+} from "./operation.ts";
+import { need, needToRead } from "./rights.ts";
+import { type Entry, type Key, keyRange, type Range } from "./table.ts";
+
+/** Reads one entry. */
+export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead(
+  "get",
+  (key, { collection, kindOf }) => [needToRead(keyRange(key), collection, kindOf(collection))],
+  keySchema,
+  (table, key) => table.get(key),
+);
+
+/** The beginning of a range. */
+export interface Page {
+  readonly entries: readonly (readonly [Key, Entry])[];
+  /** Whether the range has no further entries. If the page is full, this is false even if none follows. */
+  readonly isLast: boolean;
+}
+
+/** A range, and the most entries that its page may have. */
+export type PageRequest = Range & { readonly limit?: number | undefined };
+
+/** The schema of a {@link PageRequest}. */
+export const pageRequestSchema: v.GenericSchema<unknown, PageRequest> = v.object({
+  start: v.optional(keySchema),
+  end: v.optional(keySchema),
+  reverse: v.optional(v.boolean()),
+  limit: v.optional(v.pipe(counterSchema, v.minValue(1))),
+});
+
+/** Returns a page with the first entries: at most `limit`, and no more than fit into a page. */
+export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number): Page {
+  const entries: (readonly [Key, Entry])[] = [];
+  let bytes = 0;
+  for (const item of all) {
+    entries.push(item);
+    bytes += item[0].length + item[1].value.byteLength;
+    const isFull = bytes >= pageBytesMax || entries.length >= Math.min(limit, pageEntriesMax);
+    if (isFull) return { entries, isLast: false };
+  }
+  return { entries, isLast: true };
+}
+
+/** Reads the first page of a range. */
+export const readPage: ReadOperation<PageRequest, Page> = defineRead(
+  "page",
+  (range, { collection, kindOf }) => [needToRead(range, collection, kindOf(collection))],
+  pageRequestSchema,
+  (table, { limit = pageEntriesMax, ...range }) => pageOf(table.scan(range), limit),
+);
+
+/** Counts the entries of a collection. */
+export const countEntries: ReadOperation<null, number> = defineRead(
+  "count",
+  "read",
+  v.null(),
+  (table) => table.count(),
+);
+
+/** Whether a collection is in the catalog. Like every operation, it fails if the name has another kind or codec. */
+export const exists: ReadOperation<null, boolean> = defineRead(
+  "exists",
+  (_input, { collection }) => [
+    collection.kind === "queue"
+      ? need(collection, "add", "work", "read")
+      : need(collection, "read"),
+  ],
+  v.null(),
+  (_table, _input, context, collection) => context.has(collection),
+);
+
+/** Adds a collection to the catalog, which fixes its kind and its codec, and stores its limit. */
+export const createCollection: WriteOperation<null, void> = defineWrite(
+  "create",
+  (_input, { collection }) => [
+    collection.kind === "queue" ? need(collection, "add", "work") : need(collection, "write"),
+  ],
+  v.null(),
+  (_table, _input, context, collection) => context.create(collection),
+  "reserve",
+);
+
+/** Removes a collection with all its entries. */
+export const dropCollection: WriteOperation<null, void> = defineWrite(
+  "drop",
+  "manage",
+  v.null(),
+  (_table, _input, context, collection) => {
+    if (collection.name.startsWith(reservedPrefix)) {
+      throw new MosaikError("REJECTED", "it belongs to mosaik itself, and cannot be dropped");
+    }
+    context.drop(collection);
+    deleteSchedulesOf(collection, context);
+  },
+);
+
+/** The operations that every kind of collection has. */
+export const commonOperations: readonly AnyOperation[] = [
+  getEntry,
+  readPage,
+  countEntries,
+  exists,
+  createCollection,
+  dropCollection,
+  fetchEntries,
+  checkReads,
+];
+
+/** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
+export const listCollections: ReadOperation<{ readonly after: string }, readonly CollectionInfo[]> =
+  defineRead(
+    "catalog.list",
+    "read",
+    v.object({ after: v.string() }),
+    (_table, { after }, context) =>
+      context
+        .collections()
+        .filter(({ name }) => name > after)
+        .slice(0, pageEntriesMax),
+  );
+
+/** Finds the kind and the codec of a collection that the client wants to drop. */
+export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead(
+  "catalog.find",
+  (name) => [{ anyOf: [`manage:collection:${name}`, `manage:queue:${name}`] }],
+  v.pipe(v.string(), v.maxLength(collectionNameMax)),
+  (_table, name, context) => {
+    const found = context.collections().find((one) => one.name === name);
+    return found && { name, kind: found.kind, codec: found.codec };
+  },
+);
+
+/** Reads nothing, and needs no right. A client uses it to wait for a data node. */
+export const probe: ReadOperation<null, null> = defineRead(
+  "catalog.probe",
+  () => [],
+  v.null(),
+  () => null,
+);
+
+/** The catalog is addressed like a collection, although it has no entries. */
+export const catalogCollection: CollectionRef = {
+  name: "mosaik/catalog",
+  kind: "catalog",
+  codec: "",
+};
+
+/** The kind of {@link catalogCollection}. */
+export const catalogKind: Kind = {
+  name: "catalog",
+  ownCollections: [catalogCollection],
+  operations: [listCollections, lookUpCollection, probe],
+};

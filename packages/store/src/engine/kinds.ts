@@ -1,0 +1,29 @@
+import { queueKind } from "../jobs/queue/operations/queue-operations.ts";
+import { scheduleKind } from "../jobs/schedule/operations.ts";
+import { listKind } from "../list/operations.ts";
+import { leaseKind } from "../lock/lease-operations.ts";
+import { lockKind } from "../lock/operations.ts";
+import { cellKind, mapKind, onceKind, setKind } from "../map/operations.ts";
+import { priorityQueueKind } from "../priority-queue/operations.ts";
+import { catalogKind } from "./common-operations.ts";
+import type { Kind } from "./operation.ts";
+
+/**
+ * The kinds of collections that every data node knows. Data nodes must agree on what each operation does, so after a
+ * release any change here needs a new version of the state machine.
+ */
+export const builtInKinds: readonly Kind[] = [
+  // mosaik's own
+  catalogKind,
+  leaseKind,
+  lockKind,
+  scheduleKind,
+  // the application's
+  mapKind,
+  setKind,
+  cellKind,
+  onceKind,
+  listKind,
+  priorityQueueKind,
+  queueKind,
+];

@@ -1,0 +1,399 @@
+import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
+import * as v from "valibot";
+import { describe, expect, test } from "vitest";
+import {
+  decodeOutcome,
+  decodeWrite,
+  encodeRead,
+  encodeWrite,
+  type ReadPoint,
+  type WriteFrame,
+} from "../wire.ts";
+import { countEntries, dropCollection, getEntry, readPage } from "./common-operations.ts";
+import { memoryEngine } from "./engine.ts";
+import { clearEntries, deleteEntry, plainWrites, putEntry } from "./entry-operations.ts";
+import { builtInKinds } from "./kinds.ts";
+import { KeyspaceMachine } from "./machine.ts";
+import { type Call, call, defineWrite } from "./operation.ts";
+import { Registry } from "./registry.ts";
+
+const reader = { peer: "", check: undefined };
+const crash = defineWrite("crash", "write", v.null(), (table) => {
+  table.put("half", Uint8Array.of(1));
+  throw new TypeError("a bug");
+});
+const putView = defineWrite("put-view", "write", v.null(), (table) => {
+  table.put("view", new Uint8Array(1_000).subarray(1, 4));
+  return null;
+});
+const registry = new Registry([
+  ...builtInKinds,
+  { name: "test", operations: [...plainWrites, crash, putView] },
+]);
+const prices = { name: "prices", kind: "test", codec: "raw" };
+const stock = { ...prices, name: "stock" };
+const put = (key: string, byte: number, ttlMs?: number, collection = prices) =>
+  call(collection, putEntry, { key, value: Uint8Array.of(byte), ttlMs });
+
+/** A machine with one client. */
+class Subject {
+  engine = memoryEngine();
+  readonly failures: unknown[] = [];
+  machine = this.#create();
+  now = 1_000;
+  #sequence = 0;
+
+  constructor() {
+    this.begin("first");
+  }
+
+  begin(instance: string, predecessorVersion = 0): void {
+    const predecessor = { version: predecessorVersion, longestLeaseMs: 0 };
+    this.machine.apply({
+      kind: "begin",
+      ...this.#stamp,
+      instance,
+      after: this.machine.head.epoch,
+      predecessor,
+      capacity: { peer: "", bytes: 2 ** 30 },
+      overheadBytes: 64,
+    });
+  }
+
+  frame(...writes: (readonly Call[] | Uint8Array)[]): WriteFrame {
+    const { epoch, version: givenAt } = this.machine.head;
+    const sequence = ++this.#sequence;
+    const encoded = writes.map((write) =>
+      write instanceof Uint8Array ? write : encodeWrite(write),
+    );
+    return {
+      session: new Uint8Array(8),
+      sequence,
+      settled: sequence - 1,
+      givenAt,
+      epoch,
+      writes: encoded,
+    };
+  }
+
+  /** Returns the error code of each write, or `ok`. */
+  apply(frame: WriteFrame): string | string[] {
+    const result = this.machine.apply({
+      kind: "frame",
+      ...this.#stamp,
+      peer: "ab".repeat(32),
+      frame,
+    });
+    if (typeof result === "string") return result;
+    return result.map(decodeOutcome).map((outcome) => (outcome.ok ? "ok" : outcome.error.code));
+  }
+
+  write(...calls: Call[]): string | string[] {
+    return this.apply(this.frame(calls));
+  }
+
+  tick(): void {
+    this.machine.apply({ kind: "tick", ...this.#stamp, writes: [] });
+  }
+
+  read<Output>(read: Call<Output>, at?: ReadPoint): { output: Output; point: ReadPoint } {
+    const answer = this.machine.read(encodeRead(read, at), this.now, reader);
+    if (answer === undefined) throw new Error("the time must be committed first");
+    const outcome = decodeOutcome(answer);
+    if (!outcome.ok) throw outcome.error;
+    const [version = 0, committedAt = 0, readAt = 0] = outcome.value.numbers;
+    return { output: outcome.value.outputs[0] as Output, point: { version, committedAt, readAt } };
+  }
+
+  content(at?: ReadPoint, reverse = false): [string, number | undefined][] {
+    const { entries } = this.read(call(prices, readPage, { reverse }), at).output;
+    return entries.map(([key, { value }]) => [key, value[0]]);
+  }
+
+  /** The number of large values in the engine, including expired ones and garbage. */
+  largeEntries(): number {
+    const entries = [...this.engine.scan({})];
+    return entries.filter(([, { value }]) => value.byteLength > 1_024).length;
+  }
+
+  backup(): Uint8Array[] {
+    return Array.from(this.machine.snapshot(), (chunk) => chunk.slice());
+  }
+
+  /** Replaces the machine by one that is loaded from a snapshot. */
+  load(chunks: Iterable<Uint8Array> = this.machine.snapshot()): void {
+    this.machine = this.#create();
+    for (const chunk of chunks) this.machine.restore(chunk);
+  }
+
+  get #stamp() {
+    return { now: this.now, wallMs: this.now };
+  }
+
+  #create(): KeyspaceMachine {
+    const failed = (error: unknown): void => void this.failures.push(error);
+    this.engine = memoryEngine();
+    return new KeyspaceMachine(this.engine, registry, {
+      changed: () => {},
+      settled: () => {},
+      failed,
+    });
+  }
+}
+
+describe("the state machine of the key space", () => {
+  test("undoes every call of a write that is refused, including a clear and a new collection", () => {
+    const subject = new Subject();
+    subject.write(put("nail", 1, 500));
+    const before = subject.machine.store.list();
+    const wrongKind = call({ ...prices, kind: "map" }, countEntries, null);
+    const calls = [
+      put("nail", 2),
+      call(prices, clearEntries, null),
+      put("screw", 3),
+      put("a", 1, 9, stock),
+    ];
+    expect(subject.write(...calls, wrongKind)).toEqual(["INCOMPATIBLE"]);
+    expect(subject.content()).toEqual([["nail", 1]]);
+    expect(subject.machine.store.list()).toEqual(before);
+    expect(subject.machine.store.nextExpiry).toBe(1_500);
+    expect(subject.machine.store.totals).toEqual([1, 1, 5]);
+    expect(subject.write(...calls)).toEqual(["ok"]);
+    expect(subject.machine.store.totals).toEqual([2, 2, 8]);
+    subject.load();
+    expect(subject.machine.store.totals).toEqual([2, 2, 8]);
+  });
+
+  test("refuses a malformed, invalid or crashing write alone, and applies the others of its frame", () => {
+    const subject = new Subject();
+    const frame = subject.frame(
+      [put("nail", 1)],
+      Uint8Array.of(0xff),
+      [put("not a byte: €", 1)],
+      [put("k".repeat(2_000), 1)],
+      [put("a", 1, undefined, { ...prices, name: "mosaik/leases" })],
+      [call(prices, crash, null)],
+      [put("screw", 2)],
+    );
+    expect(subject.apply(frame)).toEqual([
+      "ok",
+      "INVALID_VALUE",
+      "INVALID_VALUE",
+      "TOO_LARGE",
+      "INVALID_VALUE",
+      "REJECTED",
+      "ok",
+    ]);
+    expect(subject.content()).toEqual([
+      ["nail", 1],
+      ["screw", 2],
+    ]);
+    expect(subject.failures).toEqual([new TypeError("a bug")]);
+  });
+
+  test("answers a repeated frame from memory, also after a snapshot", () => {
+    const subject = new Subject();
+    const frame = subject.frame([put("nail", 1)]);
+    subject.apply(frame);
+    const { version } = subject.read(call(prices, getEntry, "nail")).output ?? {};
+    subject.load();
+    expect(subject.apply(frame)).toEqual(["ok"]);
+    expect(subject.read(call(prices, getEntry, "nail")).output?.version).toBe(version);
+  });
+
+  test("never applies a frame again after 10,000 other clients have made it forget the session", () => {
+    const subject = new Subject();
+    const frame = subject.frame([put("nail", 1)]);
+    subject.apply(frame);
+    for (let client = 1; client <= 10_000; client++) {
+      const session = Uint8Array.of(client >> 8, client, 0, 0, 0, 0, 0, 0);
+      subject.apply({ ...subject.frame([put("nail", 2)]), session, sequence: 1, settled: 0 });
+    }
+    expect(subject.apply(frame)).toBe("forgotten");
+    expect(subject.content()).toEqual([["nail", 2]]);
+  });
+
+  test("asks for the time to be committed before it hides an expired entry, and never shows it again", () => {
+    const subject = new Subject();
+    subject.write(put("trial", 1, 100), put("nail", 2));
+    subject.now += 100;
+    expect(subject.read(call(prices, getEntry, "nail")).output).toBeDefined();
+    for (const read of [
+      call(prices, getEntry, "trial"),
+      call(prices, countEntries, null),
+      call(prices, readPage, {}),
+    ]) {
+      expect(() => subject.read<unknown>(read)).toThrow("the time must be committed first");
+    }
+    subject.tick();
+    subject.now -= 5_000;
+    subject.tick();
+    expect(subject.content()).toEqual([["nail", 2]]);
+  });
+
+  test("hides all entries of a mass expiry at once, and removes them a few at a time", () => {
+    const subject = new Subject();
+    subject.write(...Array.from({ length: 1_500 }, (_, at) => put(`key ${at}`, 1, 100)));
+    subject.now += 100;
+    subject.tick();
+    expect(subject.machine.store.list()).toMatchObject([{ entries: 1_500 - 512 }]);
+    expect(subject.read(call(prices, countEntries, null)).output).toBe(0);
+    expect(subject.content()).toEqual([]);
+  });
+
+  test("lets a read wait, and refuses a write, instead of stepping over a long run of expired entries", () => {
+    const subject = new Subject();
+    subject.write(...Array.from({ length: 5_000 }, (_, at) => put(`key ${at}`, 1, 100)));
+    subject.now += 100;
+    subject.tick();
+    const count = call(prices, countEntries, null);
+    expect(() => subject.read(count)).toThrow("the time must be committed first");
+    expect(() => subject.content()).toThrow("the time must be committed first");
+    expect(subject.write(count)).toEqual(["OVERLOADED"]);
+    expect(subject.read(call(stock, countEntries, null)).output).toBe(0);
+    subject.tick();
+    expect(subject.read(count).output).toBe(0);
+  });
+
+  test.each(["expired", "cleared"])("removes only a few large %s entries in one command", (how) => {
+    const subject = new Subject();
+    const value = new Uint8Array(500 * 1_024);
+    for (let at = 0; at < 30; at++)
+      subject.write(call(prices, putEntry, { key: `key ${at}`, value, ttlMs: 100 }));
+    if (how === "cleared") subject.write(call(prices, clearEntries, null));
+    else subject.now += 100;
+    subject.tick();
+    expect(subject.largeEntries()).toBe(30 - 5);
+  });
+
+  test("removes garbage as fast as writes add data, even without ticks", () => {
+    const subject = new Subject();
+    const value = new Uint8Array(100 * 1_024);
+    const fill = Array.from({ length: 20 }, (_, at) => [
+      call(prices, putEntry, { key: `key ${at}`, value }),
+    ]);
+    for (let round = 0; round < 5; round++)
+      subject.apply(subject.frame([call(prices, clearEntries, null)], ...fill));
+    expect(subject.largeEntries()).toBe(20);
+  });
+
+  test("throws a failure of the engine from a write, a read and an expiry, and counts no version for it", () => {
+    const failure = new MosaikError("STORAGE_FAILED", "the disk failed", { detail: "io" });
+    const failing = (): Subject => {
+      const subject = new Subject();
+      subject.write(put("nail", 1, 500));
+      const { get } = subject.engine;
+      subject.engine.get = (key) => {
+        if (key.endsWith("nail")) throw failure;
+        return get(key);
+      };
+      return subject;
+    };
+    const writer = failing();
+    const frame = writer.frame([put("screw", 1)], [put("nail", 2)]);
+    expect(() => writer.apply(frame)).toThrow(failure);
+    const screw = writer.read(call(prices, getEntry, "screw")).output;
+    expect(writer.machine.head.version).toBe(screw?.version);
+    expect(() =>
+      writer.machine.read(encodeRead(call(prices, getEntry, "nail"), undefined), 0, reader),
+    ).toThrow(failure);
+    const expirer = failing();
+    expirer.now += 500;
+    expect(() => expirer.tick()).toThrow(failure);
+    expect([...writer.failures, ...expirer.failures]).toEqual([]);
+  });
+
+  test("keeps no value as a view into a larger buffer", () => {
+    const subject = new Subject();
+    subject.write(call(prices, putView, null));
+    const stored = subject.machine.view(prices).get("view");
+    expect(stored?.value.buffer.byteLength).toBe(3);
+  });
+
+  test("decodes a large write without copying its values", () => {
+    const value = seededRandom(1).bytes(5_000);
+    const bytes = encodeWrite([call(prices, putEntry, { key: "large", value })]);
+    const input = decodeWrite(bytes)[0]?.input as { value: Uint8Array };
+    expect(input.value).toStrictEqual(value);
+    expect(input.value.buffer).toBe(bytes.buffer);
+  });
+
+  test("leaves nothing behind of a dropped collection", () => {
+    const subject = new Subject();
+    subject.write(
+      ...Array.from({ length: 600 }, (_, at) => put(`key ${at}`, 1, at % 2 ? 100_000 : undefined)),
+    );
+    subject.write(call(prices, dropCollection, null));
+    while (subject.machine.store.hasGarbage) subject.tick();
+    expect([...subject.engine.scan({})]).toEqual([]);
+    expect(subject.machine.store.nextExpiry).toBe(Number.POSITIVE_INFINITY);
+  });
+
+  test("reads at an earlier point exactly what was there, whatever was written since", () => {
+    const subject = new Subject();
+    const random = seededRandom(1);
+    const seen: { point: ReadPoint; content: unknown[] }[] = [];
+    for (let step = 0; step < 200; step++) {
+      const key = `key ${randomInteger(random, 0, 9)}`;
+      subject.now += 10;
+      const ttlMs = random.next() < 0.3 ? 50 : undefined;
+      subject.write(random.next() < 0.3 ? call(prices, deleteEntry, key) : put(key, step, ttlMs));
+      seen.push({
+        point: subject.read(call(prices, countEntries, null)).point,
+        content: subject.content(),
+      });
+    }
+    for (const { point, content } of seen) {
+      expect(subject.content(point)).toEqual(content);
+      expect(subject.content(point, true)).toEqual(content.toReversed());
+      expect(subject.read(call(prices, countEntries, null), point).output).toBe(content.length);
+    }
+  });
+
+  test("bounds its recent changes in bytes, and then refuses to read an earlier point", () => {
+    const subject = new Subject();
+    const { point } = subject.read(call(prices, countEntries, null));
+    const value = new Uint8Array(500 * 1_024);
+    for (let step = 0; step < 20; step++)
+      subject.write(call(prices, putEntry, { key: "large", value }));
+    expect(() => subject.content(point)).toThrow("too much has changed");
+  });
+
+  test("takes a snapshot of the state at the call, which gives the same chunks when it is loaded", () => {
+    const subject = new Subject();
+    subject.write(put("nail", 1), put("trial", 2, 100), put("a", 1, undefined, stock));
+    const atCall = subject.backup();
+    const chunks = subject.machine.snapshot();
+    subject.write(put("nail", 9), call(stock, dropCollection, null));
+    subject.load(chunks);
+    expect(subject.backup()).toEqual(atCall);
+    expect(subject.machine.store.nextExpiry).toBe(1_100);
+  });
+
+  test("gives a restored backup versions above all earlier ones, and refuses frames of the former epoch", () => {
+    const subject = new Subject();
+    const backup = subject.backup();
+    subject.write(put("nail", 1));
+    const [late, { version, origin }] = [subject.frame([put("nail", 2)]), subject.machine.head];
+    subject.load(backup);
+    subject.begin("second");
+    expect(subject.machine.head.version).toBeGreaterThan(version);
+    expect(subject.machine.head.origin).toBe(origin);
+    expect(subject.apply(late)).toBe("refused");
+  });
+});
+
+test("versions rise when a backup that was restored twice is restored into new data nodes", () => {
+  const subject = new Subject();
+  const backup = subject.backup();
+  const restore = (instance: string, predecessorVersion: number): number => {
+    subject.now += 10_000;
+    subject.load(backup);
+    subject.begin(instance, predecessorVersion);
+    return subject.machine.head.version;
+  };
+  const first = restore("second", subject.machine.head.version);
+  const second = restore("third", first);
+  expect(second).toBeGreaterThan(first);
+  expect(restore("new data nodes", 0)).toBeGreaterThan(second);
+});

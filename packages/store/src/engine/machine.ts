@@ -1,0 +1,532 @@
+import { Sessions, type StateMachine } from "@mosaik/groups";
+import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
+import {
+  choreUnitBytes,
+  choreWorkPerFrame,
+  choreWorkPerTick,
+  choreWorkPerWrite,
+  leaseMsDefault,
+  resultBytesMax,
+} from "../config.ts";
+import { endLease, leasesCollection, readLease } from "../lock/lease-operations.ts";
+import {
+  decodeRead,
+  decodeWrite,
+  encodeData,
+  encodeFailure,
+  encodeSuccess,
+  type FrameFailure,
+  type Numbered,
+  type WriteFrame,
+} from "../wire.ts";
+import type { LoggedChange } from "./change-log.ts";
+import { type Engine, isEngineFailure } from "./engine.ts";
+import { type Call, type CollectionRef, inCollection, type WriteContext } from "./operation.ts";
+import { type Capacity, noQuota, Quota, type QuotaState } from "./quota.ts";
+import type { Registry } from "./registry.ts";
+import { needsOfCall, type Requirement } from "./rights.ts";
+import { SizeCheck } from "./size-check.ts";
+import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
+import { type DueEntry, Store } from "./store.ts";
+import { type ReadonlyTable, take } from "./table.ts";
+import { outdated, TableView, WritableTable } from "./tables.ts";
+
+/** The time at which a data node proposed a command. This is the only way in which time enters the state. */
+export interface Stamp {
+  readonly now: number;
+  readonly wallMs: number;
+}
+
+/** What a data node knows about the state that a restore has replaced. */
+export interface ReplacedState {
+  readonly version: number;
+  readonly longestLeaseMs: number;
+}
+
+/** A command of the log. */
+export type KeyspaceCommand =
+  | TimedCommand
+  /** Stores the capacity of a data node, and removes the capacities of the peers in `gone`. */
+  | { readonly kind: "capacity"; readonly capacity: Capacity; readonly gone: readonly string[] };
+
+type TimedCommand = Stamp &
+  (
+    | ({ readonly kind: "frame"; readonly peer: string } & CheckedFrame)
+    /** Advances the time, removes some expired entries, and carries out writes of the data node itself. */
+    | { readonly kind: "tick"; readonly writes: readonly Uint8Array[] }
+    /** Begins an epoch: the group was bootstrapped, restored or recovered, and so has a new `instance`. */
+    | {
+        readonly kind: "begin";
+        readonly instance: string;
+        /** The epoch that it follows. The command has no effect after another epoch. */
+        readonly after: number;
+        readonly predecessor: ReplacedState;
+        /** The capacity of the leader. It is the quota until the other data nodes have stored theirs. */
+        readonly capacity: Capacity;
+        readonly overheadBytes: number;
+      }
+  );
+
+/**
+ * A frame with the verdicts of the data node that has received it. Rights depend on tickets and on the time, so they
+ * are checked once, before the log, and all data nodes apply the same verdicts.
+ */
+export interface CheckedFrame {
+  readonly frame: WriteFrame;
+  /**
+   * The indexes of the writes that were refused, each with its outcome. Those writes are empty in
+   * the frame.
+   */
+  readonly refused?: readonly Numbered[];
+  /** The indexes of the writes whose output must reveal no data. */
+  readonly blind?: readonly number[];
+}
+
+/** The client of a read. */
+export interface Reader {
+  readonly peer: string;
+  /**
+   * Throws `NOT_ALLOWED` unless the client meets the requirements. It is absent if the client has
+   * every right.
+   */
+  readonly check: ((needs: readonly Requirement[]) => void) | undefined;
+}
+
+/** The outcomes of the writes of a command, or the reason why a frame has none. */
+export type CommandResult = readonly Uint8Array[] | FrameFailure;
+
+/** The state of the key space, apart from its collections and sessions. */
+export interface Head {
+  /** The instance of the group in which the key space first began. It is empty until then. */
+  origin: string;
+  /** The instance of the group in which the present epoch began. */
+  instance: string;
+  /** The version at which the present epoch began; 0 before the first. */
+  epoch: number;
+  /** The last number that was used as a version or as a token. */
+  version: number;
+  now: number;
+  graceUntil: number;
+  quota: QuotaState;
+}
+
+/** What a machine tells the data node that runs it. Nothing here can influence the state. */
+export interface MachineHost {
+  /** The machine has committed a write. */
+  changed(machine: KeyspaceMachine, changes: readonly LoggedChange[]): void;
+  /** The machine has applied some commands, or has taken the place of another machine. */
+  settled(machine: KeyspaceMachine): void;
+  /** An operation threw something other than a refusal. That is a bug; its write was undone. */
+  failed(error: unknown): void;
+}
+
+/**
+ * A restore cannot know which versions and tokens were handed out after its backup was taken, so a new epoch skips far
+ * ahead: to the time in microseconds, which versions do not overtake. If the clocks were once ahead, that time proves
+ * nothing, and the epoch skips this many versions at least.
+ */
+const epochVersionGap = 2 ** 32;
+/** The clocks count as having been ahead if the time of the key space leads theirs by more than this, in milliseconds. */
+const clockLeadMsMax = 5_000;
+/** How many expired entries are looked up at a time. */
+const dueBatchEntries = 32;
+
+/**
+ * The state machine of the key space.
+ *
+ * 1. A write is atomic: if one of its calls is refused, it changes nothing. It never affects another write.
+ * 2. The frames of a client's session are applied in order, and each at most once.
+ * 3. Versions, tokens and the time never fall.
+ * 4. A failure of the engine is thrown, and is never the outcome of a write or a read.
+ */
+export class KeyspaceMachine
+  implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
+{
+  readonly store: Store;
+  readonly quota: Quota;
+  readonly #engine: Engine;
+  readonly #registry: Registry;
+  readonly #host: MachineHost;
+  readonly #sessions = new Sessions();
+  readonly #head: Head = {
+    origin: "",
+    instance: "",
+    epoch: 0,
+    version: 0,
+    now: 0,
+    graceUntil: 0,
+    quota: noQuota,
+  };
+  /** The wall-clock time in the stamp of the command that is being applied. */
+  #wallMs = 0;
+
+  constructor(engine: Engine, registry: Registry, host: MachineHost) {
+    this.store = new Store(engine);
+    this.quota = new Quota(this.store, this.#head);
+    this.#engine = engine;
+    this.#registry = registry;
+    this.#host = host;
+  }
+
+  get head(): Readonly<Head> {
+    return this.#head;
+  }
+
+  /** The longest duration among the exclusive leases, in milliseconds. */
+  get #longestLeaseMs(): number {
+    let longestMs = 0;
+    for (const [, entry] of this.view(leasesCollection).scan({})) {
+      const { isExclusive, leaseMs } = readLease(entry);
+      if (isExclusive) longestMs = Math.max(longestMs, leaseMs);
+    }
+    return longestMs;
+  }
+
+  /** A collection as it is now. The view is valid until the next command is applied. */
+  view(collection: CollectionRef): ReadonlyTable {
+    const { version, now } = this.#head;
+    return new TableView(this.store, collection, { version, committedAt: now, readAt: now });
+  }
+
+  apply(command: KeyspaceCommand): CommandResult {
+    const { version } = this.#head;
+    try {
+      return this.#apply(command);
+    } catch (error) {
+      // Watchers are told how far they have got by this version. If it counted the write that the engine could not
+      // carry out, they would resume after that write at another data node, and never see its changes.
+      this.#head.version = Math.max(version, this.store.log.latest);
+      throw error;
+    }
+  }
+
+  #apply(command: KeyspaceCommand): CommandResult {
+    if (command.kind === "capacity") {
+      const { capacity, gone } = command;
+      const others = this.#head.quota.capacities.filter(
+        ({ peer }) => peer !== capacity.peer && !gone.includes(peer),
+      );
+      this.quota.setCapacities([...others, capacity]);
+      return [];
+    }
+    this.#head.now = Math.max(this.#head.now, command.now);
+    this.#wallMs = command.wallMs;
+    if (command.kind === "begin") {
+      if (command.after !== this.#head.epoch) return [];
+      this.quota.setCapacities([command.capacity], command.overheadBytes);
+      this.#begin(command.instance, command.predecessor);
+      return [];
+    }
+    this.#doChores(command.kind === "tick" ? choreWorkPerTick : choreWorkPerFrame);
+    this.quota.followData();
+    if (command.kind === "frame") return this.#applyFrame(command.peer, command);
+    return command.writes.map((write) => this.#applyWrite(write, "", true));
+  }
+
+  /**
+   * Carries out an encoded read at the time `readAt`, and returns its encoded outcome.
+   *
+   * It returns `undefined` if an entry that the read depends on has expired by then, but not yet in the committed
+   * time. The caller must commit the time and read again. Hiding the entry without that would let a later leader,
+   * whose clock is behind, show it again. The same goes if too many expired entries are in the way, of which each tick
+   * removes some.
+   */
+  read(bytes: Uint8Array, readAt: number, { peer, check }: Reader): Uint8Array | undefined {
+    const { version, now } = this.#head;
+    let collection: CollectionRef | undefined;
+    let table: TableView | undefined;
+    try {
+      const request = decodeRead(bytes);
+      collection = request.call.collection;
+      const call = this.#registry.resolve(request.call);
+      check?.(needsOfCall(call, this.#registry));
+      const { operation, input } = call;
+      if (operation.access !== "read")
+        throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
+      const point = request.point ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
+      if (point.version > version) throw outdated();
+      table = new TableView(this.store, collection, point);
+      const context = {
+        now: point.readAt,
+        peer,
+        collections: () => this.store.list(),
+        has: (ref: CollectionRef) => this.store.has(ref),
+      };
+      const output = operation.run(table, input, context, collection);
+      if (table.isBlocked) return undefined;
+      if (!table.hasReadExpired) {
+        return checkedSize(
+          encodeSuccess([point.version, point.committedAt, point.readAt], [output]),
+        );
+      }
+      // The entry had expired when the transaction began. Once the time is committed, its next attempt will not see it.
+      if (request.point !== undefined && now >= readAt) throw outdated();
+      return undefined;
+    } catch (error) {
+      if (table?.isBlocked) return undefined;
+      return encodeFailure(this.#refusal(error, collection));
+    }
+  }
+
+  /** A strong query of the group is the barrier before a linearizable read, and gives the machine to read from. */
+  query(): KeyspaceMachine {
+    return this;
+  }
+
+  snapshot(): Iterable<Uint8Array> & Disposable {
+    const entries = this.#engine.snapshot();
+    const chunks = writeChunks(this.leadingChunks(), entries);
+    return { [Symbol.iterator]: () => chunks, [Symbol.dispose]: () => entries[Symbol.dispose]() };
+  }
+
+  /** The chunks that a snapshot begins with: the state as it is at the call, without the entries. */
+  protected leadingChunks(): Iterable<Uint8Array> {
+    return writeLeadingChunks({ ...this.#head }, this.#sessions.capture(), this.store.capture());
+  }
+
+  restore(bytes: Uint8Array): void {
+    const chunk = readChunk(bytes);
+    switch (chunk.kind) {
+      case "head":
+        Object.assign(this.#head, chunk.head);
+        this.#sessions.begin(chunk.horizon);
+        this.store.load({ catalog: chunk.catalog });
+        this.store.log.reset(chunk.head.version);
+        break;
+      case "collections":
+        this.store.load({ collections: chunk.collections });
+        break;
+      case "sessions":
+        for (const record of chunk.records)
+          invariant(this.#sessions.add(record), "a snapshot holds well-formed sessions");
+        break;
+      case "entries":
+        this.store.load({ entries: chunk.entries });
+    }
+  }
+
+  begins(): void {
+    this.#host.settled(this);
+  }
+
+  settled(): void {
+    this.#host.settled(this);
+  }
+
+  /** The group also compares the outcome of every write, so the totals are enough to notice a state that diverges. */
+  fingerprint(): Uint8Array {
+    const { version, now } = this.#head;
+    return encodeData([version, now, ...this.store.totals, this.quota.storedBytes]);
+  }
+
+  #begin(instance: string, predecessor: ReplacedState): void {
+    const head = this.#head;
+    const isFirst = head.epoch === 0 && predecessor.version === 0;
+    const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs, this.#longestLeaseMs);
+    head.graceUntil = isFirst ? 0 : Math.max(head.graceUntil, head.now + graceMs);
+    const known = Math.max(head.version, predecessor.version);
+    const byTime = head.now * 1_000;
+    // Use the gap only if necessary. It puts versions 71 minutes ahead of the time, and new data
+    // nodes that restore an older backup within that time would hand out lower tokens.
+    const isTimeReliable = known < byTime && head.now - this.#wallMs <= clockLeadMsMax;
+    head.version = isTimeReliable ? byTime : Math.max(known + epochVersionGap, byTime);
+    head.epoch = head.version;
+    head.instance = instance;
+    head.origin ||= instance;
+    this.store.log.reset(head.version);
+    for (const [id] of take(
+      this.#context("").table(leasesCollection),
+      {},
+      Number.POSITIVE_INFINITY,
+    )) {
+      this.#housekeep((context) => endLease(context.table(leasesCollection), id, "lost", context));
+    }
+  }
+
+  /** Removes expired, evicted and dropped entries, for about this many units of work. */
+  #doChores(work: number): void {
+    const { store } = this;
+    // Expiry also serves as the timer of queues and locks, so it goes first, but must leave something for the rest.
+    const workMax = store.work + work;
+    this.#removeExpired(store.hasChores ? workMax - work / 2 : workMax);
+    if (store.hasUntidyCache && store.work < workMax)
+      this.#housekeep(({ version, now }) => store.tidyCache(version, now, workMax));
+    if (store.hasGarbage) store.collectGarbage(workMax - store.work);
+  }
+
+  #removeExpired(workMax: number): void {
+    const { store } = this;
+    while (store.work < workMax && store.nextExpiry <= this.#head.now) {
+      // Starting a scan costs more than removing an entry, so one scan fetches several.
+      const batch: DueEntry[] = [];
+      for (const due of store.due(this.#head.now)) if (batch.push(due) >= dueBatchEntries) break;
+      invariant(batch.length > 0, "the next expiry belongs to an entry");
+      for (const due of batch) {
+        const hasToldKind = this.#expire(due);
+        // The kind may have replaced or removed other entries of the batch.
+        if (hasToldKind || store.work >= workMax) break;
+      }
+    }
+  }
+
+  /** Removes an expired entry, and returns whether its kind has acted on that. */
+  #expire({ collection, key, engineKey }: DueEntry): boolean {
+    const { store } = this;
+    if (collection === undefined) {
+      store.discard(engineKey);
+      return false;
+    }
+    const { name, kind, codec } = collection;
+    const ref = { name, kind, codec };
+    const { expired } = this.#registry.kindOf(ref);
+    const remove = ({ version, now }: WriteContext) => store.delete(collection, key, version, now);
+    const isHandled = this.#housekeep((context) => {
+      const entry = remove(context);
+      invariant(entry !== undefined, "the index of expiries lists stored entries");
+      expired?.(context.table(ref), key, entry, context, ref);
+    });
+    // If the kind failed, the entry still has to go. It would otherwise block every later expiry.
+    if (!isHandled) this.#housekeep(remove);
+    return expired !== undefined;
+  }
+
+  /** Runs a write of the key space itself, and returns whether it was committed. */
+  #housekeep(run: (context: WriteContext) => unknown): boolean {
+    try {
+      run(this.#context(""));
+    } catch (error) {
+      if (isEngineFailure(error)) throw error;
+      this.store.rollback();
+      this.#host.failed(error);
+      return false;
+    }
+    this.#host.changed(this, this.store.commit());
+    return true;
+  }
+
+  #applyFrame(peer: string, { frame, refused, blind }: CheckedFrame): CommandResult {
+    const { session: nonce, epoch, writes, ...order } = frame;
+    if (epoch !== this.#head.epoch) return "refused";
+    const session = sessionKey(peer, nonce);
+    const { sequence } = order;
+    const position = ++this.#head.version;
+    const verdict = this.#sessions.admit({ session, ...order }, position);
+    if (verdict === "gap") return "refused";
+    if (verdict === "stale") return "forgotten";
+    if (verdict === "duplicate") {
+      const answer = this.#sessions.lookUp(session, sequence);
+      return typeof answer === "string" ? "forgotten" : answer.outcomes;
+    }
+    // The decoded bytes are views of the command, and the session keeps its outcomes for long.
+    const refusals = refused && new Map(refused.map(([at, bytes]) => [at, new Uint8Array(bytes)]));
+    const outcomes = writes.map(
+      (write, at) => refusals?.get(at) ?? this.#applyWrite(write, peer, !blind?.includes(at)),
+    );
+    this.#sessions.answer(session, { sequence, position, outcomes });
+    return outcomes;
+  }
+
+  /** Applies one atomic write, and returns its encoded outcome. */
+  #applyWrite(bytes: Uint8Array, peer: string, mayRead: boolean): Uint8Array {
+    const context = this.#context(peer, mayRead);
+    let collection: CollectionRef | undefined;
+    let outcome: Uint8Array;
+    const sizeCheck = new SizeCheck(this.store, this.quota, context);
+    const { records, recordBytes } = this.store.footprint;
+    try {
+      const outputs = decodeWrite(bytes).map((named) => {
+        collection = named.collection;
+        return sizeCheck.run(this.#registry.resolve(named));
+      });
+      outcome = checkedSize(encodeSuccess([context.version], outputs));
+      sizeCheck.finish();
+    } catch (error) {
+      this.store.rollback();
+      return encodeFailure(this.#refusal(error, sizeCheck.subject ?? collection));
+    }
+    this.#host.changed(this, this.store.commit());
+    if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
+    return outcome;
+  }
+
+  /**
+   * Removes as much garbage as a write has added in new records. Garbage does not count against the
+   * quota, so that a write may follow a `clear` at once. Without this, clearing and filling in turn
+   * could outrun the chores.
+   */
+  #payWithGarbage(records: number, recordBytes: number): void {
+    const { footprint } = this.store;
+    const forRecords = Math.max(0, footprint.records - records);
+    const forBytes = Math.ceil(Math.max(0, footprint.recordBytes - recordBytes) / choreUnitBytes);
+    this.store.collectGarbage(Math.min(2 * (forRecords + forBytes), choreWorkPerWrite));
+  }
+
+  /** The context of the next write, which gets the next version. */
+  #context(peer: string, mayRead = true, version: number = ++this.#head.version): WriteContext {
+    const { store } = this;
+    const head = this.#head;
+    const context: WriteContext = {
+      version,
+      peer,
+      mayRead,
+      now: head.now,
+      wallMs: this.#wallMs,
+      epoch: head.epoch,
+      graceUntil: head.graceUntil,
+      collections: () => store.list(),
+      has: (ref) => store.has(ref),
+      isReserveSpent: () => this.quota.exceeds(1),
+      nextToken: () => ++head.version,
+      table: (ref) => {
+        this.#registry.kindOf(ref);
+        return new WritableTable(store, ref, version, head.now);
+      },
+      create: (ref) => void store.create(ref),
+      drop: (ref) => {
+        const collection = store.find(ref);
+        if (collection === undefined) return;
+        this.#registry.kindOf(ref).dropping?.(context.table(ref), context, ref);
+        store.drop(collection, version);
+      },
+      leaseEnded: (lease) => {
+        // The collection may have been dropped while the lease was held, and its name may have been
+        // reused since.
+        if (!store.has(lease.collection)) return;
+        const table = context.table(lease.collection);
+        this.#registry.kindOf(lease.collection).leaseEnded?.(table, lease, context);
+      },
+      call: <Output>({ collection, operation, input }: Call<Output>) =>
+        operation.run(context.table(collection), input, context, collection),
+      resolve: (named) => this.#registry.resolve(named),
+      actingAs: (other) => this.#context(other, mayRead, version),
+    };
+    return context;
+  }
+
+  /** The error that a client gets for what an operation threw. Its text is the same on every data node. */
+  #refusal(error: unknown, collection: CollectionRef | undefined): MosaikError {
+    if (isEngineFailure(error)) throw error;
+    if (isMosaikError(error)) return inCollection(collection, error);
+    this.#host.failed(error);
+    const message =
+      "the operation failed unexpectedly and changed nothing; see the log of a data node";
+    return inCollection(collection, new MosaikError("REJECTED", message));
+  }
+}
+
+/** The key of a session. Half of it is the client's peer id, so a client cannot use the session of another client. */
+function sessionKey(peer: string, nonce: Uint8Array): string {
+  let key = "";
+  for (let at = 0; at < 4; at++) {
+    const ofPeer = Number.parseInt(peer.slice(4 * at, 4 * at + 4), 16);
+    key += String.fromCharCode(ofPeer, ((nonce[2 * at] ?? 0) << 8) | (nonce[2 * at + 1] ?? 0));
+  }
+  return key;
+}
+
+function checkedSize(outcome: Uint8Array): Uint8Array {
+  const bytes = outcome.byteLength;
+  if (bytes <= resultBytesMax) return outcome;
+  const message = `the result has ${bytes} bytes, but at most ${resultBytesMax} are allowed; ask for less at a time`;
+  throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
+}

@@ -1,0 +1,131 @@
+import { formatBytes, MosaikError } from "@mosaik/primitives";
+import { quotaReserveBytesMin, quotaReserveShare, quotaWarningShare } from "../config.ts";
+import { leasesCollection } from "../lock/lease-operations.ts";
+import { electionsCollection, locksCollection, schedulersCollection } from "../lock/operations.ts";
+import type { Store, StoredCollection } from "./store.ts";
+import { compareKeys } from "./table.ts";
+
+/** How much one data node can hold, as it has told the others through the log. */
+export interface Capacity {
+  readonly peer: string;
+  readonly bytes: number;
+}
+
+/** The replicated part of the quota. It decides the outcome of writes, so no local setting may take its place. */
+export interface QuotaState {
+  /** The capacities of the data nodes in ascending order. The smallest capacity is the quota. */
+  readonly capacities: readonly Capacity[];
+  /** How many bytes each stored record counts in addition to its key and its value. */
+  readonly overheadBytes: number;
+  /** If the quota was lowered below the data, the smallest size that the data has had since; otherwise 0. */
+  readonly inheritedBytes: number;
+}
+
+/** The state before the key space has begun. */
+export const noQuota: QuotaState = { capacities: [], overheadBytes: 0, inheritedBytes: 0 };
+
+/** `nearly-full`: writes still work. `full`: writes that grow the data are refused, or soon will be. */
+export type QuotaLevel = "ok" | "nearly-full" | "full";
+
+const coordinationCollections = [
+  leasesCollection,
+  locksCollection,
+  electionsCollection,
+  schedulersCollection,
+];
+
+/**
+ * Measures a store against its quota.
+ *
+ * The quota limits the application's data. Some writes must go on when it is reached, so there are two reserves above
+ * it: one for leases and locks, and one for jobs and schedules. Neither can use up the other.
+ */
+export class Quota {
+  readonly #store: Store;
+  readonly #head: { quota: QuotaState };
+
+  /** @param head - holds the state, which the methods of this class replace. */
+  constructor(store: Store, head: { quota: QuotaState }) {
+    this.#store = store;
+    this.#head = head;
+  }
+
+  get limitBytes(): number {
+    return this.#head.quota.capacities[0]?.bytes ?? Number.MAX_SAFE_INTEGER;
+  }
+
+  /** The size of each reserve. */
+  get reserveBytes(): number {
+    return Math.max(quotaReserveBytesMin, Math.floor(this.limitBytes * quotaReserveShare));
+  }
+
+  /** The size of everything in the store, which is cheaper to get than {@link usedBytes}. */
+  get storedBytes(): number {
+    return this.sizeOf(this.#store.footprint);
+  }
+
+  /** The size of leases and locks. */
+  get coordinationBytes(): number {
+    let bytes = 0;
+    for (const ref of coordinationCollections) {
+      const collection = this.#store.find(ref);
+      if (collection !== undefined) bytes += this.sizeOf(collection);
+    }
+    return bytes;
+  }
+
+  /** The size that counts against the quota, which covers all collections, queues and schedules. */
+  get usedBytes(): number {
+    return this.storedBytes - this.coordinationBytes;
+  }
+
+  get level(): QuotaLevel {
+    // A write is refused if it does not fit, so the data usually stops a little below the limit.
+    const share = this.usedBytes / this.limitBytes;
+    if (share >= 0.99) return "full";
+    return share >= quotaWarningShare ? "nearly-full" : "ok";
+  }
+
+  sizeOf({ records, recordBytes }: Pick<StoredCollection, "records" | "recordBytes">): number {
+    return recordBytes + records * this.#head.quota.overheadBytes;
+  }
+
+  /** Whether the data is larger than the quota and a share of its reserve. */
+  exceeds(reserveShare: number): boolean {
+    const { limitBytes } = this;
+    if (this.storedBytes <= limitBytes) return false;
+    if (reserveShare === 0) return this.usedBytes > limitBytes;
+    // After the quota was lowered, the reserve begins where the data ends, so that jobs can still drain their queues.
+    const fromBytes = Math.max(limitBytes, this.#head.quota.inheritedBytes);
+    return this.usedBytes > fromBytes + reserveShare * this.reserveBytes;
+  }
+
+  /** Replaces the capacities of the data nodes. */
+  setCapacities(all: readonly Capacity[], overheadBytes = this.#head.quota.overheadBytes): void {
+    const before = Math.max(this.limitBytes, this.#head.quota.inheritedBytes);
+    const capacities = all.toSorted((a, b) => a.bytes - b.bytes || compareKeys(a.peer, b.peer));
+    this.#head.quota = { capacities, overheadBytes, inheritedBytes: before };
+    this.followData();
+  }
+
+  /** Moves the start of the reserve down towards the quota as the data shrinks. */
+  followData(): void {
+    const state = this.#head.quota;
+    if (state.inheritedBytes === 0) return;
+    const bytes = Math.min(state.inheritedBytes, this.usedBytes);
+    this.#head.quota = { ...state, inheritedBytes: bytes > this.limitBytes ? bytes : 0 };
+  }
+
+  /** The error of a write that would grow the data by `bytes` beyond what is allowed. */
+  refusal(bytes: number): MosaikError {
+    const quotaBytes = this.limitBytes;
+    const usedBytes = this.usedBytes - bytes;
+    const peer = this.#head.quota.capacities[0]?.peer;
+    const message =
+      `the key space is full, so nothing was written: it uses ${formatBytes(usedBytes)} of its quota of ` +
+      `${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. Delete data that you no longer ` +
+      "need (mosaik collections ls shows the sizes), or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
+    const data = { usedBytes, quotaBytes, peer };
+    return new MosaikError("QUOTA_EXCEEDED", message, { detail: "key-space", data });
+  }
+}

@@ -1,0 +1,68 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import { collectionNameMax, reservedPrefix } from "../config.ts";
+import { commonOperations } from "./common-operations.ts";
+import {
+  type AnyOperation,
+  type Call,
+  type CollectionRef,
+  checkInput,
+  type Kind,
+  type NamedCall,
+} from "./operation.ts";
+import { needsOfCall, type Requirement } from "./rights.ts";
+
+/** Finds the kinds and operations that requests name, and checks the requests against them. */
+export class Registry {
+  readonly #kinds = new Map<string, { kind: Kind; operations: Map<string, AnyOperation> }>();
+
+  constructor(kinds: readonly Kind[]) {
+    for (const kind of kinds) {
+      const all = [...commonOperations, ...kind.operations];
+      const operations = new Map(all.map((operation) => [operation.name, operation]));
+      invariant(operations.size === all.length, "the operations of a kind have different names");
+      this.#kinds.set(kind.name, { kind, operations });
+    }
+  }
+
+  /** @throws `UNSUPPORTED` for an unknown kind; `INVALID_VALUE` for a name, codec or limit that it cannot have. */
+  kindOf({ name, kind: kindName, codec, limit }: CollectionRef): Kind {
+    const kind = this.#kinds.get(kindName)?.kind;
+    if (kind === undefined) throw unsupported(`the kind "${kindName}"`);
+    if (name.length === 0 || Math.max(name.length, codec.length) > collectionNameMax) {
+      const message = `its name must have 1 to ${collectionNameMax} characters, and its codec no more`;
+      throw new MosaikError("INVALID_VALUE", message);
+    }
+    const own = kind.ownCollections;
+    // A client that could create `mosaik/locks` with another kind or codec would break the locks of all nodes.
+    const isFit = own?.some((one) => one.name === name && one.codec === codec);
+    if (!(isFit ?? !name.startsWith(reservedPrefix))) {
+      const message = `names that begin with "${reservedPrefix}" are reserved for mosaik's own collections`;
+      throw new MosaikError("INVALID_VALUE", message);
+    }
+    if (limit !== undefined && (own !== undefined || (limit.evicts && !kind.mayEvict)))
+      throw new MosaikError("INVALID_VALUE", `a ${kindName} cannot have this limit`);
+    return kind;
+  }
+
+  /**
+   * @throws the errors of `kindOf`, `UNSUPPORTED` for an unknown operation, and `INVALID_VALUE` for
+   * invalid input.
+   */
+  resolve({ collection, operation: name, input }: NamedCall): Call {
+    const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
+    if (operation === undefined)
+      throw unsupported(`the operation "${name}" of a ${collection.kind}`);
+    return { collection, operation, input: checkInput(operation, input) };
+  }
+
+  /**
+   * Returns the requirements that the client of a call must meet. @throws the errors of `resolve`.
+   */
+  needsOf(named: NamedCall): readonly Requirement[] {
+    return needsOfCall(this.resolve(named), this);
+  }
+}
+
+function unsupported(what: string): MosaikError {
+  return new MosaikError("UNSUPPORTED", `the data nodes do not know ${what}; upgrade them first`);
+}

@@ -1,0 +1,116 @@
+import { decodeUtf8, MosaikError } from "@mosaik/primitives";
+import type { Grant } from "@mosaik/transport";
+import { reservedPrefix } from "../config.ts";
+import type { Call, CollectionRef, Kind, NamedCall } from "./operation.ts";
+import type { Key, Range } from "./table.ts";
+
+/** What a lock in the key space is used for. */
+export type LockSort = "lock" | "election" | "schedule";
+
+/** A condition for a request: its client must have one of these grants, or a grant that includes one of them. */
+export interface Requirement {
+  readonly anyOf: readonly [Grant, ...Grant[]];
+  /**
+   * If true, a write runs even if the requirement is not met, but with `mayRead: false` in its
+   * context.
+   */
+  readonly isOnlyForOutput?: true;
+}
+
+/** What an operation does to the collection that it is called on. */
+export type CollectionAction = "read" | "write" | "add" | "work" | "manage";
+
+/**
+ * What the requirements of a call may depend on in addition to its input. They never depend on the
+ * stored data.
+ */
+export interface NeedScope {
+  readonly collection: CollectionRef;
+  /** @throws for a collection that cannot exist. */
+  kindOf(collection: CollectionRef): Kind;
+  /** Returns the requirements of another call. @throws if that call is invalid. */
+  needsOf(call: NamedCall): readonly Requirement[];
+}
+
+/**
+ * The rights that an operation needs: either one action on its collection, or a function that lists
+ * all its requirements.
+ */
+export type Needs<Input> =
+  | CollectionAction
+  // A method is checked bivariantly, so that an operation with a specific input is an operation with any input.
+  | { of(input: Input, scope: NeedScope): readonly Requirement[] }["of"];
+
+/** The right of a data node, in the form in which the gate is asked for it. */
+export const keepData = { grant: "keep:data" } as const;
+
+/** The requirement for being a data node. */
+export const needToKeep: Requirement = { anyOf: ["keep:data"] };
+
+/**
+ * The requirement for reads that span many names: the list of collections, and the records of
+ * locks, leases and schedules.
+ */
+export const needToList: Requirement = { anyOf: ["list:data"] };
+
+/**
+ * Returns a requirement that is met by the grant for any of these actions on a collection or a
+ * queue.
+ */
+export function need(
+  { name, kind }: Pick<CollectionRef, "name" | "kind">,
+  first: CollectionAction,
+  ...others: readonly CollectionAction[]
+): Requirement {
+  if (name.startsWith(reservedPrefix)) return first === "read" ? needToList : needToKeep;
+  // If the kind does not have an action, it is mapped to a stronger action, never to a weaker
+  // action.
+  const grantTo = (action: CollectionAction): Grant => {
+    if (kind === "queue") return `${action === "write" ? "manage" : action}:queue:${name}`;
+    return `${action === "add" || action === "work" ? "write" : action}:collection:${name}`;
+  };
+  return { anyOf: [grantTo(first), ...others.map(grantTo)] };
+}
+
+/**
+ * The requirement for holding a lock, leading an election or running a schedule. `name` is the
+ * encoded name.
+ */
+export function needToHold(kind: LockSort, name: Key): Requirement {
+  return { anyOf: [`hold:${kind}:${textOf(name)}`] };
+}
+
+/** Decodes a key as UTF-8 text. @throws `INVALID_VALUE` if the key is not valid UTF-8. */
+export function textOf(key: Key): string {
+  try {
+    return decodeUtf8(Uint8Array.from(key, (byte) => byte.charCodeAt(0)));
+  } catch {
+    throw new MosaikError("INVALID_VALUE", "a name must be text in UTF-8");
+  }
+}
+
+/** The requirement for reading or watching a range of a collection's raw entries. */
+export function needToRead(range: Range, collection: CollectionRef, kind: Kind): Requirement {
+  return kind.needToRead?.(range, collection) ?? need(collection, "read");
+}
+
+/**
+ * Returns all requirements that the client of a call must meet. Data nodes use no other rule to
+ * allow a call.
+ */
+export function needsOfCall(
+  { collection, operation, input }: Call,
+  registry: Omit<NeedScope, "collection">,
+): readonly Requirement[] {
+  const { needs } = operation;
+  const own =
+    typeof needs === "string"
+      ? [need(collection, needs)]
+      : needs(input, {
+          collection,
+          kindOf: (other) => registry.kindOf(other),
+          needsOf: (other) => registry.needsOf(other),
+        });
+  // Any call may store a limit with its collection, and a limit evicts entries or keeps others from writing.
+  return collection.limit === undefined ? own : [...own, need(collection, "write")];
+}

@@ -1,0 +1,116 @@
+import { formatBytes, MosaikError } from "@mosaik/primitives";
+import { choreWorkPerWrite } from "../config.ts";
+import type { Allowance, Call, CollectionRef, WriteContext } from "./operation.ts";
+import type { Quota } from "./quota.ts";
+import { isOverLimit, type Store, type StoredCollection } from "./store.ts";
+
+/** The size of a collection before a write. */
+type Size = Pick<StoredCollection, "entries" | "bytes">;
+
+/** Scheduled jobs get only a part of the reserve. The rest must stay free for running them, or no queue could drain. */
+const scheduledReserveShare = 0.5;
+
+/**
+ * Decides whether one write fits into the quota and into the limits of its collections, and evicts entries of caches to
+ * make it fit. The calls run first and are judged together afterwards, so a transaction may store before it deletes.
+ */
+export class SizeCheck {
+  /** The collection that an error of {@link finish} is about. */
+  subject: CollectionRef | undefined;
+  readonly #store: Store;
+  readonly #quota: Quota;
+  readonly #context: WriteContext;
+  /** By how many bytes the calls with each allowance have grown the store. */
+  readonly #growth: Record<Allowance, number> = { quota: 0, reserve: 0, locks: 0, always: 0 };
+  /** The collections with a limit that the write has used, by name. */
+  #limited: Map<string, { readonly call: Call; readonly before: Size }> | undefined;
+  /** The collection that has grown last. */
+  #grown: CollectionRef | undefined;
+
+  constructor(store: Store, quota: Quota, context: WriteContext) {
+    this.#store = store;
+    this.#quota = quota;
+    this.#context = context;
+  }
+
+  /** Carries out a call of the write, and returns its output. */
+  run(call: Call): unknown {
+    const { collection, operation } = call;
+    if (operation.access === "read") return this.#context.call(call);
+    const { allowance } = operation;
+    const stored = this.#store.find(collection);
+    const hasLimit = (collection.limit ?? stored?.limit) !== undefined;
+    if (hasLimit && allowance === "quota" && !this.#limited?.has(collection.name)) {
+      const before = { entries: stored?.entries ?? 0, bytes: stored?.bytes ?? 0 };
+      this.#limited ??= new Map();
+      this.#limited.set(collection.name, { call, before });
+    }
+    const bytesBefore = this.#quota.storedBytes;
+    const output = this.#context.call(call);
+    const bytes = this.#quota.storedBytes - bytesBefore;
+    this.#growth[allowance] += bytes;
+    if (bytes > 0) this.#grown = collection;
+    return output;
+  }
+
+  /** @throws `QUOTA_EXCEEDED` if the write has to be undone. */
+  finish(): void {
+    const quota = this.#quota;
+    const growth = this.#growth;
+    for (const { call, before } of this.#limited?.values() ?? []) {
+      this.subject = call.collection;
+      const collection = this.#store.find(call.collection);
+      if (collection?.limit?.evicts) this.#makeRoom(collection);
+      else if (collection !== undefined) checkLimit(collection, before);
+    }
+    this.subject = this.#grown;
+    if (growth.quota > 0 && quota.exceeds(0)) throw quota.refusal(growth.quota);
+    if (growth.reserve > 0 && quota.exceeds(scheduledReserveShare))
+      throw quota.refusal(growth.reserve);
+    if (growth.locks > 0 && quota.storedBytes > quota.limitBytes) {
+      if (quota.coordinationBytes > quota.reserveBytes) throw tooManyLeases(quota);
+    }
+  }
+
+  /** Evicts a bounded number of entries. The chores of later commands go on if the cache is still too large. */
+  #makeRoom(cache: StoredCollection): void {
+    const store = this.#store;
+    const quota = this.#quota;
+    const { version, now } = this.#context;
+    const workMax = store.work + choreWorkPerWrite;
+    while (store.work < workMax) {
+      const isTooLarge = isOverLimit(cache);
+      if (!isTooLarge && !(this.#growth.quota > 0 && quota.exceeds(0))) return;
+      const bytesBefore = quota.storedBytes;
+      // In a full key space, a write that would have to evict itself is refused instead.
+      if (!store.evictOldest(cache, { version, now, sparesOwn: !isTooLarge })) return;
+      this.#growth.quota += quota.storedBytes - bytesBefore;
+    }
+  }
+}
+
+/**
+ * A collection that exceeds its limit because the limit was lowered may still keep its size or
+ * shrink.
+ */
+function checkLimit(collection: StoredCollection, before: Size): void {
+  for (const measure of ["entries", "bytes"] as const) {
+    const limit = collection.limit?.[measure];
+    const size = collection[measure];
+    if (limit === undefined || size <= limit || size <= before[measure]) continue;
+    const text = (count: number) => (measure === "bytes" ? formatBytes(count) : `${count} entries`);
+    const message =
+      `it is full, so nothing was written: its limit is ${text(limit)}, and the write would make it ${text(size)}. ` +
+      'Delete entries, or raise "limit" in its definition';
+    const data = { measure, limit, size: before[measure] };
+    throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "collection-limit", data });
+  }
+}
+
+function tooManyLeases({ limitBytes, reserveBytes, usedBytes }: Quota): MosaikError {
+  const message =
+    `the key space is full, and locks, elections and workers have used up their reserve of ${formatBytes(reserveBytes)}. ` +
+    "Release locks, delete data, or restart the data nodes with a higher quotaBytes (mosaik node --quota)";
+  const data = { usedBytes, quotaBytes: limitBytes };
+  return new MosaikError("QUOTA_EXCEEDED", message, { detail: "key-space", data });
+}

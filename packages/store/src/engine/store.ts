@@ -1,0 +1,548 @@
+import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
+import { choreUnitBytes } from "../config.ts";
+import { ChangeLog, type LoggedChange } from "./change-log.ts";
+import type { Engine } from "./engine.ts";
+import type { CollectionInfo, CollectionLimit, CollectionRef } from "./operation.ts";
+import {
+  checkEntrySize,
+  compareKeys,
+  counterKey,
+  counterKeyBytes,
+  type Entry,
+  hasExpired,
+  type Key,
+  keyAfter,
+  prefixRange,
+  type Range,
+  readCounter,
+} from "./table.ts";
+
+/**
+ * A collection in the catalog of the store. Clearing a collection replaces this record with a
+ * record that has a new `id`.
+ */
+export interface StoredCollection extends CollectionRef {
+  /** The number with which the keys of its entries begin in the engine. */
+  readonly id: number;
+  readonly prefix: Key;
+  entries: number;
+  bytes: number;
+  /** The number of its entries that have a TTL. */
+  expiring: number;
+  /** The number and the size of its records in the engine: its entries, and their places in the store's indexes. */
+  records: number;
+  recordBytes: number;
+  limit?: CollectionLimit | undefined;
+  /** Present if it evicts entries. */
+  ages?: AgeIndex | undefined;
+}
+
+/** The index of a cache that sorts its entries by their last write. Its keys are a version, followed by the key. */
+interface AgeIndex {
+  /** The number with which its keys begin in the engine. */
+  readonly id: number;
+  /**
+   * The entries from this key on are not indexed yet, because the collection is older than its
+   * index. Chores add them.
+   */
+  readonly missingFrom?: Key | undefined;
+}
+
+/** The write that evicts an entry. */
+interface Eviction {
+  readonly version: number;
+  readonly now: number;
+  /** Whether the entries that this very write has stored must stay. */
+  readonly sparesOwn: boolean;
+}
+
+/** What the store keeps beside the entries of its engine. */
+export interface CollectionCatalog {
+  readonly lastId: number;
+  /** The ids of cleared and dropped collections whose entries are still in the engine. */
+  readonly garbage: readonly number[];
+}
+
+/**
+ * An entry that has expired. It has no collection if its collection was cleared or dropped
+ * meanwhile.
+ */
+export interface DueEntry {
+  readonly collection: StoredCollection | undefined;
+  readonly key: Key;
+  readonly engineKey: Key;
+  readonly expiresAt: number;
+}
+
+/** The index of expiries has the id 0. Its keys are a time, followed by the key of the entry in the engine. */
+const expiryPrefix = counterKey(0);
+const indexMark: Entry = { value: new Uint8Array(), version: 0, expiresAt: 0 };
+
+/**
+ * The collections of the key space in one engine, with their catalog and the index of expiries.
+ *
+ * Every change belongs to a write, which ends with either `commit` or `rollback`. The store does not hide expired
+ * entries; the tables above it do.
+ */
+export class Store {
+  readonly log: ChangeLog = new ChangeLog();
+  readonly #engine: Engine;
+  readonly #byName = new Map<string, StoredCollection>();
+  readonly #byId = new Map<number, StoredCollection>();
+  /** The sums over all collections. They are kept up to date, because every fingerprint includes them. */
+  #entries = 0;
+  #bytes = 0;
+  readonly #footprint = { records: 0, recordBytes: 0 };
+  /** The caches that are larger than their limit, or whose index is incomplete. */
+  readonly #untidyCaches = new Set<StoredCollection>();
+  #work = 0;
+  #lastId = 0;
+  #garbage: number[] = [];
+  /** The changes of the current write, and the steps that undo them. */
+  #changes: LoggedChange[] = [];
+  #undo: (() => void)[] = [];
+  /** Counts changes of the engine, so that a scan notices one. */
+  #modifications = 0;
+  /** The earliest time in the index of expiries; `undefined` if it has to be looked up again. */
+  #nextExpiry: number | undefined;
+
+  constructor(engine: Engine) {
+    this.#engine = engine;
+  }
+
+  /** The earliest time at which an entry expires; infinite if none does. */
+  get nextExpiry(): number {
+    if (this.#nextExpiry === undefined) {
+      const [first] = this.#engine.scan(prefixRange(expiryPrefix));
+      this.#nextExpiry = first ? readCounter(first[0], counterKeyBytes) : Number.POSITIVE_INFINITY;
+    }
+    return this.#nextExpiry;
+  }
+
+  get hasGarbage(): boolean {
+    return this.#garbage.length > 0;
+  }
+
+  get hasUntidyCache(): boolean {
+    return this.#untidyCaches.size > 0;
+  }
+
+  /** Whether there are chores other than expiry: garbage, or a cache that has to be tidied. */
+  get hasChores(): boolean {
+    return this.hasGarbage || this.hasUntidyCache;
+  }
+
+  /** The number and the size of the records of all collections. Garbage is not included. */
+  get footprint(): Readonly<Pick<StoredCollection, "records" | "recordBytes">> {
+    return this.#footprint;
+  }
+
+  /**
+   * A counter of the work that changes have caused, in the units of chores. Its value differs between data nodes, but
+   * its growth during a command does not.
+   */
+  get work(): number {
+    return this.#work;
+  }
+
+  /** The numbers of collections, entries and bytes. */
+  get totals(): readonly [collections: number, entries: number, bytes: number] {
+    return [this.#byName.size, this.#entries, this.#bytes];
+  }
+
+  /** Whether a collection exists with exactly this name, kind and codec. */
+  has({ name, kind, codec }: CollectionRef): boolean {
+    const stored = this.#byName.get(name);
+    return stored?.kind === kind && stored.codec === codec;
+  }
+
+  /** All collections, sorted by name. */
+  list(): CollectionInfo[] {
+    return [...this.#byName.values()]
+      .map(({ name, kind, codec, entries, bytes, limit }) => ({
+        name,
+        kind,
+        codec,
+        entries,
+        bytes,
+        ...(limit && { limit }),
+      }))
+      .sort((a, b) => compareKeys(a.name, b.name));
+  }
+
+  /**
+   * The collection with a name, if it exists.
+   *
+   * @throws `INCOMPATIBLE` if it is of another kind or has another codec.
+   */
+  find({ name, kind, codec }: CollectionRef): StoredCollection | undefined {
+    const stored = this.#byName.get(name);
+    if (stored === undefined || (stored.kind === kind && stored.codec === codec)) return stored;
+    throw new MosaikError(
+      "INCOMPATIBLE",
+      `it is stored with kind "${stored.kind}" and codec "${stored.codec}", but was opened with kind "${kind}" and ` +
+        `codec "${codec}"; use the definition that created it, choose another name, or drop it with node.data.drop()`,
+      { detail: "collection", data: { kind: stored.kind, codec: stored.codec } },
+    );
+  }
+
+  /** The collection with a name, which is created if it does not exist. It takes over the limit of `ref`, if any. */
+  create(ref: CollectionRef): StoredCollection {
+    const collection = this.find(ref) ?? this.#add(ref);
+    if (ref.limit !== undefined) this.#setLimit(collection, ref.limit);
+    return collection;
+  }
+
+  #add({ name, kind, codec }: CollectionRef): StoredCollection {
+    const id = ++this.#lastId;
+    const collection: StoredCollection = {
+      name,
+      kind,
+      codec,
+      id,
+      prefix: counterKey(id),
+      entries: 0,
+      bytes: 0,
+      expiring: 0,
+      // Its own place in the catalog counts too, or empty collections could fill a data node.
+      records: 1,
+      recordBytes: name.length + codec.length,
+      limit: undefined,
+      ages: undefined,
+    };
+    this.#enter(collection);
+    this.#undo.push(() => {
+      this.#lastId--;
+      this.#withdraw(collection);
+    });
+    return collection;
+  }
+
+  /** Removes a collection from the catalog. Its entries become garbage. */
+  drop(collection: StoredCollection, version: number): void {
+    this.#withdraw(collection);
+    const { id, ages, entries } = collection;
+    const garbageBefore = this.#garbage.length;
+    if (entries > 0) this.#garbage.push(id, ...(ages === undefined ? [] : [ages.id]));
+    this.#changes.push({ collection, change: { kind: "cleared", version }, before: undefined });
+    this.#undo.push(() => {
+      this.#garbage.length = garbageBefore;
+      this.#enter(collection);
+    });
+  }
+
+  get(collection: StoredCollection, key: Key): Entry | undefined {
+    return this.#engine.get(collection.prefix + key);
+  }
+
+  *scan({ prefix, id }: StoredCollection, range: Range): Generator<readonly [Key, Entry]> {
+    const start = prefix + (range.start ?? "");
+    const end = range.end === undefined ? counterKey(id + 1) : prefix + range.end;
+    const modifications = this.#modifications;
+    for (const [key, entry] of this.#engine.scan({ start, end, reverse: range.reverse })) {
+      yield [key.slice(counterKeyBytes), entry];
+      invariant(modifications === this.#modifications, "a table is not changed during a scan");
+    }
+  }
+
+  /** @throws `TOO_LARGE` if the key or the value exceeds its limit; `QUOTA_EXCEEDED` if no eviction can make room. */
+  put(collection: StoredCollection, key: Key, entry: Entry): void {
+    checkEntrySize(key, entry.value);
+    if (collection.limit?.evicts) checkFitsCache(collection, sizeOf(key, entry));
+    const before = this.#replace(collection, key, entry);
+    const change = { kind: "put", version: entry.version, key, entry } as const;
+    this.#changes.push({ collection, change, before });
+  }
+
+  /** Removes an entry, and returns it even if it has expired. */
+  delete(collection: StoredCollection, key: Key, version: number, now: number): Entry | undefined {
+    const before = this.#replace(collection, key, undefined);
+    if (before === undefined) return undefined;
+    const kind = hasExpired(before, now) ? "expired" : "deleted";
+    this.#changes.push({ collection, change: { kind, version, key }, before });
+    return before;
+  }
+
+  /** Removes the entry of a cache that was written longest ago, and returns false if there is none. */
+  evictOldest(cache: StoredCollection, { version, now, sparesOwn }: Eviction): boolean {
+    const { ages } = cache;
+    // An incomplete index does not know the oldest entry yet.
+    if (ages === undefined || ages.missingFrom !== undefined) return false;
+    const [oldest] = this.#engine.scan(prefixRange(counterKey(ages.id)));
+    if (oldest === undefined) return false;
+    if (sparesOwn && readCounter(oldest[0], counterKeyBytes) === version) return false;
+    const key = oldest[0].slice(2 * counterKeyBytes);
+    const before = this.#replace(cache, key, undefined);
+    invariant(before !== undefined, "the index of a cache lists stored entries");
+    const kind = hasExpired(before, now) ? "expired" : "evicted";
+    this.#changes.push({ collection: cache, change: { kind, version, key }, before });
+    return true;
+  }
+
+  /**
+   * Completes the index of a cache, or evicts entries from an oversized cache, until `work` reaches
+   * `workMax`.
+   */
+  tidyCache(version: number, now: number, workMax: number): void {
+    // The order of the set depends on rollbacks and restores, so the choice must not depend on that
+    // order.
+    const cache = [...this.#untidyCaches].reduce((a, b) => (a.id < b.id ? a : b));
+    if (cache.ages?.missingFrom !== undefined)
+      return this.#completeAges(cache, cache.ages, workMax);
+    while (this.#work < workMax && isOverLimit(cache)) {
+      const hasEvicted = this.evictOldest(cache, { version, now, sparesOwn: false });
+      invariant(hasEvicted, "a cache that is too large has entries");
+    }
+  }
+
+  /** Ends the current write, and returns its changes. */
+  commit(): readonly LoggedChange[] {
+    const changes = this.#changes;
+    for (const logged of changes) this.log.append(logged);
+    this.#changes = [];
+    this.#undo = [];
+    return changes;
+  }
+
+  /** Undoes the current write. */
+  rollback(): void {
+    for (const undo of this.#undo.reverse()) undo();
+    this.#changes = [];
+    this.#undo = [];
+  }
+
+  /** The entries that have expired at a time but are still stored, in the order of their expiry. */
+  *due(now: number): Generator<DueEntry> {
+    if (this.nextExpiry > now) return;
+    const range = { start: expiryPrefix, end: expiryPrefix + counterKey(now + 1) };
+    for (const [indexKey] of this.#engine.scan(range)) {
+      const engineKey = indexKey.slice(2 * counterKeyBytes);
+      const collection = this.#byId.get(readCounter(engineKey));
+      const expiresAt = readCounter(indexKey, counterKeyBytes);
+      yield { collection, key: engineKey.slice(counterKeyBytes), engineKey, expiresAt };
+    }
+  }
+
+  /** Removes an entry of a collection that was cleared or dropped. Nobody can see this, so it is never undone. */
+  discard(engineKey: Key): void {
+    this.#write(engineKey, this.#engine.get(engineKey), undefined);
+  }
+
+  /** Removes records of collections that were cleared or dropped, for about this many units of work. */
+  collectGarbage(work: number): void {
+    const workMax = this.#work + work;
+    for (
+      let id = this.#garbage[0];
+      id !== undefined && this.#work < workMax;
+      id = this.#garbage[0]
+    ) {
+      const found: (readonly [Key, Entry])[] = [];
+      let left = workMax - ++this.#work;
+      let isLast = true;
+      for (const item of this.#engine.scan(prefixRange(counterKey(id)))) {
+        found.push(item);
+        left -= workOf(item[1]) + Number(item[1].expiresAt !== 0);
+        isLast = left > 0;
+        if (!isLast) break;
+      }
+      for (const [key, entry] of found) this.#write(key, entry, undefined);
+      if (isLast) this.#garbage.shift();
+    }
+  }
+
+  /** The catalog as it is now, to be read while the store changes. */
+  capture(): {
+    readonly catalog: CollectionCatalog;
+    readonly collections: readonly StoredCollection[];
+  } {
+    // Sorted, because the order of the map depends on rollbacks and restores, and equal states must give equal chunks.
+    const collections = [...this.#byId.values()]
+      .map((one) => ({ ...one }))
+      .sort((a, b) => a.id - b.id);
+    const catalog = { lastId: this.#lastId, garbage: [...this.#garbage] };
+    return { catalog, collections };
+  }
+
+  /** Loads parts of what {@link capture} returned, or of a snapshot of the engine, into a new store. */
+  load({
+    catalog,
+    collections = [],
+    entries = [],
+  }: Partial<ReturnType<Store["capture"]> & { entries: Iterable<readonly [Key, Entry]> }>): void {
+    if (catalog !== undefined) {
+      this.#lastId = catalog.lastId;
+      this.#garbage = [...catalog.garbage];
+    }
+    for (const collection of collections) this.#enter(collection);
+    for (const [key, entry] of entries) this.#engine.set(key, entry);
+    this.#nextExpiry = undefined;
+  }
+
+  #enter(collection: StoredCollection): void {
+    this.#byName.set(collection.name, collection);
+    this.#byId.set(collection.id, collection);
+    this.#entries += collection.entries;
+    this.#bytes += collection.bytes;
+    this.#footprint.records += collection.records;
+    this.#footprint.recordBytes += collection.recordBytes;
+    this.#reviewCache(collection);
+  }
+
+  #withdraw(collection: StoredCollection): void {
+    const { name, id, entries, bytes, records, recordBytes } = collection;
+    this.#untidyCaches.delete(collection);
+    this.#footprint.records -= records;
+    this.#footprint.recordBytes -= recordBytes;
+    this.#byName.delete(name);
+    this.#byId.delete(id);
+    this.#entries -= entries;
+    this.#bytes -= bytes;
+  }
+
+  #setLimit(collection: StoredCollection, wanted: CollectionLimit): void {
+    const limit = (wanted.entries ?? wanted.bytes) === undefined ? undefined : wanted;
+    const { limit: former, ages: formerAges } = collection;
+    const isSame =
+      limit?.entries === former?.entries &&
+      limit?.bytes === former?.bytes &&
+      limit?.evicts === former?.evicts;
+    if (isSame) return;
+    const lastId = this.#lastId;
+    collection.limit = limit;
+    // A collection that stops evicting keeps its index until it is cleared, which avoids a second
+    // kind of garbage.
+    if (limit?.evicts && formerAges === undefined) {
+      const missingFrom = collection.entries > 0 ? "" : undefined;
+      collection.ages = { id: ++this.#lastId, missingFrom };
+    }
+    this.#reviewCache(collection);
+    this.#undo.push(() => {
+      this.#lastId = lastId;
+      collection.limit = former;
+      collection.ages = formerAges;
+      this.#reviewCache(collection);
+    });
+  }
+
+  #reviewCache(collection: StoredCollection): void {
+    const isUntidy =
+      collection.ages?.missingFrom !== undefined ||
+      (collection.limit?.evicts === true && isOverLimit(collection));
+    if (isUntidy) this.#untidyCaches.add(collection);
+    else this.#untidyCaches.delete(collection);
+  }
+
+  /**
+   * Indexes some of the entries that are older than the index of their cache. This has no visible
+   * effect.
+   */
+  #completeAges(cache: StoredCollection, { id, missingFrom }: AgeIndex, workMax: number): void {
+    const found: (readonly [Key, Entry])[] = [];
+    let next: Key | undefined;
+    for (const item of this.scan(cache, { start: missingFrom })) {
+      found.push(item);
+      this.#work += workOf(item[1]);
+      if (this.#work < workMax) continue;
+      next = keyAfter(item[0]);
+      break;
+    }
+    for (const [key, entry] of found) this.#moveAge(cache, id, key, undefined, entry);
+    cache.ages = { id, missingFrom: next };
+    this.#reviewCache(cache);
+  }
+
+  /** Keeps the index of a cache in step with a change of an entry. */
+  #moveAge(
+    cache: StoredCollection,
+    id: number,
+    key: Key,
+    from: Entry | undefined,
+    to: Entry | undefined,
+  ): void {
+    const prefix = counterKey(id);
+    if (from !== undefined) {
+      this.#engine.delete(prefix + counterKey(from.version) + key);
+      this.#count(cache, -1, -key.length);
+    }
+    if (to !== undefined) {
+      this.#engine.set(prefix + counterKey(to.version) + key, indexMark);
+      this.#count(cache, 1, key.length);
+    }
+  }
+
+  #count(collection: StoredCollection, records: number, recordBytes: number): void {
+    collection.records += records;
+    collection.recordBytes += recordBytes;
+    this.#footprint.records += records;
+    this.#footprint.recordBytes += recordBytes;
+  }
+
+  /** Replaces or removes an entry as a part of the current write, and returns the former entry. */
+  #replace(collection: StoredCollection, key: Key, after: Entry | undefined): Entry | undefined {
+    const engineKey = collection.prefix + key;
+    const before = this.#engine.get(engineKey);
+    if (before === undefined && after === undefined) return undefined;
+    const move = (from: Entry | undefined, to: Entry | undefined): void => {
+      this.#write(engineKey, from, to);
+      const entries = Number(to !== undefined) - Number(from !== undefined);
+      const bytes = sizeOf(key, to) - sizeOf(key, from);
+      collection.entries += entries;
+      collection.bytes += bytes;
+      this.#entries += entries;
+      this.#bytes += bytes;
+      const expiring = Number((to?.expiresAt ?? 0) !== 0) - Number((from?.expiresAt ?? 0) !== 0);
+      collection.expiring += expiring;
+      this.#count(collection, entries + expiring, bytes + expiring * key.length);
+      const { ages } = collection;
+      if (ages === undefined) return;
+      const isIndexed = ages.missingFrom === undefined || key < ages.missingFrom;
+      if (isIndexed) this.#moveAge(collection, ages.id, key, from, to);
+      this.#reviewCache(collection);
+    };
+    move(before, after);
+    this.#undo.push(() => move(after, before));
+    return before;
+  }
+
+  /** Changes one entry of the engine, and keeps the index of expiries in step. */
+  #write(engineKey: Key, before: Entry | undefined, after: Entry | undefined): void {
+    this.#modifications++;
+    this.#work += workOf(after ?? before);
+    if (after === undefined) this.#engine.delete(engineKey);
+    else this.#engine.set(engineKey, after);
+    const expired = before?.expiresAt ?? 0;
+    const expires = after?.expiresAt ?? 0;
+    if (expired === expires) return;
+    this.#work++;
+    if (expired !== 0) this.#engine.delete(expiryPrefix + counterKey(expired) + engineKey);
+    if (expires !== 0) this.#engine.set(expiryPrefix + counterKey(expires) + engineKey, indexMark);
+    if (expired === this.#nextExpiry) this.#nextExpiry = undefined;
+    else if (expires !== 0 && this.#nextExpiry !== undefined) {
+      this.#nextExpiry = Math.min(this.#nextExpiry, expires);
+    }
+  }
+}
+
+function sizeOf(key: Key, entry: Entry | undefined): number {
+  return entry === undefined ? 0 : key.length + entry.value.byteLength;
+}
+
+/** Whether a collection has more entries or bytes than its limit allows. */
+export function isOverLimit({ entries, bytes, limit }: StoredCollection): boolean {
+  return entries > (limit?.entries ?? entries) || bytes > (limit?.bytes ?? bytes);
+}
+
+/** The units of work for reading or writing one record. */
+function workOf(entry: Entry | undefined): number {
+  return 1 + Math.floor((entry?.value.byteLength ?? 0) / choreUnitBytes);
+}
+
+/** An entry that is larger than its whole cache would evict everything, and then itself. */
+function checkFitsCache({ limit, bytes: size }: StoredCollection, bytes: number): void {
+  if (limit?.bytes === undefined || bytes <= limit.bytes) return;
+  const message =
+    `an entry of ${formatBytes(bytes)} is larger than its limit of ${formatBytes(limit.bytes)}, so nothing was ` +
+    'written; raise "limit" in its definition';
+  const data = { measure: "bytes", limit: limit.bytes, size };
+  throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "collection-limit", data });
+}

@@ -1,0 +1,180 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import { expiredStepsMax } from "../config.ts";
+import type { ReadPoint } from "../wire.ts";
+import type { CollectionRef } from "./operation.ts";
+import type { Store, StoredCollection } from "./store.ts";
+import {
+  compareKeys,
+  type Entry,
+  hasExpired,
+  isInRange,
+  type Key,
+  overlaid,
+  type Range,
+  type ReadonlyTable,
+  type Table,
+} from "./table.ts";
+
+/** A collection as a read sees it at one version and time. It is valid until the store changes. */
+export class TableView implements ReadonlyTable {
+  /** Whether the result depends on an entry that is still there in the committed time, but has expired by `readAt`. */
+  hasReadExpired = false;
+  /**
+   * Whether too many expired entries that are not removed yet were in the way. A scan has then thrown `OVERLOADED`, and
+   * a count may be too high.
+   */
+  isBlocked = false;
+  #expiredSteps = 0;
+  readonly #store: Store;
+  readonly #collection: StoredCollection | undefined;
+  readonly #now: number;
+  readonly #readAt: number;
+  /** For each key that has changed since the version, the entry that it had then. */
+  readonly #earlier = new Map<Key, Entry | undefined>();
+
+  /** @throws `CONFLICT` if the version cannot be reconstructed any more. */
+  constructor(store: Store, ref: CollectionRef, { version, committedAt, readAt }: ReadPoint) {
+    this.#store = store;
+    this.#collection = store.find(ref);
+    this.#now = committedAt;
+    this.#readAt = readAt;
+    if (!store.log.covers(version)) throw outdated();
+    for (const { change, before } of store.log.after(version, ref.name)) {
+      if (change.kind === "cleared") throw outdated();
+      if (!this.#earlier.has(change.key)) this.#earlier.set(change.key, before);
+    }
+  }
+
+  get(key: Key): Entry | undefined {
+    if (this.#collection === undefined) return undefined;
+    const entry = this.#earlier.has(key)
+      ? this.#earlier.get(key)
+      : this.#store.get(this.#collection, key);
+    return entry !== undefined && this.#isVisible(entry) ? entry : undefined;
+  }
+
+  *scan(range: Range): Generator<readonly [Key, Entry]> {
+    if (this.#collection === undefined) return;
+    const reverse = range.reverse === true;
+    const replacements = [...this.#earlier]
+      .filter(([key]) => isInRange(key, range))
+      .sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
+    for (const item of overlaid(this.#store.scan(this.#collection, range), replacements, reverse)) {
+      if (this.#isVisible(item[1])) yield item;
+      else if (this.#mustWait()) throw tooManyExpired();
+    }
+  }
+
+  count(): number {
+    const collection = this.#collection;
+    if (collection === undefined) return 0;
+    let count = collection.entries;
+    for (const due of collection.expiring > 0 ? this.#store.due(this.#readAt) : []) {
+      if (this.#mustWait()) break;
+      if (due.collection !== collection) continue;
+      if (due.expiresAt > this.#now) this.hasReadExpired = true;
+      else count--;
+    }
+    for (const [key, earlier] of this.#earlier) {
+      const present = this.#store.get(collection, key);
+      if (present !== undefined && !hasExpired(present, this.#now)) count--;
+      if (earlier !== undefined && this.#isVisible(earlier)) count++;
+    }
+    return count;
+  }
+
+  /** Counts a step over an expired entry, and returns true if the read has to give up for now. */
+  #mustWait(): boolean {
+    this.isBlocked = ++this.#expiredSteps > expiredStepsMax;
+    return this.isBlocked;
+  }
+
+  #isVisible(entry: Entry): boolean {
+    if (hasExpired(entry, this.#now)) return false;
+    if (hasExpired(entry, this.#readAt)) this.hasReadExpired = true;
+    return true;
+  }
+}
+
+/** A collection as one write sees and changes it. */
+export class WritableTable implements Table {
+  readonly #store: Store;
+  readonly #ref: CollectionRef;
+  readonly #version: number;
+  readonly #now: number;
+
+  /** @throws `INCOMPATIBLE` if the name belongs to a collection of another kind or codec. */
+  constructor(store: Store, ref: CollectionRef, version: number, now: number) {
+    store.find(ref);
+    this.#store = store;
+    this.#ref = ref;
+    this.#version = version;
+    this.#now = now;
+  }
+
+  get(key: Key): Entry | undefined {
+    const collection = this.#store.find(this.#ref);
+    const entry = collection && this.#store.get(collection, key);
+    return entry === undefined || hasExpired(entry, this.#now) ? undefined : entry;
+  }
+
+  *scan(range: Range): Generator<readonly [Key, Entry]> {
+    const collection = this.#store.find(this.#ref);
+    if (collection === undefined) return;
+    let steps = 0;
+    for (const item of this.#store.scan(collection, range)) {
+      if (!hasExpired(item[1], this.#now)) yield item;
+      else if (++steps > expiredStepsMax) throw tooManyExpired();
+    }
+  }
+
+  count(): number {
+    const collection = this.#store.find(this.#ref);
+    return collection === undefined ? 0 : countLive(this.#store, collection, this.#now);
+  }
+
+  put(key: Key, value: Uint8Array, expiresAt = 0): void {
+    invariant(Number.isSafeInteger(expiresAt) && expiresAt >= 0, "an expiry is a whole time");
+    const entry = { value, version: this.#version, expiresAt };
+    this.#store.put(this.#store.create(this.#ref), key, entry);
+  }
+
+  delete(key: Key): boolean {
+    const collection = this.#store.find(this.#ref);
+    const before = collection && this.#store.delete(collection, key, this.#version, this.#now);
+    return before !== undefined && !hasExpired(before, this.#now);
+  }
+
+  clear(): void {
+    const collection = this.#store.find(this.#ref);
+    if (collection === undefined || collection.entries === 0) return;
+    this.#store.drop(collection, this.#version);
+    this.#store.create({ ...this.#ref, limit: this.#ref.limit ?? collection.limit });
+  }
+}
+
+/** Counts the entries of a collection, without those that have expired but are not removed yet. */
+function countLive(store: Store, collection: StoredCollection, now: number): number {
+  let count = collection.entries;
+  let steps = 0;
+  for (const due of collection.expiring > 0 ? store.due(now) : []) {
+    if (++steps > expiredStepsMax) throw tooManyExpired();
+    if (due.collection === collection) count--;
+  }
+  return count;
+}
+
+/** Only the reads of clients wait instead. A write cannot, because it has its place in the log. */
+function tooManyExpired(): MosaikError {
+  const message =
+    "many entries have just expired, and the data nodes are still removing them; nothing has changed, so try again";
+  return new MosaikError("OVERLOADED", message);
+}
+
+/** The error of a read whose earlier version is no longer available. */
+export function outdated(): MosaikError {
+  return new MosaikError(
+    "CONFLICT",
+    "too much has changed since the first read of the transaction",
+  );
+}

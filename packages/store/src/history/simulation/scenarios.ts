@@ -1,0 +1,111 @@
+// Directed scenarios, for situations that random stories reach too rarely. A seed that reaches one by chance stops doing
+// so with any change of timing. Each scenario takes the place of the story of one seed.
+import { MemoryDisk } from "@mosaik/primitives/storage/memory";
+import { defineStream } from "@mosaik/streams";
+import { type Cluster, inCluster, type Node } from "../test/replay/cluster.ts";
+import { on } from "../test/replay/on-disk.ts";
+import { scenarioSeeds } from "./mutants.ts";
+
+const Orders = defineStream<number>("orders");
+const keyOf = (byte: number) => new Uint8Array(32).fill(byte);
+
+/** What a durable consumer group has got: the items in their order, and the sizes of the gaps that have one. */
+interface Received {
+  readonly items: number[];
+  readonly gaps: number[];
+}
+
+interface Scenario {
+  readonly seed: number;
+  readonly expected: Received;
+  play(cluster: Cluster): Promise<Received>;
+}
+
+/** Starts a member of a group that one keeper coordinates. */
+async function joinAt(cluster: Cluster, keeper: Node): Promise<Received> {
+  const received: Received = { items: [], gaps: [] };
+  (await cluster.node()).history.work(Orders, (item) => received.items.push(item), {
+    group: "shipping",
+    peers: ({ peer }) => peer === keeper.peer,
+    onGap: ({ count }) => count !== undefined && received.gaps.push(count),
+  });
+  return received;
+}
+
+/** A new group must wait for a keeper that has received an earlier run and not yet stored it. */
+const earlierRunHeldBack: Scenario = {
+  seed: scenarioSeeds.earlierRunHeldBack,
+  expected: { items: [1, 2], gaps: [] },
+  async play(cluster) {
+    const shop = await cluster.node();
+    const [slow, silent, leader] = [
+      await cluster.node(),
+      await cluster.node(),
+      await cluster.node(),
+    ];
+    const sendRunTo = async (keeper: Node, item: number): Promise<void> => {
+      await using producer = shop.streams.produce(Orders, {
+        allow: ({ peer }) => peer === keeper.peer,
+      });
+      await producer.send(item);
+    };
+    await silent.history.retain(Orders, { peers: "own" });
+    await cluster.sleep(1_000);
+    // A keeper holds live items back for five seconds while another history does not say whether it has earlier ones.
+    using _ = cluster.memory.stall(silent.peer, slow.peer);
+    await slow.history.retain(Orders);
+    await sendRunTo(slow, 1);
+    await leader.history.retain(Orders);
+    await sendRunTo(leader, 2);
+    const received = await joinAt(cluster, leader);
+    await cluster.sleep(40_000);
+    return received;
+  },
+};
+
+/** A group that continues from a stored position must be told of a run that it has passed without knowing it. */
+const runOfUnknownKeeper: Scenario = {
+  seed: scenarioSeeds.runOfUnknownKeeper,
+  expected: { items: [1, 3], gaps: [1] },
+  async play(cluster) {
+    await cluster.node(); // the seed of all others
+    const keeperWith = (secretKey: Uint8Array) => {
+      const disk = new MemoryDisk();
+      return async (): Promise<Node> => {
+        const node = await cluster.node({ secretKey });
+        await node.history.retain(Orders, { storage: on(disk) });
+        return node;
+      };
+    };
+    const [startLeader, startStranger] = [keeperWith(keyOf(1)), keeperWith(keyOf(2))];
+    // The keepers take turns and the producer restarts, so that neither keeper hears of the other.
+    for (const [index, start] of [startLeader, startStranger, startLeader].entries()) {
+      const keeper = await start();
+      const shop = await cluster.node({ secretKey: keyOf(3) });
+      await shop.streams.produce(Orders, { confirm: true }).send(index + 1);
+      await shop.close();
+      await keeper.close();
+    }
+    const leader = await startLeader();
+    const received = await joinAt(cluster, leader);
+    await cluster.sleep(40_000);
+    await leader.close();
+    await startLeader();
+    await cluster.sleep(15_000);
+    await startStranger();
+    await cluster.sleep(15_000);
+    return received;
+  },
+};
+
+export const scenarios: readonly Scenario[] = [earlierRunHeldBack, runOfUnknownKeeper];
+
+/** Plays a scenario, and returns its violations. */
+export async function violationsOf({ play, expected }: Scenario): Promise<string[]> {
+  const violations: string[] = [];
+  await inCluster(async (cluster) => {
+    const [got, wanted] = [JSON.stringify(await play(cluster)), JSON.stringify(expected)];
+    if (got !== wanted) violations.push(`a group got ${got} instead of ${wanted}`);
+  });
+  return violations;
+}

@@ -1,0 +1,215 @@
+import {
+  type Clock,
+  type Codec,
+  checkInteger,
+  checkType,
+  encodeHex,
+  MosaikError,
+  type OptionNames,
+  type Random,
+  type Schema,
+} from "@mosaik/primitives";
+import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
+import { Values } from "../../encoding/values.ts";
+import type { Key } from "../../engine/table.ts";
+import { type QueueSpans, queueSpans } from "../spans.ts";
+import { isCompensating } from "../workflow/operations/compensation.ts";
+import type { Job, JobOptions, JobStatus } from "./job.ts";
+import { decodeJob } from "./operations/layout.ts";
+import { queueLimits } from "./operations/limits.ts";
+import type { StoredJob } from "./operations/queue-operations.ts";
+import type { NewJob } from "./operations/queue-write.ts";
+import { checkDueTime, readSettings } from "./settings.ts";
+
+/** The names of {@link JobOptions}. */
+export const jobOptions: OptionNames<JobOptions> = {
+  id: true,
+  key: true,
+  priority: true,
+  delayMs: true,
+  at: true,
+  retry: true,
+  timeoutMs: true,
+  replace: "boolean",
+};
+
+/** The format of each definition that `defineQueue` has made. */
+export const queueFormats: WeakMap<object, JobFormat<unknown, unknown>> = new WeakMap();
+
+/** The sources from which a new job id is generated. */
+interface IdSources {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Checks, encodes and decodes what the jobs of one queue carry. */
+export class JobFormat<Value, Result> {
+  readonly codecId: string;
+  /** The `capacity` of the definition, which travels with each new job. */
+  readonly capacity: number | undefined;
+  readonly spans: QueueSpans;
+  readonly #queue: string;
+  readonly #values: Values<Value>;
+  readonly #results: Values<Result>;
+  readonly #progress: Values<unknown>;
+
+  constructor(
+    queue: string,
+    schema: Schema<Value>,
+    result: Schema<Result> | undefined,
+    codec: Codec | undefined,
+    capacity: number | undefined,
+  ) {
+    this.capacity = capacity;
+    this.spans = queueSpans(queue);
+    this.#queue = queue;
+    this.#values = new Values(queue, schema, codec);
+    this.#results = new Values(queue, result, codec, "result");
+    // Progress has no schema, so it does not use the queue's codec, which may know only the queue's types.
+    this.#progress = new Values(queue, undefined, undefined, "progress");
+    this.codecId = this.#values.codecId;
+  }
+
+  /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
+  newJob(value: unknown, options: JobOptions | undefined, context: IdSources): NewJob {
+    const { id, key, priority, delayMs, at, replace } = options ?? {};
+    const encodedId = encodeJobId(id === undefined ? newJobId(context) : id);
+    if (priority !== undefined) checkPriority(priority);
+    checkDueTime({ delayMs, at });
+    if (replace === true && id === undefined)
+      throw new TypeError("replace needs the id of the job to replace");
+    const settings = options && readSettings(options);
+    const { capacity } = this;
+    // Unset fields are omitted, because every data node would have to decode and check them.
+    return {
+      id: encodedId,
+      value: this.encodeValue(value, id),
+      ...(key !== undefined && { key: encodeJobKey(key) }),
+      ...(priority !== undefined && { priority }),
+      // A delay that was computed from a point in time may be negative or fractional.
+      ...(delayMs !== undefined && { delayMs: Math.max(0, Math.ceil(delayMs)) }),
+      ...(at !== undefined && { atMs: at.getTime() }),
+      ...(settings !== undefined && { settings }),
+      ...(replace === true && { replace }),
+      ...(capacity !== undefined && { capacity }),
+    };
+  }
+
+  encodeValue(value: unknown, id: string | undefined): Uint8Array {
+    return this.#limited("value", this.#values.encode(value, id), queueLimits.valueBytes);
+  }
+
+  /** Returns `null` for the result `undefined`. */
+  encodeResult(result: unknown, id: string): Uint8Array | null {
+    const bytes = this.#results.encodeOptional(result, id);
+    return bytes === undefined ? null : this.#limited("result", bytes, queueLimits.outputBytes);
+  }
+
+  encodeProgress(progress: unknown, id: string): Uint8Array {
+    return this.#limited("progress", this.#progress.encode(progress, id), queueLimits.outputBytes);
+  }
+
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeValue(bytes: Uint8Array, id: string): Value {
+    return this.#values.decode(bytes, id);
+  }
+
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeResult(bytes: Uint8Array | null, id: string): Result {
+    return bytes === null ? (undefined as Result) : this.#results.decode(bytes, id); // the handler returned nothing
+  }
+
+  /** Never fails for a result that cannot be read. */
+  status({ id: encodedId, record, version }: Omit<StoredJob, "value">): JobStatus<Result> {
+    const id = decodeJobId(encodedId);
+    const job = decodeJob(record);
+    const { state, key, priority, attempt, failures, losses, error, output, atMs } = job;
+    const status = {
+      id,
+      state,
+      compensating: isCompensating(job),
+      ...(key !== null && { key: String(decodeKey(key)) }),
+      priority,
+      attempt,
+      failures,
+      losses,
+      error: error === "" ? undefined : error,
+      progress: undefined,
+      result: undefined,
+      atMs,
+      version,
+    };
+    if (output === null) return status;
+    try {
+      return state === "completed"
+        ? { ...status, result: this.#results.decode(output, id) }
+        : { ...status, progress: this.#progress.decode(output, id) };
+    } catch (cause) {
+      return { ...status, unreadable: messageOf(cause) };
+    }
+  }
+
+  /** @throws `UNREADABLE_VALUE` if the value of the job cannot be read. */
+  job(stored: StoredJob): Job<Value, Result> {
+    const status = this.status(stored);
+    return { ...status, value: this.decodeValue(stored.value, status.id) };
+  }
+
+  /** Never fails for a value that cannot be read, so that one job cannot hide the others in a listing. */
+  listedJob(stored: StoredJob): Job<Value | undefined, Result> {
+    try {
+      return this.job(stored);
+    } catch (cause) {
+      return { ...this.status(stored), value: undefined, unreadable: messageOf(cause) };
+    }
+  }
+
+  #limited(field: string, bytes: Uint8Array, bytesMax: number): Uint8Array {
+    if (bytes.byteLength <= bytesMax) return bytes;
+    const message =
+      `the ${field} of a job in "${this.#queue}" has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; ` +
+      "store it elsewhere and pass a reference";
+    const data = { collection: this.#queue, field, bytes: bytes.byteLength };
+    throw new MosaikError("TOO_LARGE", message, { data });
+  }
+}
+
+/**
+ * An id that begins with the time, as a UUID of version 7 does. Jobs that are added together are then stored together,
+ * so a large backlog needs few reads and writes of the disk.
+ */
+function newJobId({ clock, random }: IdSources): string {
+  return Math.floor(clock.now()).toString(36).padStart(8, "0") + encodeHex(random.bytes(8));
+}
+
+/** @throws `RangeError` if a number cannot be a priority. */
+export function checkPriority(priority: number): void {
+  checkInteger("priority", priority, -queueLimits.priority, queueLimits.priority);
+}
+
+/** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */
+export function encodeJobId(id: string): Key {
+  checkType("the id of a job", "a string", id, typeof id === "string");
+  if (id.length > 0 && id.length <= queueLimits.idLength) return encodeKey(id);
+  throw new RangeError(
+    `the id of a job must have 1 to ${queueLimits.idLength} characters, got ${id.length}`,
+  );
+}
+
+/** @throws `TypeError` or `RangeError` if a value cannot be the key of a job. */
+function encodeJobKey(key: string): Key {
+  checkType("the key of a job", "a string", key, typeof key === "string");
+  if (key.length > 0 && key.length <= queueLimits.keyLength) return encodeKey(key);
+  throw new RangeError(
+    `the key of a job must have 1 to ${queueLimits.keyLength} characters, got ${key.length}`,
+  );
+}
+
+/** Decodes the id of a job. */
+export function decodeJobId(key: Key): string {
+  return decodeKey(key) as string; // data nodes accept no other ids
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

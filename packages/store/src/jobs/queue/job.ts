@@ -1,0 +1,134 @@
+import type { JobState } from "./operations/layout.ts";
+
+/**
+ * A snapshot of a job without its value. It is a plain object, and does not change when the job
+ * does.
+ */
+export interface JobStatus<Result = unknown> {
+  /**
+   * The id of the job. It is unique among the jobs in the queue, including completed jobs and dead
+   * letters.
+   */
+  readonly id: string;
+  /** The state of the job. A dead letter has the state `failed`. */
+  readonly state: JobState;
+  /** The `key` that the job was added with, if any. */
+  readonly key?: string;
+  /**
+   * True while the job is running its compensations, because it has failed permanently or was
+   * cancelled.
+   */
+  readonly compensating: boolean;
+  /** Jobs with a higher priority start first. */
+  readonly priority: number;
+  /** How many times the job has been given to a worker. It is 0 before the first run. */
+  readonly attempt: number;
+  /** The number of runs that have failed since the job was added or retried. */
+  readonly failures: number;
+  /**
+   * The number of runs that were lost with their workers since the job was added or retried. The
+   * fifth lost run makes the job a dead letter.
+   */
+  readonly losses: number;
+  /**
+   * The last error, with its stack and its causes, cut to 4,096 characters. {@link Queue.errors}
+   * returns earlier errors.
+   */
+  readonly error: string | undefined;
+  /**
+   * The last value that the handler passed to `run.progress()`. It is set only while the job is
+   * running.
+   */
+  readonly progress: unknown;
+  /** What the handler returned. It is set once the job is completed. */
+  readonly result: Result | undefined;
+  /**
+   * When the job entered its state, in milliseconds since 1970. For a delayed job, this is when the
+   * job is due.
+   */
+  readonly atMs: number;
+  /** The version of the key space at which the job last changed. */
+  readonly version: number;
+  /**
+   * The reason why this node's schemas cannot read the job's value or result, which is then
+   * `undefined`. Absent if both are readable.
+   */
+  readonly unreadable?: string;
+}
+
+/** A snapshot of a job with its value. */
+export interface Job<Value, Result = unknown> extends JobStatus<Result> {
+  /** The value that the job was added with. */
+  readonly value: Value;
+}
+
+/** The job that {@link Queue.add} returns. */
+export interface AddedJob<Value, Result = unknown> extends Job<Value, Result> {
+  /**
+   * False if the queue already had a job with this id and `replace` was not set. In that case, this
+   * is the existing job, and nothing was changed.
+   */
+  readonly isNew: boolean;
+}
+
+/** How often, and when, a job runs again after its handler has thrown or timed out. */
+export interface JobRetry {
+  /**
+   * The total number of attempts, including the first. If the last attempt fails, the job becomes a
+   * dead letter. It may be `Infinity`. Default: 5.
+   */
+  readonly attempts?: number | undefined;
+  /**
+   * The delay after the first failure, in milliseconds. It doubles with each further failure, and a
+   * random jitter shortens it by up to 20%. Default: 1,000.
+   */
+  readonly backoffMs?: number | undefined;
+  /** The longest delay, in milliseconds. Default: one hour, or `backoffMs` if that is longer. */
+  readonly backoffMaxMs?: number | undefined;
+}
+
+/** Options of a new job. */
+export interface JobOptions {
+  /**
+   * An id of 1 to 256 characters that deduplicates the job. While the queue has a job with this id,
+   * even a completed job, adding it again has no effect. **Set an id if you may add a job twice**,
+   * for example after `UNKNOWN_OUTCOME`. Default: a new, unique id that starts with the time.
+   */
+  readonly id?: string | undefined;
+  /**
+   * A key of 1 to 256 characters, such as a customer or a tenant. Jobs with the same key run one at
+   * a time, in the order in which they were added, unless the queue's `perKey` allows more.
+   * Different keys take turns. A job holds its key from its first start until it ends, **even while
+   * it sleeps or waits for a retry**. Default: no key.
+   */
+  readonly key?: string | undefined;
+  /**
+   * An integer. Jobs with a higher priority start first, and jobs with the same priority start in
+   * the order in which they were added. A job never overtakes a job with the same `key`. Default:
+   * 0.
+   */
+  readonly priority?: number | undefined;
+  /** How long the job waits before it may start, in milliseconds. Default: 0. */
+  readonly delayMs?: number | undefined;
+  /**
+   * The earliest time at which the job may start, by the clocks of the data nodes. Pass either `at`
+   * or `delayMs`, not both.
+   */
+  readonly at?: Date | undefined;
+  /** The attempts and the backoff of this job. Omitted fields come from the queue's definition. */
+  readonly retry?: JobRetry | undefined;
+  /**
+   * How long a run of this job may take, in milliseconds. Default: the `timeoutMs` of the queue's
+   * definition.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * If true, this job replaces the job with the same `id`, whatever its state. If the old job is
+   * running, its `run.signal` aborts. Callers that wait for the old job get the result of the new
+   * job.
+   *
+   * Together with `delayMs`, this **debounces**: each call restarts the delay, and only the last
+   * value runs. Default: false.
+   */
+  readonly replace?: boolean | undefined;
+}

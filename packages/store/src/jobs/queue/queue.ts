@@ -1,0 +1,713 @@
+import {
+  checkInteger,
+  checkOptions,
+  checkType,
+  inSpan,
+  type Schema,
+  waitOptions,
+} from "@mosaik/primitives";
+import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
+import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "../config.ts";
+import {
+  listSchedules,
+  putSchedule,
+  removeSchedule,
+  type ScheduleInfo,
+} from "../schedule/schedule-records.ts";
+import { jobIdAttribute, tracedJob } from "../spans.ts";
+import { Worker, type WorkerInit } from "../worker/worker.ts";
+import type { JobHandler, JobWorker, WorkOptions } from "../worker/worker-api.ts";
+import {
+  checkSignal,
+  checkStepName,
+  type SignalDefinition,
+  StepValues,
+} from "../workflow/define-signal.ts";
+import { signalJob } from "../workflow/operations/step-operations.ts";
+import type { JobStep } from "../workflow/step-api.ts";
+import { readTimeline } from "../workflow/timeline.ts";
+import { inBatches } from "./batches.ts";
+import type { AddedJob, Job, JobOptions } from "./job.ts";
+import {
+  checkPriority,
+  decodeJobId,
+  encodeJobId,
+  type JobFormat,
+  jobOptions,
+} from "./job-format.ts";
+import {
+  type JobCounts,
+  type JobError,
+  type JobState,
+  jobStates,
+  type QueueMode,
+  type QueueStatus,
+} from "./operations/layout.ts";
+import { queueLimits } from "./operations/limits.ts";
+import {
+  addJob,
+  addJobs,
+  addScheduledJob,
+  cancelJobs,
+  getJob,
+  getJobErrors,
+  getQueueStatus,
+  type JobPage,
+  type JobSelection,
+  promoteJobs,
+  readJobPage,
+  removeJobs,
+  retryJobs,
+  setQueueMode,
+} from "./operations/queue-operations.ts";
+import type { NewJob } from "./operations/queue-write.ts";
+import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
+import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
+
+/** The options of a queue definition that workers apply. */
+export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
+
+/** Options of {@link Queue.jobs}. */
+export interface ListJobsOptions extends WaitOptions {
+  /** The maximum number of jobs to yield. Default: all jobs. */
+  readonly limit?: number | undefined;
+}
+
+/** Options of {@link Queue.schedule}. */
+export interface JobScheduleOptions extends WaitOptions {
+  /** The time zone of the cron expression as an IANA name, such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string | undefined;
+  /** The priority of the scheduled jobs. Higher numbers start first. Default: 0. */
+  readonly priority?: number | undefined;
+}
+
+const addOptions = { ...jobOptions, ...waitOptions };
+const jobWithValue = { value: true, ...jobOptions };
+
+/**
+ * A job queue, as returned by `node.open(defineQueue(…))`. The data nodes store the jobs, so this
+ * handle does not need to be closed.
+ *
+ * Reads are linearizable. If the data nodes cannot be reached or have no quorum, a call fails after
+ * ten seconds with `UNAVAILABLE` or `NO_QUORUM`, and nothing has changed. A write can also fail
+ * with `UNKNOWN_OUTCOME`, which means that it may have taken effect. {@link waitFor}, {@link watch}
+ * and workers wait for the data nodes instead of failing.
+ */
+export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
+  /** The name that was passed to {@link defineQueue}. */
+  readonly name: string;
+  readonly #client: KeyspaceClient;
+  readonly #queue: CollectionRef;
+  readonly #format: JobFormat<Value, Result>;
+  readonly #rules: WorkerRules;
+
+  constructor(
+    client: KeyspaceClient,
+    queue: CollectionRef,
+    format: JobFormat<Value, Result>,
+    rules: WorkerRules,
+  ) {
+    this.name = queue.name;
+    this.#client = client;
+    this.#queue = queue;
+    this.#format = format;
+    this.#rules = rules;
+  }
+
+  /**
+   * Adds a job. Resolves once a majority of the data nodes has stored it, not when it has run.
+   *
+   * @param value - The input of the handler. It must match the schema, and be at most 500 KiB when
+   * encoded.
+   * @returns The new job. If a job with this `id` already exists and `replace` is not set, that job
+   * is returned unchanged, with `isNew: false`.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` while the queue is
+   * draining or full. `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have
+   * been added; retry only with the same `id`.
+   * @example
+   * ```ts
+   * const job = await mails.add({ to }, { id: `welcome:${to}`, delayMs: 60_000 });
+   * ```
+   */
+  async add(value: Input, options?: JobOptions & WaitOptions): Promise<AddedJob<Value, Result>> {
+    checkOptions("add()", options, addOptions);
+    const job = this.#format.newJob(value, options, this.#client.context);
+    // A job shares a write with others only if nothing can refuse or withdraw it alone.
+    const canShare =
+      options?.id === undefined && options?.signal === undefined && job.capacity === undefined;
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set(jobIdAttribute, decodeJobId(job.id));
+    const sent = tracedJob(job, span);
+    try {
+      const shared = canShare
+        ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
+        : null;
+      const { record, version, existingValue } = shared ?? (await this.#run(addJob, sent, options));
+      const stored = { id: job.id, record, version, value: existingValue ?? job.value };
+      return { ...this.#format.job(stored), isNew: existingValue === undefined };
+    } catch (error) {
+      span?.fail(error);
+      throw error;
+    } finally {
+      span?.end();
+    }
+  }
+
+  /**
+   * Adds many jobs in order. If any job is invalid, no job is added.
+   *
+   * More than 256 jobs or 64 KiB are sent as several writes. **Each write is atomic, but the whole
+   * call is not.** After an error, only the first jobs may have been added, so give the jobs ids if
+   * you want to repeat the call. Later writes from this node, including the results of its workers,
+   * wait until the call has finished.
+   *
+   * @param jobs - Objects with a `value` and any of the {@link JobOptions}.
+   * @returns The number of jobs whose ids were new.
+   * @throws The same errors as {@link add}.
+   * @example
+   * ```ts
+   * const subscribers = ["ann@example.com", "bob@example.com"];
+   * await mails.addMany(subscribers.map((to) => ({ value: { to }, id: `newsletter-12:${to}` })));
+   * ```
+   */
+  async addMany(
+    jobs: Iterable<JobOptions & { readonly value: Input }>,
+    options?: WaitOptions,
+  ): Promise<number> {
+    checkOptions("addMany()", options, waitOptions);
+    const encoded = [...jobs].map((job) => {
+      checkType("a job of addMany()", "an object such as { value }", job, job !== undefined);
+      checkOptions("a job of addMany()", job, jobWithValue);
+      return this.#format.newJob(job.value, job, this.#client.context);
+    });
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set("messaging.batch.message_count", encoded.length);
+    const sent = span === undefined ? encoded : encoded.map((job) => tracedJob(job, span));
+    const calls = [...inBatches(sent, sizeOf)].map((batch) => call(this.#queue, addJobs, batch));
+    let added = 0;
+    await inSpan(span, () =>
+      this.#client.runSeries(
+        calls,
+        (outputs) => {
+          added += outputs.filter((output) => output !== null).length;
+        },
+        options,
+      ),
+    );
+    return added;
+  }
+
+  /**
+   * Starts a worker that runs jobs on this node until the worker or the node is closed. A job runs
+   * **at least once**: it runs again if its handler throws or its worker is lost, so handlers
+   * should be idempotent.
+   *
+   * If the handler's result does not match the `result` schema, cannot be encoded or exceeds 256
+   * KiB, the job becomes a dead letter at once, so that its work is not repeated.
+   *
+   * @param handler - Receives the job's value and a {@link JobRun}, and returns the job's result.
+   * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
+   * @example
+   * ```ts
+   * const worker = mails.work(({ to }, run) => sendMail(to, { signal: run.signal }), {
+   *   concurrency: 4,
+   * });
+   * ```
+   */
+  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
+    checkType("the handler of work()", "a function", handler, typeof handler === "function");
+    checkOptions("work()", options, { concurrency: true, leaseMs: true });
+    const { concurrency = 1, leaseMs = workerLeaseMsDefault } = options ?? {};
+    checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
+    checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
+    return new Worker({
+      ...this.#rules,
+      client: this.#client,
+      queue: this.#queue,
+      format: this.#format,
+      handler,
+      concurrency,
+      leaseMs,
+    });
+  }
+
+  /**
+   * Waits until a job is completed, and returns its result. There is no time limit, and the wait
+   * continues while the data nodes are unavailable. Pass a `signal` to stop waiting.
+   *
+   * @param job - The job or its id. If you pass the job that {@link add} returned, the result is
+   * found even if the retention has just removed the job. A data node remembers only the last few
+   * thousand removed jobs, and a wait has to catch up after a lost connection or a change of
+   * leader. So set `retain.jobs` higher than the number of jobs that you wait for at a time.
+   * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`.
+   * `JOB_CANCELLED` if the job is cancelled. `NOT_FOUND` if the job does not exist or is removed.
+   * `UNREADABLE_VALUE` if the result does not match this node's schema.
+   * @example
+   * ```ts
+   * reports.work((month) => `sales in ${month}`);
+   *
+   * const job = await reports.add("May");
+   * const report = await reports.waitFor(job, { signal: AbortSignal.timeout(30_000) });
+   * ```
+   */
+  async waitFor(job: string | AwaitedJob, options?: WaitOptions): Promise<Result> {
+    checkOptions("waitFor()", options, waitOptions);
+    const awaited = typeof job === "object" && job !== null ? job : { id: job };
+    if (awaited.version !== undefined) checkInteger("the version of a job", awaited.version, 0);
+    const output = await waitForOutput(this.#client, this.#queue, awaited, options?.signal);
+    return this.#format.decodeResult(output, awaited.id);
+  }
+
+  /**
+   * Returns a snapshot of a job, or `undefined` if the queue has no job with this id.
+   *
+   * @throws `UNREADABLE_VALUE` if the job's value does not match this node's schema.
+   * @example
+   * ```ts
+   * const job = await reports.get("sales:2030-05");
+   * if (job?.state === "running") console.log(job.progress);
+   * ```
+   */
+  async get(id: string, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
+    checkOptions("get()", options, waitOptions);
+    const stored = await this.#run(getJob, encodeJobId(id), options);
+    return stored && this.#format.job(stored);
+  }
+
+  /**
+   * Returns the errors of a job's failed and lost runs, oldest first. A job keeps its last 20
+   * errors, even after it is completed or retried. The list is empty if the job does not exist.
+   *
+   * @example
+   * ```ts
+   * for (const { attempt, atMs, error } of await mails.errors("welcome:ann")) {
+   *   console.log(`attempt ${attempt} at ${new Date(atMs).toISOString()}: ${error}`);
+   * }
+   * ```
+   */
+  async errors(id: string, options?: WaitOptions): Promise<JobError[]> {
+    checkOptions("errors()", options, waitOptions);
+    return this.#run(getJobErrors, encodeJobId(id), options);
+  }
+
+  /**
+   * Returns the steps and waits of a workflow, in the order in which they were first recorded. A
+   * step is listed once its first attempt has ended. The list is empty if the job does not exist.
+   *
+   * @example
+   * ```ts
+   * for (const { name, state, attempts } of await orders.steps("order-7")) {
+   *   console.log(`${name}: ${state} after ${attempts} attempts`);
+   * }
+   * ```
+   */
+  async steps(id: string, options?: WaitOptions): Promise<JobStep[]> {
+    checkOptions("steps()", options, waitOptions);
+    return readTimeline(this.#client, this.#queue, id, options?.signal);
+  }
+
+  /**
+   * Sends a signal to a job, and resolves once the signal is stored. If the job is not waiting for
+   * the signal yet, the signal is kept until it does. The node needs the grant `manage:queue:NAME`.
+   *
+   * @param signal - The definition from {@link defineSignal}, or only its name. If you pass a name,
+   * the value is not validated until the job's worker reads it.
+   * @param value - At most 256 KiB when encoded.
+   * @returns False if the job has ended or does not exist.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
+   * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, and sending it
+   * again may end a second wait.
+   * @example
+   * ```ts
+   * const delivered = await orders.signal("order-7", Approval, true);
+   * ```
+   */
+  async signal<SignalValue = unknown, SignalInput = unknown>(
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput> | string,
+    value: NoInfer<SignalInput>,
+    options?: WaitOptions,
+  ): Promise<boolean> {
+    checkOptions("signal()", options, waitOptions);
+    if (typeof signal === "string") checkStepName("a signal", signal);
+    else checkSignal("signal()", signal);
+    const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
+    const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
+    const input = { id: encodeJobId(id), signal: name, value: values.encode(value, id) };
+    return this.#run(signalJob, input, options);
+  }
+
+  /**
+   * Returns the number of jobs in each state. The counts are stored, so this is cheap for a queue
+   * of any size.
+   *
+   * @example
+   * ```ts
+   * const { waiting, running, failed } = await mails.counts();
+   * ```
+   */
+  async counts(options?: WaitOptions): Promise<JobCounts> {
+    checkOptions("counts()", options, waitOptions);
+    const { waiting, delayed, running, sleeping, completed, failed, cancelled } = (
+      await this.status(options)
+    ).counts;
+    return { waiting, delayed, running, sleeping, completed, failed, cancelled };
+  }
+
+  /**
+   * Returns the queue's mode, its {@link counts}, the numbers of workers and stuck handlers, and
+   * the age of the oldest waiting job.
+   *
+   * @example
+   * ```ts
+   * const { workers, oldestWaitingMs } = await mails.status();
+   * if (oldestWaitingMs > 60_000) console.warn(`${workers} workers cannot keep up`);
+   * ```
+   */
+  async status(options?: WaitOptions): Promise<QueueStatus> {
+    checkOptions("status()", options, waitOptions);
+    return this.#run(getQueueStatus, null, options);
+  }
+
+  /**
+   * Lists the jobs in a state. `jobs("failed")` is the dead-letter queue.
+   *
+   * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
+   * come last, grouped by key. Running jobs are grouped by worker, sleeping jobs are sorted by the
+   * time at which they wake, and all other jobs are sorted by `atMs`.
+   *
+   * Jobs are read a page at a time, so a job that changes during the iteration may be missed or
+   * appear twice. If this node cannot read the value of a job, its `value` is `undefined`, and
+   * `unreadable` says why.
+   *
+   * @throws `RangeError` for an unknown state or a bad `limit`.
+   * @example
+   * ```ts
+   * for await (const job of mails.jobs("failed")) {
+   *   if (job.error?.includes("ECONNREFUSED")) await mails.retry(job.id);
+   * }
+   * ```
+   */
+  jobs(
+    state: JobState,
+    options?: ListJobsOptions,
+  ): AsyncIterableIterator<Job<Value | undefined, Result>> {
+    checkOptions("jobs()", options, { limit: true, ...waitOptions });
+    if (!jobStates.includes(state)) {
+      throw new RangeError(
+        `the state must be one of ${jobStates.join(", ")}, got ${String(state)}`,
+      );
+    }
+    const limit = options?.limit ?? Number.MAX_SAFE_INTEGER;
+    checkInteger("limit", limit, 0);
+    return this.#list(state, limit, options);
+  }
+
+  /**
+   * Yields the changes of all jobs in the queue, starting now or after the version `options.after`.
+   * The iteration ends when the signal aborts or the node closes. A reader that falls behind gets a
+   * `resync` event instead of the changes that it missed.
+   *
+   * @throws `DATA_LOST` from the iteration, if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logProgress(signal: AbortSignal) {
+   *   for await (const event of reports.watch({ signal })) {
+   *     if (event.kind !== "changed") continue;
+   *     for (const change of event.changes) {
+   *       if (change.kind === "set") console.log(change.job.id, change.job.progress);
+   *     }
+   *   }
+   * }
+   * ```
+   */
+  watch(options?: QueueWatchOptions): AsyncIterableIterator<QueueEvent<Result>> {
+    checkOptions("watch()", options, { after: true, ...waitOptions });
+    if (options?.after !== undefined) checkInteger("after", options.after, 0);
+    return new QueueWatch(this.#client, this.#queue, this.#format, options ?? {});
+  }
+
+  /**
+   * Puts a dead letter or a cancelled job back into the queue, with all of its attempts.
+   *
+   * A workflow keeps its completed steps, and the failed steps that ended it get all of their
+   * attempts again. If its steps were compensated, the workflow starts over. If compensations
+   * failed, only those compensations run again.
+   *
+   * @returns False if the job does not exist, or is neither `failed` nor `cancelled`.
+   * @throws `REJECTED` if the queue has reached its `capacity`.
+   * @example
+   * ```ts
+   * await mails.retry("welcome:ann");
+   * ```
+   */
+  async retry(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("retry()", retryJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
+   *
+   * @returns The number of jobs that were put back.
+   * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
+   * undone.
+   * @example
+   * ```ts
+   * const ids: string[] = [];
+   * for await (const job of mails.jobs("failed")) ids.push(job.id);
+   * await mails.retryMany(ids);
+   * ```
+   */
+  retryMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("retryMany()", retryJobs, ids, options);
+  }
+
+  /**
+   * Makes a delayed job due now. This ends its initial delay, or the backoff before its next
+   * attempt. In a workflow, it also ends the backoff of failed steps, but never a sleep or a wait.
+   * A sleeping workflow resumes, so it gets past a wait that a new release has removed.
+   *
+   * @returns False if the job is neither delayed nor sleeping, and has no step that waits for its next attempt.
+   * @example
+   * ```ts
+   * await mails.add({ to }, { id: "reminder:ann", delayMs: 86_400_000 });
+   * await mails.promote("reminder:ann");
+   * ```
+   */
+  async promote(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Cancels an unfinished job. The job stays in the state `cancelled`, and keeps its id, for as
+   * long as `retain` says.
+   *
+   * If the job is running, `run.signal` aborts with `JOB_CANCELLED` and the handler's result is
+   * ignored. This call does not wait for the handler to stop. The job's unfinished children are
+   * cancelled too. If its steps have compensations, a worker runs them first, and the job becomes
+   * `cancelled` only afterwards.
+   *
+   * @returns False if the job has already ended, is `compensating`, or does not exist.
+   * @example
+   * ```ts
+   * await mails.add({ to }, { id: "abandoned-cart:ann", delayMs: 3_600_000 });
+   * // Ann has checked out after all.
+   * await mails.cancel("abandoned-cart:ann");
+   * ```
+   */
+  async cancel(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Calls {@link cancel} for many jobs, with up to 256 jobs in each write. The jobs that are running
+   * or hold a key are cancelled last, so that none of the others starts in their place.
+   *
+   * @returns The number of jobs that were cancelled.
+   * @example
+   * ```ts
+   * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
+   * ```
+   */
+  cancelMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("cancelMany()", cancelJobs, ids, options);
+  }
+
+  /**
+   * Deletes a job in any state, without leaving a record. If the job is running, `run.signal`
+   * aborts. If it is unfinished, its children are cancelled, but **its compensations do not run**.
+   *
+   * @returns False if the job does not exist.
+   * @example
+   * ```ts
+   * await mails.remove("welcome:ann"); // the id can now be used again
+   * ```
+   */
+  async remove(id: string, options?: WaitOptions): Promise<boolean> {
+    return (await this.#changeJobs("remove()", removeJobs, [id], options)) === 1;
+  }
+
+  /**
+   * Calls {@link remove} for many jobs, with up to 256 jobs in each write. The jobs that are running
+   * or hold a key are removed last, so that none of the others starts in their place.
+   *
+   * @returns The number of jobs that were deleted.
+   * @example
+   * ```ts
+   * const ids: string[] = [];
+   * for await (const job of mails.jobs("waiting")) ids.push(job.id);
+   * await mails.removeMany(ids);
+   * ```
+   */
+  removeMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("removeMany()", removeJobs, ids, options);
+  }
+
+  /**
+   * Adds a job whenever a cron expression matches, until {@link unschedule} is called. The data
+   * nodes add each job exactly once, even if no other node is running. Its id looks like
+   * `nightly@2030-01-31T03:00:00.000Z`.
+   *
+   * The call replaces any schedule with the same name, so every node can safely make it at startup.
+   * If the data nodes were down, a single job makes up for all missed runs. Runs are skipped while
+   * the queue is draining or full.
+   *
+   * @param name - 1 to 200 characters.
+   * @param cron - Five fields, or six fields with the seconds first.
+   * @param value - The value of every job that the schedule adds.
+   * @throws `RangeError` for an invalid name, expression or time zone. `INVALID_VALUE` or
+   * `TOO_LARGE` for a bad value.
+   * @example
+   * ```ts
+   * await reports.schedule("nightly", "0 3 * * *", "sales", { timeZone: "Europe/Berlin" });
+   * ```
+   */
+  async schedule(
+    name: string,
+    cron: string,
+    value: Input,
+    options?: JobScheduleOptions,
+  ): Promise<void> {
+    checkOptions("schedule()", options, { timeZone: true, priority: true, ...waitOptions });
+    const { timeZone, priority = 0, signal } = options ?? {};
+    checkType("the name of a schedule", "a string", name, typeof name === "string");
+    checkInteger("the length of a schedule's name", name.length, 1, queueLimits.scheduleNameLength);
+    checkPriority(priority);
+    const { capacity } = this.#format;
+    const job = { name, atMs: 0, value: this.#format.encodeValue(value, name), priority, capacity };
+    const action = call(this.#queue, addScheduledJob, job);
+    await putSchedule(this.#client, { name, cron, timeZone, action }, { signal });
+  }
+
+  /**
+   * Deletes a schedule. The jobs that it has already added stay in the queue.
+   *
+   * @returns False if the queue has no schedule with this name.
+   * @example
+   * ```ts
+   * await reports.unschedule("nightly");
+   * ```
+   */
+  async unschedule(name: string, options?: WaitOptions): Promise<boolean> {
+    checkOptions("unschedule()", options, waitOptions);
+    return removeSchedule(this.#client, this.#queue, name, options);
+  }
+
+  /**
+   * Returns the schedules of this queue, sorted by name, with the times of their next and last
+   * runs.
+   *
+   * @example
+   * ```ts
+   * console.table(await reports.schedules());
+   * ```
+   */
+  async schedules(options?: WaitOptions): Promise<ScheduleInfo[]> {
+    checkOptions("schedules()", options, waitOptions);
+    return listSchedules(this.#client, this.#queue, options);
+  }
+
+  /**
+   * Stops all workers from starting jobs. Running jobs continue, and the queue still accepts new
+   * jobs.
+   *
+   * @returns False if the queue was already paused.
+   * @example
+   * ```ts
+   * await mails.pause();
+   * ```
+   */
+  pause(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("pause()", "paused", options);
+  }
+
+  /**
+   * Makes the queue refuse new jobs with `REJECTED`, and run the jobs that it has, even if it was
+   * paused. This call deletes nothing, and does not wait for the jobs.
+   *
+   * @returns False if the queue was already draining.
+   * @example
+   * ```ts
+   * await mails.drain();
+   * ```
+   */
+  drain(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("drain()", "draining", options);
+  }
+
+  /**
+   * Returns the queue to normal operation after {@link pause} or {@link drain}.
+   *
+   * @returns False if the queue was neither paused nor draining.
+   * @example
+   * ```ts
+   * await mails.resume();
+   * ```
+   */
+  resume(options?: WaitOptions): Promise<boolean> {
+    return this.#setMode("resume()", "running", options);
+  }
+
+  async *#list(
+    state: JobState,
+    limit: number,
+    options: WaitOptions | undefined,
+  ): AsyncGenerator<Job<Value | undefined, Result>> {
+    let start: Key | undefined = "";
+    for (let left = limit; left > 0 && start !== undefined; ) {
+      const page: JobPage = await this.#run(readJobPage, { state, start, limit: left }, options);
+      for (const stored of page.jobs) yield this.#format.listedJob(stored);
+      left -= page.jobs.length;
+      start = page.next;
+    }
+  }
+
+  async #changeJobs(
+    owner: string,
+    operation: Operation<JobSelection, number>,
+    ids: Iterable<string>,
+    options: WaitOptions | undefined,
+  ): Promise<number> {
+    checkOptions(owner, options, waitOptions);
+    // A string is iterable too, and each of its characters would be taken for an id.
+    checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
+    const { capacity } = this.#format;
+    const batches = [...inBatches([...ids].map(encodeJobId), (id) => id.length)];
+    const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, capacity }));
+    // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
+    // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.
+    const needsTwoPasses =
+      batches.length > 1 && (operation === cancelJobs || operation === removeJobs);
+    const firstPass = needsTwoPasses
+      ? batches.toReversed().map((batch) => ({ ids: batch, sparesBlocking: true }))
+      : [];
+    let changed = 0;
+    await this.#client.runSeries(
+      [...firstPass, ...selections].map((selection) => call(this.#queue, operation, selection)),
+      (count) => {
+        changed += count;
+      },
+      options,
+    );
+    return changed;
+  }
+
+  async #setMode(owner: string, mode: QueueMode, options?: WaitOptions): Promise<boolean> {
+    checkOptions(owner, options, waitOptions);
+    return this.#run(setQueueMode, mode, options);
+  }
+
+  #run<In, Out>(
+    operation: Operation<In, Out>,
+    input: NoInfer<In>,
+    options: WaitOptions | undefined,
+  ): Promise<Out> {
+    return this.#client.run(call(this.#queue, operation, input), { signal: options?.signal });
+  }
+}
+
+function sizeOf({ id, key, value, trace }: NewJob): number {
+  return id.length + (key?.length ?? 0) + value.byteLength + (trace?.byteLength ?? 0);
+}

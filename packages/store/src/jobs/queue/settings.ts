@@ -1,0 +1,72 @@
+import { backoffMs, checkInteger, checkOptions, checkType, type Random } from "@mosaik/primitives";
+import { retryDefaults, retryJitter } from "../config.ts";
+import type { JobOptions } from "./job.ts";
+import type { JobSettings } from "./operations/layout.ts";
+import { queueLimits } from "./operations/limits.ts";
+
+/**
+ * Checks `retry` and `timeoutMs` of a definition or of a job. Returns `undefined` if it has neither.
+ *
+ * @throws `TypeError` for an unknown option, and `RangeError` for one that is out of range.
+ */
+export function readSettings({
+  retry,
+  timeoutMs,
+}: Pick<JobOptions, "retry" | "timeoutMs">): JobSettings | undefined {
+  if (retry === undefined && timeoutMs === undefined) return undefined;
+  checkOptions("retry", retry, retryDefaults);
+  const { attempts: wanted, backoffMs, backoffMaxMs } = retry ?? {};
+  const attempts = wanted === undefined ? undefined : orEndless(wanted, Number.MAX_SAFE_INTEGER);
+  if (attempts !== undefined) checkInteger("retry.attempts", attempts, 1);
+  if (backoffMs !== undefined)
+    checkInteger("retry.backoffMs", backoffMs, 0, queueLimits.durationMs);
+  if (backoffMaxMs !== undefined)
+    checkInteger("retry.backoffMaxMs", backoffMaxMs, 0, queueLimits.durationMs);
+  if (timeoutMs !== undefined) checkInteger("timeoutMs", timeoutMs, 1, queueLimits.timeoutMs);
+  return { attempts, backoffMs, backoffMaxMs, timeoutMs };
+}
+
+/**
+ * Returns the settings of a job. Whatever the job does not set comes from the queue's definition.
+ */
+export function mergeSettings(definition: JobSettings, own: JobSettings | null): JobSettings {
+  if (own === null) return definition;
+  return {
+    attempts: own.attempts ?? definition.attempts,
+    backoffMs: own.backoffMs ?? definition.backoffMs,
+    backoffMaxMs: own.backoffMaxMs ?? definition.backoffMaxMs,
+    timeoutMs: own.timeoutMs ?? definition.timeoutMs,
+  };
+}
+
+/** The pause after a number of failures, in milliseconds; `undefined` if the job has used up its attempts. */
+export function retryDelayMs(
+  settings: JobSettings,
+  failures: number,
+  random: Random,
+): number | undefined {
+  if (failures >= (settings.attempts ?? retryDefaults.attempts)) return undefined;
+  const firstMs = settings.backoffMs ?? retryDefaults.backoffMs;
+  // If the first delay is longer than the default limit, the user meant it, so it is not capped.
+  const longestMs = settings.backoffMaxMs ?? Math.max(firstMs, retryDefaults.backoffMaxMs);
+  return Math.ceil(backoffMs({ firstMs, longestMs, jitter: retryJitter }, failures, random));
+}
+
+/**
+ * @throws `TypeError` or `RangeError` if both `delayMs` and `at` are given, or if either is
+ * invalid.
+ */
+export function checkDueTime({ delayMs, at }: Pick<JobOptions, "delayMs" | "at">): void {
+  if (delayMs !== undefined && !(Number.isFinite(delayMs) && delayMs <= queueLimits.durationMs)) {
+    throw new RangeError(`delayMs must be a number of at most 100 years, got ${delayMs}`);
+  }
+  if (at === undefined) return;
+  checkType("at", "a Date", at, at instanceof Date);
+  if (Number.isNaN(at.getTime())) throw new RangeError("at must be a valid Date");
+  if (delayMs !== undefined) throw new TypeError("a job takes delayMs or at, but not both");
+}
+
+/** Replaces `Infinity`, which cannot be stored, with a limit that is never reached. */
+export function orEndless(value: number, endless: number): number {
+  return value === Number.POSITIVE_INFINITY ? endless : value;
+}

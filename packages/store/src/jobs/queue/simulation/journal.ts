@@ -1,0 +1,131 @@
+import type { JobStatus } from "../../index.ts";
+import type { Behaviour, JobChange } from "./plan.ts";
+
+/** The value of a job. Ids are used again and again, but each call of `add` has its own serial number. */
+export interface Task {
+  readonly serial: number;
+  readonly behaviour: Behaviour;
+}
+
+/** What a handler returns. */
+export interface Outcome {
+  readonly serial: number;
+  readonly token: number;
+  readonly isReadable: boolean;
+}
+
+/** A watch does not show values, so the priority of a job carries its serial number. */
+export const priorityOf = (serial: number, urgency: number): number =>
+  1_000 * urgency + 999 - serial;
+/** Keys take turns only among equal priorities. A job that has this one has the id `job SERIAL` instead. */
+export const sharedPriority = -1;
+const serialOf = ({ id, priority }: JobStatus): number =>
+  priority === sharedPriority ? Number(id.slice("job ".length)) : 999 - (priority % 1_000);
+
+/** A call of `add`. All times of the journal are those of the simulation. */
+export interface Addition extends Task {
+  /** An id that the queue chooses is known only once the add is acknowledged. */
+  id: string | undefined;
+  readonly key: string | undefined;
+  readonly attempts: number;
+  readonly replaces: boolean;
+  readonly notBeforeMs: number;
+  /** Whether the call has resolved with a new job. */
+  isAcknowledged: boolean;
+  /** The version of the write that has added it, once it is acknowledged. */
+  version?: number;
+  /** How its `waitFor` has ended: with the serial number in the result, or with the code of an error. */
+  waited: number | string | undefined;
+}
+
+/** A worker, which has a process to itself. */
+export interface WorkerFacts {
+  readonly concurrency: number;
+  readonly leaseMs: number;
+  readonly isListening: boolean;
+  killedMs: number | undefined;
+  /** The job that has killed it. */
+  killedBy: number | undefined;
+  isClosing: boolean;
+  hasStoodStill: boolean;
+  /** The number of warnings that name a failed attempt with its reason. */
+  failuresLogged: number;
+}
+
+/** A call of a handler. */
+export interface RunFacts extends Task {
+  readonly worker: WorkerFacts;
+  readonly attempt: number;
+  readonly token: number;
+  readonly startedMs: number;
+  abortedMs: number | undefined;
+  abortCode: string | undefined;
+  returnedMs: number | undefined;
+  /** How the handler has ended, unless its signal had aborted before. */
+  outcome: "returned" | "threw" | undefined;
+}
+
+/** A change of a job as a watch has shown it. Without `after`, the job was removed. */
+export interface Step {
+  readonly id: string;
+  readonly serial: number;
+  readonly version: number;
+  readonly seenMs: number;
+  readonly before: JobStatus<Outcome> | undefined;
+  readonly after: JobStatus<Outcome> | undefined;
+  /** The job that has taken its place. */
+  readonly replacedBy?: number;
+}
+
+/** Everything that the application has done and seen in one seed. */
+export class Journal {
+  readonly additions: Addition[] = [];
+  readonly changes: { readonly kind: JobChange; readonly id: string; readonly atMs: number }[] = [];
+  readonly workers: WorkerFacts[] = [];
+  readonly runs: RunFacts[] = [];
+  readonly steps: Step[] = [];
+  /** The writes of `run.transaction` that were committed. */
+  readonly writes: {
+    readonly serial: number;
+    readonly attempt: number;
+    readonly version: number;
+  }[] = [];
+  /** What was wrong at once, without a look at the history. */
+  readonly violations: string[] = [];
+  /** The jobs that the queue has, as far as the watch has come. */
+  readonly jobs = new Map<string, JobStatus<Outcome>>();
+
+  /** Notes a change that the watch has yielded. */
+  see(id: string, after: JobStatus<Outcome> | undefined, version: number, seenMs: number): void {
+    let before = this.jobs.get(id);
+    if (before !== undefined && before.priority !== after?.priority) {
+      const replaced = after && { replacedBy: serialOf(after) };
+      const serial = serialOf(before);
+      this.steps.push({ id, serial, version, seenMs, before, after: undefined, ...replaced });
+      before = undefined;
+    }
+    if (after === undefined) return void this.jobs.delete(id);
+    this.jobs.set(id, after);
+    this.steps.push({ id, serial: serialOf(after), version, seenMs, before, after });
+  }
+
+  /** The steps of one job. */
+  stepsOf(serial: number): Step[] {
+    return this.steps.filter((step) => step.serial === serial);
+  }
+
+  /** One run of a job, if its handler was called. */
+  runOf(serial: number, attempt: number): RunFacts | undefined {
+    return this.runs.find((run) => run.serial === serial && run.attempt === attempt);
+  }
+
+  /** Whether the application had asked for a change of a job by the time at which a step was seen. */
+  wasAsked(kind: JobChange, { id, seenMs }: Step): boolean {
+    return this.changes.some(
+      (change) => change.kind === kind && change.id === id && change.atMs <= seenMs,
+    );
+  }
+}
+
+/** The text by which the error of a job is recognised. */
+export const reasonOf = (serial: number): string => `reason of job ${serial}`;

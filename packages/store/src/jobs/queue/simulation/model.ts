@@ -1,0 +1,282 @@
+// What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
+import type { JobState } from "../../index.ts";
+import { type Journal, type RunFacts, reasonOf, type Step } from "./journal.ts";
+import { checkKeys } from "./key-model.ts";
+import { isCalm, type Plan, settings } from "./plan.ts";
+
+/** The limits that the README states. */
+const lossesMax = 5;
+const suspectLosses = 2;
+const crashMs = 3_000;
+const staleStartMs = 1_000;
+
+/** All promises that were broken. */
+export function checkJournal(journal: Journal, plan: Plan): string[] {
+  return [
+    ...journal.violations,
+    ...checkSteps(journal),
+    ...checkRuns(journal, plan),
+    ...checkLosses(journal, plan),
+    ...checkLimits(journal, plan),
+    ...checkAdditions(journal, plan),
+    ...checkOrder(journal),
+    ...checkWrites(journal),
+    ...(plan.keys === undefined ? [] : checkKeys(journal, plan.keys)),
+  ];
+}
+
+/** Whether a job in this state is done with. */
+export const isEnded = (state: JobState | undefined): boolean =>
+  state === "completed" || state === "failed" || state === "cancelled";
+
+const nameOf = ({ serial, attempt }: RunFacts): string => `attempt ${attempt} of job ${serial}`;
+const endOf = (run: RunFacts): number =>
+  Math.min(
+    ...[run.abortedMs, run.returnedMs, run.worker.killedMs].map(
+      (ms) => ms ?? Number.POSITIVE_INFINITY,
+    ),
+  );
+
+/** Every change of a job has a cause. */
+function* checkSteps(journal: Journal): Generator<string> {
+  for (const step of journal.steps) {
+    const problem = problemOf(step, journal);
+    const change = `${step.before?.state ?? "new"} to ${step.after?.state ?? "removed"}`;
+    if (problem !== undefined) yield `job ${step.serial} went from ${change}, but ${problem}`;
+  }
+}
+
+function problemOf(step: Step, journal: Journal): string | undefined {
+  const { serial, before, after, replacedBy } = step;
+  const added = journal.additions[serial];
+  if (added === undefined || (added.id ?? step.id) !== step.id) return "nobody has added it";
+  if (after !== undefined && after.key !== added.key) return "it was added with another key";
+  if (after === undefined) {
+    if (replacedBy !== undefined)
+      return journal.additions[replacedBy]?.replaces ? undefined : "a duplicate replaced it";
+    return isEnded(before?.state) || journal.wasAsked("remove", step)
+      ? undefined
+      : "nobody has removed it";
+  }
+  if (before?.state === "completed") return "a completed job never changes";
+  if (isEnded(before?.state))
+    return journal.wasAsked("retry", step) ? undefined : "nobody has retried it";
+  if (after.state === "cancelled")
+    return journal.wasAsked("cancel", step) ? undefined : "nobody has cancelled it";
+  if (
+    before?.state === "delayed" &&
+    after.atMs < before.atMs &&
+    !journal.wasAsked("promote", step)
+  ) {
+    return "it was not due";
+  }
+  if (before === undefined) return undefined;
+  const run = journal.runOf(serial, before.attempt);
+  if (after.state === "completed") {
+    const isOwn = run?.outcome === "returned" && after.result?.token === run.token;
+    return isOwn ? undefined : "its result is not that of its latest run";
+  }
+  if (after.failures <= before.failures) {
+    return after.state === "failed" && after.losses !== lossesMax
+      ? "it has neither failed nor lost five runs"
+      : undefined;
+  }
+  const hasTimedOut = run?.abortCode === "TIMEOUT";
+  const isUnstorable = run?.outcome === "returned" && added.behaviour === "unstorable";
+  if (!hasTimedOut && !isUnstorable && run?.outcome !== "threw")
+    return "its latest run has not failed";
+  if (run?.outcome === "threw" && !after.error?.includes(reasonOf(serial)))
+    return `its error is "${after.error}"`;
+  const isFinal =
+    isUnstorable ||
+    (!hasTimedOut && added.behaviour === "permanent") ||
+    after.failures >= added.attempts;
+  return isFinal === (after.state === "failed")
+    ? undefined
+    : `this was failure ${after.failures} of a job that is ${added.behaviour}`;
+}
+
+/** The step that ends a run in the queue. A run may be assigned several times before a worker starts it. */
+function lastStepOf(run: RunFacts, journal: Journal): Step | undefined {
+  return journal
+    .stepsOf(run.serial)
+    .findLast(
+      ({ before, after }) => isRunning(before, run.attempt) && !isRunning(after, run.attempt),
+    );
+}
+
+function isRunning(job: Step["after"], attempt: number): boolean {
+  return job?.state === "running" && job.attempt === attempt;
+}
+
+/** A run is exactly one run, starts only while it is wanted, and is aborted when it is not. */
+function* checkRuns(journal: Journal, plan: Plan): Generator<string> {
+  const tokens = new Set<number>();
+  for (const run of journal.runs) {
+    if (tokens.has(run.token)) yield `the token of ${nameOf(run)} was used before`;
+    tokens.add(run.token);
+    if (journal.runOf(run.serial, run.attempt) !== run) yield `${nameOf(run)} started twice`;
+    if ((journal.runOf(run.serial, run.attempt - 1)?.token ?? 0) >= run.token)
+      yield `the token of ${nameOf(run)} has not risen`;
+    const lastStep = lastStepOf(run, journal);
+    if (lastStep === undefined) {
+      yield `${nameOf(run)} was not assigned, or has never ended`;
+      continue;
+    }
+    const lateMs = run.startedMs - lastStep.seenMs;
+    if (lateMs > staleStartMs) yield `${nameOf(run)} started ${lateMs} ms after it was taken away`;
+    const { hasStoodStill } = run.worker;
+    if (isCalm(plan) && !hasStoodStill && endOf(run) > lastStep.seenMs + 100)
+      yield `${nameOf(run)} was not aborted`;
+    if (!hasStoodStill && endOf(run) > run.startedMs + settings.timeoutMs + 10)
+      yield `${nameOf(run)} did not time out`;
+  }
+  for (const worker of journal.workers) {
+    const thrown = journal.runs.filter((run) => run.worker === worker && run.outcome === "threw");
+    if (worker.killedMs === undefined && worker.failuresLogged < thrown.length)
+      yield "a failed attempt was not logged with its reason";
+  }
+}
+
+/** Silence is not death, a crash is noticed soon, and a job that kills its workers takes no others with it. */
+function* checkLosses(journal: Journal, plan: Plan): Generator<string> {
+  const suspects: RunFacts[] = [];
+  for (const run of journal.runs) {
+    const { before, after, seenMs = 0 } = lastStepOf(run, journal) ?? {};
+    if (before === undefined) continue;
+    const { killedMs, killedBy, isClosing, leaseMs, isListening, hasStoodStill } = run.worker;
+    if (before.losses >= lossesMax) yield `${nameOf(run)} started after ${before.losses} lost runs`;
+    if (before.losses >= suspectLosses) suspects.push(run);
+    const isLost = after !== undefined && after.losses > before.losses;
+    const isAlive = killedMs === undefined && !isClosing;
+    // A worker that does not listen looks dead if its connection is closed and it cannot come back.
+    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || isCalm(plan))) {
+      yield `${nameOf(run)} was taken from a living worker within its lease`;
+    }
+    if (isCalm(plan) && !hasStoodStill && killedMs !== undefined && seenMs > killedMs + crashMs) {
+      yield `${nameOf(run)} was given back ${seenMs - killedMs} ms after its worker was killed`;
+    }
+    const hasDiedWithWorker =
+      isLost &&
+      run.abortedMs === undefined &&
+      run.returnedMs === undefined &&
+      (killedMs ?? seenMs) < seenMs;
+    if (
+      hasDiedWithWorker &&
+      after.state === "failed" &&
+      killedBy !== undefined &&
+      killedBy !== run.serial
+    ) {
+      const killer = journal.runs.findLast(
+        (other) => other.worker === run.worker && other.serial === killedBy,
+      );
+      if (killer !== undefined && endOf(killer) > run.startedMs)
+        yield `job ${run.serial} is a dead letter because of job ${killedBy}`;
+    }
+  }
+  for (const [at, run] of suspects.entries()) {
+    const other = suspects
+      .slice(0, at)
+      .find((other) => other.worker === run.worker && endOf(other) > run.startedMs);
+    if (other !== undefined)
+      yield `the suspects ${nameOf(other)} and ${nameOf(run)} shared a worker`;
+  }
+}
+
+/** No limit is ever exceeded. */
+function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
+  const {
+    rate,
+    globalConcurrency = Number.POSITIVE_INFINITY,
+    capacity = Number.POSITIVE_INFINITY,
+  } = plan;
+  for (const [at, run] of journal.runs.entries()) {
+    const busy = journal.runs
+      .slice(0, at)
+      .filter(
+        ({ worker, returnedMs = Number.POSITIVE_INFINITY }) =>
+          worker === run.worker && returnedMs > run.startedMs,
+      );
+    if (busy.length >= run.worker.concurrency)
+      yield `${nameOf(run)} started on a worker without a free slot`;
+    const earlier = rate && journal.runs[at - rate.jobs];
+    if (rate && earlier && run.startedMs - earlier.startedMs < rate.perMs) {
+      yield `${rate.jobs + 1} runs started within ${run.startedMs - earlier.startedMs} ms`;
+    }
+  }
+  const counts = {
+    waiting: 0,
+    delayed: 0,
+    running: 0,
+    sleeping: 0,
+    completed: 0,
+    failed: 0,
+    cancelled: 0,
+  };
+  // The rules of a queue arrive with its first worker.
+  let hasRules = false;
+  let hasGrown = false;
+  const slots = journal.workers.reduce((sum, { concurrency }) => sum + concurrency, 0);
+  for (const [at, { serial, before, after, version }] of journal.steps.entries()) {
+    if (before !== undefined) counts[before.state]--;
+    if (after !== undefined) counts[after.state]++;
+    hasRules ||= after?.state === "running";
+    hasGrown ||= before === undefined && journal.additions[serial]?.replaces === false;
+    hasGrown ||= isEnded(before?.state) && after !== undefined; // a retry
+    if (journal.steps[at + 1]?.version === version) continue; // the changes of a write belong together
+    if (counts.running > globalConcurrency) yield `${counts.running} jobs were running`;
+    if (counts.running > slots) yield `${counts.running} jobs were given to ${slots} slots`;
+    if (hasGrown && counts.waiting + counts.delayed + counts.running > capacity)
+      yield "a full queue took a job";
+    if (hasRules && Math.max(counts.completed, counts.failed, counts.cancelled) > plan.retainJobs) {
+      yield `the queue kept too many jobs: ${JSON.stringify(counts)}`;
+    }
+    hasGrown = false;
+  }
+}
+
+/** An acknowledged job exists, keeps its delay and ends, and whoever waits for it hears how. */
+function* checkAdditions(journal: Journal, plan: Plan): Generator<string> {
+  for (const { serial, id, isAcknowledged, notBeforeMs, waited, behaviour } of journal.additions) {
+    if (!isAcknowledged) continue;
+    const steps = journal.stepsOf(serial);
+    const last = steps.at(-1);
+    if (last === undefined) yield `the acknowledged job ${serial} was lost`;
+    else if (last.after !== undefined && !isEnded(last.after.state))
+      yield `job ${serial} is still ${last.after.state}`;
+    const isHurried = journal.changes.some(
+      (change) => change.id === id && (change.kind === "promote" || change.kind === "retry"),
+    );
+    const startedMs = journal.runs.find((run) => run.serial === serial)?.startedMs ?? notBeforeMs;
+    // The time of the key space is a whole number of milliseconds, and the data nodes agree on it only nearly.
+    if (!isHurried && startedMs < notBeforeMs - 20)
+      yield `job ${serial} started before its delay had passed`;
+    if (waited === undefined) yield `the wait for job ${serial} never ended`;
+    const end = steps.find(({ after }) => isEnded(after?.state))?.after;
+    if (end?.state !== "completed") continue;
+    const expected = behaviour === "unreadable" ? "UNREADABLE_VALUE" : serial;
+    // A data node that has restarted may no longer know the result of a job that is gone.
+    const isForgotten =
+      waited === "NOT_FOUND" && last?.after === undefined && plan.faults.includes("kill-data-node");
+    if (waited !== expected && !isForgotten)
+      yield `the wait for the completed job ${serial} ended with ${waited}`;
+  }
+}
+
+/** The adds of one node are applied in the order of the calls, whether or not they share a write. */
+function* checkOrder(journal: Journal): Generator<string> {
+  let latest = 0;
+  for (const { serial, version = latest } of journal.additions) {
+    if (version < latest) yield `job ${serial} has overtaken a job that was added before it`;
+    latest = version;
+  }
+}
+
+/** `run.transaction` commits only while its run holds the job. */
+function* checkWrites(journal: Journal): Generator<string> {
+  for (const { serial, attempt, version } of journal.writes) {
+    const step = journal.stepsOf(serial).findLast((step) => step.version < version);
+    if (!isRunning(step?.after, attempt))
+      yield `attempt ${attempt} of job ${serial} wrote after it had lost its job`;
+  }
+}

@@ -1,0 +1,320 @@
+import { encodeUtf8, invariant, MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import { cronLengthMax, lockNameBytesMax, reservedPrefix } from "../../config.ts";
+import {
+  type CollectionRef,
+  collectionSchema,
+  counterSchema,
+  defineWrite,
+  type Kind,
+  keySchema,
+  type NamedCall,
+  type WriteContext,
+  type WriteOperation,
+} from "../../engine/operation.ts";
+import { need, needToHold, needToKeep, type Requirement, textOf } from "../../engine/rights.ts";
+import {
+  type Entry,
+  isWithin,
+  type Key,
+  keyRange,
+  prefixRange,
+  type Table,
+  take,
+} from "../../engine/table.ts";
+import { decodeData, encodeData } from "../../wire.ts";
+
+/**
+ * The records of all schedules, those of `node.schedule` and those of queues.
+ *
+ * Time zone data differs between machines, so no operation here evaluates a cron expression. The node that runs a
+ * schedule works out its next step, and commits it on the condition that the record has not changed since.
+ */
+export const schedulesCollection: CollectionRef = {
+  name: "mosaik/schedules",
+  kind: "schedule",
+  codec: "",
+};
+
+/** The definition of a schedule, as the user gave it. */
+export interface ScheduleTerms {
+  readonly name: string;
+  readonly cron: string;
+  readonly timeZone: string;
+  readonly missed: "once" | "skip";
+}
+
+/**
+ * The progress of a schedule. Its times are agreed wall-clock times, in milliseconds since 1970.
+ */
+export interface ScheduleProgress {
+  /** Every time up to this one has been started or skipped. */
+  readonly doneMs: number;
+  /** The time of the last run that was started. */
+  readonly lastMs: number | null;
+  /** How often that run has been started, if it is unfinished and may be repeated; otherwise 0. */
+  readonly attempts: number;
+}
+
+/** The record of a schedule. */
+export interface ScheduleRecord extends ScheduleTerms, ScheduleProgress {
+  /** The collection on which the data nodes run its action. It is empty if an elected node runs a function. */
+  readonly queue: string;
+}
+
+/** A record with the version of its entry. */
+export interface StoredSchedule extends ScheduleRecord {
+  readonly version: number;
+}
+
+/** The call that the data nodes make at each time, in the name of the peer that stored it. */
+interface Action extends NamedCall {
+  readonly input: Readonly<Record<string, unknown>>;
+}
+
+/** All keys of records begin with this. An action has a key of its own, so that a step does not rewrite its input. */
+export const recordPrefix: Key = "r";
+
+/** The key of a schedule's record. Without a name, it is the prefix of the keys of all schedules of that queue. */
+export function scheduleKey(queue: string, name = ""): Key {
+  const bytes = (text: string): Key => String.fromCharCode(...encodeUtf8(text));
+  return `${recordPrefix}${bytes(queue)}\xff${bytes(name)}`; // UTF-8 never contains 0xff
+}
+
+function actionKey(record: Key): Key {
+  return `a${record.slice(recordPrefix.length)}`;
+}
+
+/**
+ * The requirement for storing or deleting a schedule of a queue or, if `queue` is empty, a schedule
+ * of `node.schedule`.
+ */
+export function needToChange(queue: string, name: string): Requirement {
+  if (queue === "") return { anyOf: [`hold:schedule:${name}`] };
+  return need({ kind: "queue", name: queue }, "manage");
+}
+
+/**
+ * The requirement for the record under a key, if the key belongs to a schedule of `node.schedule`.
+ */
+function needToRun(key: Key): Requirement | undefined {
+  const prefix = scheduleKey("");
+  return key.startsWith(prefix) ? needToHold("schedule", key.slice(prefix.length)) : undefined;
+}
+
+/** Decodes the entry under a {@link scheduleKey}. */
+export function readSchedule({ value, version }: Entry): StoredSchedule {
+  return { ...decodeData<ScheduleRecord>(value), version };
+}
+
+/** The input of {@link storeSchedule}. */
+export interface ScheduleUpdate {
+  readonly terms: ScheduleTerms;
+  readonly action: Action | null;
+  /**
+   * The next time according to the currently stored expression, as computed for the record with
+   * this version.
+   */
+  readonly pending: { readonly version: number; readonly atMs: number } | null;
+  /** What this node knows from its own runs. The record is behind if it was restored, or a write has failed. */
+  readonly known: { readonly doneMs: number; readonly finishedMs: number } | null;
+}
+
+const nameSchema = v.pipe(v.string(), v.maxLength(lockNameBytesMax));
+const textSchema = v.pipe(v.string(), v.maxLength(cronLengthMax));
+/** A time that a `Date` can hold. */
+const timeSchema = v.pipe(counterSchema, v.maxValue(8.64e15));
+
+/** Creates a schedule, or changes its terms and keeps its progress. */
+export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = defineWrite(
+  "schedule.store",
+  // The action runs later, when its author may be gone, so the rights for it are checked now.
+  ({ terms, action }, { needsOf }) =>
+    action === null
+      ? [needToChange("", terms.name)]
+      : [needToChange(action.collection.name, terms.name), ...needsOf(action)],
+  v.object({
+    terms: v.object({
+      name: nameSchema,
+      cron: textSchema,
+      timeZone: textSchema,
+      missed: v.picklist(["once", "skip"]),
+    }),
+    action: v.nullable(
+      v.object({
+        collection: collectionSchema,
+        operation: v.string(),
+        input: v.record(v.string(), v.unknown()),
+      }),
+    ),
+    pending: v.nullable(v.object({ version: counterSchema, atMs: timeSchema })),
+    known: v.nullable(v.object({ doneMs: timeSchema, finishedMs: timeSchema })),
+  }),
+  (table, update, context) => {
+    const { terms, action } = update;
+    const queue = action?.collection.name ?? "";
+    const key = scheduleKey(queue, terms.name);
+    if (action !== null) {
+      if (
+        queue.startsWith(reservedPrefix) ||
+        context.resolve(action).operation.access !== "write"
+      ) {
+        const message =
+          "the action of a schedule must be a write to a collection of the application";
+        throw new MosaikError("NOT_ALLOWED", message);
+      }
+      // Only a collection in the catalog can be dropped, which is what ends its schedules.
+      context.create(action.collection);
+      table.put(actionKey(key), encodeData({ ...action, peer: context.peer }));
+    }
+    const entry = table.get(key);
+    const progress = continuedProgress(entry && readSchedule(entry), update, context.wallMs);
+    return put(table, key, { ...terms, queue, ...progress }, context);
+  },
+  "reserve",
+);
+
+function continuedProgress(
+  stored: StoredSchedule | undefined,
+  { terms, pending, known }: ScheduleUpdate,
+  wallMs: number,
+): ScheduleProgress {
+  // A time that a node remembers from a clock that was ahead must not keep the schedule from
+  // running.
+  const knownMs = known !== null && known.doneMs <= wallMs ? known.doneMs : undefined;
+  if (stored === undefined) return { doneMs: knownMs ?? wallMs, lastMs: null, attempts: 0 };
+  let doneMs = Math.max(stored.doneMs, knownMs ?? 0);
+  if (stored.cron !== terms.cron || stored.timeZone !== terms.timeZone) {
+    // The past times of a new expression were never missed, unless the former expression has a run outstanding too.
+    const pendingMs = pending?.version === stored.version ? pending.atMs - 1 : wallMs;
+    doneMs = Math.max(doneMs, Math.min(wallMs, pendingMs));
+  }
+  const { lastMs } = stored;
+  const isFinished = knownMs !== undefined && (lastMs ?? 0) <= (known?.finishedMs ?? 0);
+  return { doneMs, lastMs, attempts: isFinished ? 0 : stored.attempts };
+}
+
+/**
+ * Sets the progress of a schedule if its record still has the given version. Returns the new
+ * record, or `null`.
+ */
+export const advanceSchedule: WriteOperation<
+  { readonly key: Key; readonly version: number; readonly progress: ScheduleProgress },
+  StoredSchedule | null
+> = defineWrite(
+  "schedule.advance",
+  ({ key }) => [needToRun(key) ?? needToKeep],
+  v.object({
+    key: keySchema,
+    version: counterSchema,
+    progress: v.object({
+      doneMs: timeSchema,
+      lastMs: v.nullable(timeSchema),
+      attempts: counterSchema,
+    }),
+  }),
+  (table, { key, version, progress }, context) => {
+    const stored = findRecord(table, key);
+    if (stored?.version !== version) return null;
+    if (stored.queue !== "") checkDataNode(context);
+    return put(table, key, { ...stored, ...progress }, context);
+  },
+  "always",
+);
+
+/** Notes that the run for a time has ended. It needs no lease, because that stays true whoever leads now. */
+export const finishRun: WriteOperation<
+  { readonly name: string; readonly atMs: number },
+  StoredSchedule | null
+> = defineWrite(
+  "schedule.finish",
+  ({ name }) => [needToChange("", name)],
+  v.object({ name: nameSchema, atMs: timeSchema }),
+  (table, { name, atMs }, context) => {
+    const key = scheduleKey("", name);
+    const stored = findRecord(table, key);
+    return stored?.lastMs === atMs ? put(table, key, { ...stored, attempts: 0 }, context) : null;
+  },
+  "always",
+);
+
+/**
+ * Runs the action of a schedule for a scheduled time and records the run, if the record still has
+ * the given version.
+ */
+export const fireSchedule: WriteOperation<
+  { readonly key: Key; readonly version: number; readonly atMs: number },
+  void
+> = defineWrite(
+  "schedule.fire",
+  () => [needToKeep],
+  v.object({ key: keySchema, version: counterSchema, atMs: timeSchema }),
+  (table, { key, version, atMs }, context) => {
+    checkDataNode(context);
+    const stored = findRecord(table, key);
+    if (stored?.version !== version) return;
+    put(table, key, { ...stored, doneMs: atMs, lastMs: atMs }, context);
+    const entry = table.get(actionKey(key));
+    invariant(entry !== undefined, "a schedule of a queue has an action");
+    const { peer, ...action } = decodeData<Action & { readonly peer: string }>(entry.value);
+    // The action runs in the name of the peer that stored it, so it can do nothing that this peer
+    // could not do itself.
+    context.actingAs(peer).call(context.resolve({ ...action, input: { ...action.input, atMs } }));
+  },
+  "reserve",
+);
+
+/** Removes a schedule, and returns whether there was one. */
+export const deleteSchedule: WriteOperation<
+  { readonly queue: string; readonly name: string },
+  boolean
+> = defineWrite(
+  "schedule.delete",
+  ({ queue, name }) => [needToChange(queue, name)],
+  v.object({ queue: nameSchema, name: nameSchema }),
+  (table, { queue, name }) => remove(table, scheduleKey(queue, name)),
+);
+
+/** Removes the schedules whose actions write to a collection that is being dropped. */
+export function deleteSchedulesOf({ name }: CollectionRef, context: WriteContext): void {
+  const table = context.table(schedulesCollection);
+  const records = take(table, prefixRange(scheduleKey(name)), Number.POSITIVE_INFINITY);
+  for (const [key] of records) remove(table, key);
+}
+
+/** The kind of {@link schedulesCollection}. */
+export const scheduleKind: Kind = {
+  name: "schedule",
+  ownCollections: [schedulesCollection],
+  needToRead: (range) => {
+    const { start = "" } = range;
+    const [queue = ""] = start.slice(recordPrefix.length).split("\xff", 1);
+    if (queue === "") return isWithin(range, keyRange(start)) ? needToRun(start) : undefined;
+    const name = textOf(queue);
+    const isOfQueue = isWithin(range, prefixRange(scheduleKey(name)));
+    return isOfQueue ? need({ kind: "queue", name }, "read") : undefined;
+  },
+  operations: [storeSchedule, advanceSchedule, finishRun, fireSchedule, deleteSchedule],
+};
+
+function findRecord(table: Table, key: Key): StoredSchedule | undefined {
+  const entry = key.startsWith(recordPrefix) ? table.get(key) : undefined;
+  return entry && readSchedule(entry);
+}
+
+function put(table: Table, key: Key, from: ScheduleRecord, context: WriteContext): StoredSchedule {
+  const { name, queue, cron, timeZone, missed, doneMs, lastMs, attempts } = from;
+  const record = { name, queue, cron, timeZone, missed, doneMs, lastMs, attempts };
+  table.put(key, encodeData(record));
+  return { ...record, version: context.version };
+}
+
+function remove(table: Table, key: Key): boolean {
+  table.delete(actionKey(key));
+  return table.delete(key);
+}
+
+function checkDataNode({ peer }: WriteContext): void {
+  if (peer !== "")
+    throw new MosaikError("NOT_ALLOWED", "only data nodes run the schedules of a queue");
+}

@@ -1,0 +1,118 @@
+import { sleep } from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../client/client.ts";
+import type { Lease } from "../../client/leases.ts";
+import { readPage } from "../../engine/common-operations.ts";
+import { type CollectionRef, call } from "../../engine/operation.ts";
+import { type Entry, type Key, keyAfter, prefixRange } from "../../engine/table.ts";
+import { workerBackoff } from "../config.ts";
+import {
+  assignmentPrefix,
+  decodeAssignment,
+  idInIndex,
+  type JobAssignment,
+  tokenInAssignment,
+} from "../queue/operations/layout.ts";
+
+/** What a {@link Registration} tells its worker. */
+export interface RegistrationListener {
+  /** A run was assigned. It is called once for each token. `assignment` is missing if it was revoked meanwhile. */
+  assigned(token: number, id: Key, assignment: JobAssignment | undefined): void;
+  /** The job of an earlier assignment was cancelled, replaced or removed. */
+  revoked(token: number): void;
+  /** An earlier assignment was stored again, because the journal of its job has a new outcome. */
+  touched(token: number): void;
+  /** An assignment is gone, because its run was reported or the lease has ended. */
+  deleted(token: number): void;
+  /** Changes were missed, and they may include the end of the registration. */
+  missed(): void;
+}
+
+/** A worker's place in its queue under one lease. It follows the worker's assignments until the lease ends. */
+export class Registration {
+  /** The number of the worker in the queue. */
+  readonly number: number;
+  readonly lease: Lease;
+  readonly #client: KeyspaceClient;
+  readonly #queue: CollectionRef;
+  readonly #listener: RegistrationListener;
+  #subscription: Disposable | undefined;
+  /** Tokens rise, so an assignment up to this token has been seen before. */
+  #lastToken = 0;
+
+  constructor(
+    client: KeyspaceClient,
+    queue: CollectionRef,
+    lease: Lease,
+    number: number,
+    listener: RegistrationListener,
+  ) {
+    this.#client = client;
+    this.#queue = queue;
+    this.lease = lease;
+    this.number = number;
+    this.#listener = listener;
+    lease.signal.addEventListener("abort", () => this.#subscription?.[Symbol.dispose]());
+    // The number is the version of the write that registered the worker, which may have assigned jobs already.
+    this.#follow(number - 1);
+  }
+
+  #follow(after: number): void {
+    if (this.lease.signal.aborted) return;
+    const lose = (error: unknown): void => this.lease.lose(String(error), error);
+    try {
+      this.#subscription = this.#client.subscribe(
+        this.#queue,
+        { prefix: assignmentPrefix(this.number), after },
+        {
+          changes: (changes) => {
+            for (const change of changes) {
+              if (change.kind === "cleared") this.lease.lose("the queue was dropped");
+              else if (change.kind === "put") this.#see(change.key, change.entry);
+              else this.#listener.deleted(tokenInAssignment(change.key));
+            }
+          },
+          resync: () => void this.#resync(),
+          failed: lose,
+        },
+      );
+    } catch (error) {
+      lose(error);
+    }
+  }
+
+  /** Reads the assignments as they are, and then follows the changes since the first page. */
+  async #resync(): Promise<void> {
+    this.#subscription?.[Symbol.dispose]();
+    const { signal } = this.lease;
+    let range = prefixRange(assignmentPrefix(this.number));
+    let after: number | undefined;
+    while (!signal.aborted) {
+      try {
+        const reading = call(this.#queue, readPage, range);
+        const { output, point } = await this.#client.read(reading, { signal });
+        after ??= point.version;
+        for (const [key, entry] of output.entries) {
+          this.#see(key, entry);
+          range = { ...range, start: keyAfter(key) };
+        }
+        if (!output.isLast) continue;
+        this.#listener.missed();
+        return this.#follow(after);
+      } catch {
+        // If the data nodes stay unavailable, the lease ends, which also ends this loop.
+        await sleep(this.#client.context.clock, workerBackoff.firstMs);
+      }
+    }
+  }
+
+  #see(key: Key, { value }: Entry): void {
+    if (this.lease.signal.aborted) return;
+    const token = tokenInAssignment(key);
+    const assignment = decodeAssignment(value);
+    if (token > this.#lastToken) {
+      this.#lastToken = token;
+      this.#listener.assigned(token, idInIndex(key), assignment);
+    } else if (assignment === undefined) this.#listener.revoked(token);
+    else this.#listener.touched(token);
+  }
+}

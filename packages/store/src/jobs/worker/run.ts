@@ -1,0 +1,391 @@
+import {
+  checkType,
+  detached,
+  inspectable,
+  MosaikError,
+  type Span,
+  type Timer,
+  waitAtMost,
+} from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../client/client.ts";
+import { queueMetrics } from "../../diagnostics/metrics.ts";
+import { type CollectionRef, call } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
+import { runTransaction } from "../../transaction/transaction.ts";
+import { retryDefaults, stepsGraceMs } from "../config.ts";
+import { describeFailure, isPermanent, requestedDelayMs } from "../failure.ts";
+import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
+import type { JobAssignment, JobSettings } from "../queue/operations/layout.ts";
+import { checkRun } from "../queue/operations/queue-operations.ts";
+import type { Report } from "../queue/operations/queue-write.ts";
+import { mergeSettings, retryDelayMs } from "../queue/settings.ts";
+import { jobIdAttribute } from "../spans.ts";
+import { Children } from "../workflow/children.ts";
+import { Compensations } from "../workflow/compensations.ts";
+import { Journal } from "../workflow/journal.ts";
+import type { StepReceipt, StepReport } from "../workflow/operations/journals.ts";
+import { Steps } from "../workflow/steps.ts";
+import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
+
+/**
+ * The abort reason for the steps and waits that a handler leaves behind. It is shared, because
+ * capturing a stack is slow.
+ */
+const handlerReturned = new MosaikError("CLOSED", "the handler of the job has returned");
+
+const cutShortMessage =
+  "not all steps of the job were undone; retrying it continues its compensations";
+
+/** The parts of a run that only a job with steps needs. */
+interface Workflow {
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly children: Children;
+}
+
+/** What all runs of a worker share. */
+export interface RunInit<Value> {
+  readonly client: KeyspaceClient;
+  readonly queue: CollectionRef;
+  readonly format: JobFormat<Value, unknown>;
+  readonly handler: JobHandler<Value, unknown>;
+  /** The settings of the definition. */
+  readonly settings: JobSettings;
+}
+
+/** What a {@link Run} tells its worker. */
+export interface JobRunListener {
+  /** The run has made progress, or has ended by itself. */
+  report(report: Report): void;
+  /** Sends a report about a step with the next write. */
+  step(report: StepReport): Promise<StepReceipt>;
+  emit(event: WorkerEvent): void;
+  /** The run has ended, although its handler has not returned. */
+  outlived(): void;
+}
+
+/** One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is suspended or aborted. */
+export class Run<Value> {
+  readonly #init: RunInit<Value>;
+  readonly #listener: JobRunListener;
+  readonly #key: Key;
+  readonly #id: string;
+  readonly #token: number;
+  readonly #assignment: JobAssignment;
+  readonly #settings: JobSettings;
+  readonly #controller = new AbortController();
+  #timeout: Timer | undefined;
+  /** The span ends with the run, even if the handler continues. */
+  #span: Span | undefined;
+  #hasEnded = false;
+  /** Why the run has ended, unless it was completed or suspended. */
+  #failure: { readonly error: unknown } | undefined;
+  /** It is created when it is first needed, because most jobs have no steps. */
+  #workflow: Workflow | undefined;
+  /** Frees the slot of the handler. Only its first call counts. */
+  #release: (() => void) | undefined;
+
+  constructor(
+    init: RunInit<Value>,
+    listener: JobRunListener,
+    key: Key,
+    token: number,
+    assignment: JobAssignment,
+  ) {
+    this.#init = init;
+    this.#listener = listener;
+    this.#key = key;
+    this.#id = decodeJobId(key);
+    this.#token = token;
+    this.#assignment = assignment;
+    this.#settings = mergeSettings(init.settings, assignment.settings);
+  }
+
+  /**
+   * Calls the handler. It never rejects.
+   *
+   * @param returned - called with its duration when the handler has returned, thrown or been suspended, which may be
+   * long after the run has ended.
+   */
+  async execute(returned: (tookMs: number) => void): Promise<void> {
+    const { client, queue, format, handler } = this.#init;
+    const { clock, meter, tracer } = client.context;
+    const { attempt, waitedMs, value, trace } = this.#assignment;
+    const { timeoutMs } = this.#settings;
+    if (timeoutMs !== undefined)
+      this.#timeout = clock.after(timeoutMs, () => this.#timedOut(timeoutMs));
+    meter.histogram(queueMetrics.waitTime, queue.name).observe(waitedMs / 1_000);
+    this.#listener.emit({ kind: "started", id: this.#id, attempt });
+    const span = tracer?.resume(format.spans.process, trace ?? undefined);
+    span?.set(jobIdAttribute, this.#id);
+    span?.set("mosaik.job.attempt", attempt);
+    this.#span = span;
+    const handleWith = (run: JobRun) => handler(format.decodeValue(value, this.#id), run);
+    const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
+    const startedMs = clock.monotonic();
+    this.#release = () => {
+      this.#release = undefined;
+      const tookMs = clock.monotonic() - startedMs;
+      returned(tookMs);
+      meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
+    };
+    try {
+      if (this.#assignment.hasRecords) {
+        const { journal } = this.#openWorkflow();
+        await journal.load();
+        journal.throwIfEnded();
+      }
+      this.#complete(await detached(span === undefined ? handle : () => span.run(handle)));
+    } catch (thrown) {
+      const { steps, journal } = this.#workflow ?? {};
+      // Let parallel steps that have started finish. They would otherwise run again, or have an
+      // effect that is never recorded.
+      if (steps?.hasAttempts) await journal?.busy(waitAtMost(clock, stepsGraceMs, steps.finish()));
+      this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
+    }
+    if (this.#workflow?.journal.isSuspended) {
+      client.context.log.warn(
+        "a handler has ended after its job went to sleep, so its outcome is ignored and the job sleeps until its wait ends; put whatever else the handler awaits into steps",
+        { queue: queue.name, id: this.#id },
+      );
+    }
+    // A step that has lost a race keeps the slot until its function returns, as a handler does.
+    if (this.#workflow !== undefined) {
+      const { steps } = this.#workflow;
+      if (steps.isInStep && !this.#controller.signal.aborted) this.#listener.outlived();
+      await steps.finish();
+    }
+    this.#release?.();
+  }
+
+  /** Reads what has happened to the job's journal, because a signal has arrived or a child has ended. */
+  refresh(): void {
+    this.#workflow?.journal.refresh();
+  }
+
+  /**
+   * Undoes the steps of a job that has failed permanently or was cancelled. Returns `undefined` for
+   * any other job.
+   */
+  #compensate(handle: (run: JobRun) => unknown): Promise<void> | undefined {
+    const ending = this.#workflow?.journal.ending;
+    if (ending === undefined) return undefined;
+    const { clock } = this.#init.client.context;
+    const { timeoutMs } = this.#settings;
+    const compensations = new Compensations({ ...this.#openWorkflow(), clock, ending, timeoutMs });
+    return compensations.run(handle, this.#forHandler());
+  }
+
+  get #isCompensating(): boolean {
+    return this.#workflow?.journal.ending !== undefined;
+  }
+
+  #openWorkflow(): Workflow {
+    if (this.#workflow !== undefined) return this.#workflow;
+    const { client, queue } = this.#init;
+    const id = this.#key;
+    const token = this.#token;
+    const journal = new Journal({
+      client,
+      queue,
+      id,
+      token,
+      send: (change) => this.#listener.step({ id, token, change }),
+      suspend: (sequence) => this.#suspend(sequence),
+      fail: (error) => this.#failAndAbort(error, true),
+    });
+    const steps = new Steps({
+      client,
+      queue,
+      journal,
+      id: this.#id,
+      key: id,
+      token,
+      journalNumber: this.#assignment.journal,
+      settings: this.#settings,
+      span: this.#span,
+    });
+    const children = new Children({ client, queue, id, token, journal, steps, span: this.#span });
+    this.#workflow = { journal, steps, children };
+    if (this.#hasEnded) this.#closeWorkflow();
+    return this.#workflow;
+  }
+
+  #closeWorkflow(): void {
+    if (this.#workflow === undefined || this.#workflow.journal.isSuspended) return;
+    const reason = this.#failure === undefined ? handlerReturned : this.#failure.error;
+    this.#workflow.journal.close(reason);
+    this.#workflow.steps.abort(reason);
+  }
+
+  /** The promises that the handler awaits never settle. Nothing refers to them any more, so the handler is collected. */
+  #suspend(sequence: number): void {
+    if (!this.#end()) return;
+    this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
+    this.#listener.report({ kind: "suspended", id: this.#key, token: this.#token, sequence });
+    this.#release?.();
+  }
+
+  /** Takes the job from the run, unless the run has ended. Nothing is reported. */
+  abort(reason: unknown): void {
+    if (!this.#end({ error: reason })) return;
+    this.#listener.emit({
+      kind: "aborted",
+      id: this.#id,
+      attempt: this.#assignment.attempt,
+      reason,
+    });
+    this.#abortHandler(reason);
+  }
+
+  #abortHandler(reason: unknown): void {
+    this.#listener.outlived();
+    detached(() => this.#controller.abort(reason));
+  }
+
+  #forHandler(): JobRun {
+    const { client, queue, format } = this.#init;
+    const id = this.#key;
+    const token = this.#token;
+    const { signal } = this.#controller;
+    return {
+      id: this.#id,
+      attempt: this.#assignment.attempt,
+      token,
+      signal,
+      progress: (value) => {
+        const output = format.encodeProgress(value, this.#id);
+        if (!this.#hasEnded) this.#listener.report({ kind: "progress", id, token, output });
+      },
+      step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
+      sleep: (name, ms) => this.#openWorkflow().steps.sleep(name, ms),
+      waitForSignal: (awaited, options) =>
+        this.#openWorkflow().steps.waitForSignal(awaited, options),
+      startChild: (name, queue, value, options) =>
+        this.#openWorkflow().children.start(name, queue, value, options),
+      waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
+      transaction: async (callback, options) => {
+        if (this.#workflow?.steps.isInStep) {
+          throw new TypeError(
+            "run.transaction() cannot be used while a step is running, because it would not commit together with " +
+              "the step; write run.step(name, (step) => step.transaction(…))",
+          );
+        }
+        checkType(
+          "the callback of transaction()",
+          "a function",
+          callback,
+          typeof callback === "function",
+        );
+        const committing = runTransaction(
+          client,
+          async (tx) => {
+            signal.throwIfAborted();
+            const value = await callback(tx);
+            // After a timeout the fence still passes, until the data nodes have heard of the failure.
+            signal.throwIfAborted();
+            return value;
+          },
+          options,
+          [call(queue, checkRun, { id, token })],
+        );
+        return this.#workflow?.journal.busy(committing) ?? committing;
+      },
+    };
+  }
+
+  #complete(result: unknown): void {
+    if (this.#hasEnded) return;
+    let output: Uint8Array | null;
+    try {
+      output = this.#isCompensating ? null : this.#init.format.encodeResult(result, this.#id);
+    } catch (cause) {
+      // The work has been done, so another attempt would repeat it and then fail in the same way.
+      const message = "the handler has succeeded, but its result cannot be stored";
+      return this.#fail(new Error(message, { cause }), true);
+    }
+    this.#end();
+    this.#listener.emit({ kind: "completed", id: this.#id, attempt: this.#assignment.attempt });
+    this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
+  }
+
+  #timedOut(timeoutMs: number): void {
+    const error = new MosaikError(
+      "TIMEOUT",
+      `the job ran for longer than its timeoutMs of ${timeoutMs} ms`,
+    );
+    this.#failAndAbort(error, false);
+  }
+
+  #failAndAbort(error: Error, isFinal: boolean): void {
+    if (this.#hasEnded) return;
+    this.#fail(error, isFinal);
+    this.#abortHandler(error);
+  }
+
+  #fail(thrown: unknown, isFinal: boolean): void {
+    if (!this.#end({ error: thrown })) return;
+    const { client, queue } = this.#init;
+    const { log, meter, random } = client.context;
+    const { attempt, failures } = this.#assignment;
+    // Even a job with a single attempt gets several tries to compensate, so that one timeout does
+    // not leave its steps in effect.
+    const attempts = Math.max(this.#settings.attempts ?? 0, retryDefaults.attempts);
+    const settings = this.#isCompensating ? { ...this.#settings, attempts } : this.#settings;
+    const backoffMs = isFinal ? undefined : retryDelayMs(settings, failures + 1, random);
+    const retryInMs =
+      backoffMs === undefined
+        ? undefined
+        : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
+    // Compensations that have run to their end report their failures themselves.
+    const isCutShort =
+      this.#isCompensating &&
+      retryInMs === undefined &&
+      !this.#workflow?.steps.isStepFailure(thrown);
+    const reported = isCutShort ? new Error(cutShortMessage, { cause: thrown }) : thrown;
+    const error = describeFailure(reported);
+    const blamed = retryInMs === undefined ? this.#workflow?.steps.blamedFor(thrown) : undefined;
+    this.#listener.report({
+      kind: "failed",
+      id: this.#key,
+      token: this.#token,
+      error,
+      retryInMs: retryInMs ?? null,
+      ...(blamed !== undefined && { blamed }),
+    });
+    this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
+    meter.counter(queueMetrics.failures, queue.name).add();
+    const traceId = this.#span?.traceId;
+    const facts = {
+      queue: queue.name,
+      id: this.#id,
+      attempt,
+      error: inspectable(thrown),
+      ...(traceId !== undefined && { traceId }),
+    };
+    if (retryInMs === undefined && this.#hasStepsToUndo())
+      log.warn("a job has failed for good, and will undo its steps", facts);
+    else if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
+    else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
+  }
+
+  #hasStepsToUndo(): boolean {
+    const records = [...(this.#workflow?.journal.records().values() ?? [])];
+    const isOwed = records.some(
+      (step) => step.hasCompensation && (step.state !== "failed" || step.isInDoubt),
+    );
+    return isOwed && !this.#isCompensating;
+  }
+
+  /** Ends the run. Returns false if it had already ended. */
+  #end(failure?: { readonly error: unknown }): boolean {
+    if (this.#hasEnded) return false;
+    this.#hasEnded = true;
+    this.#failure = failure;
+    this.#timeout?.cancel();
+    this.#closeWorkflow();
+    if (failure !== undefined) this.#span?.fail(failure.error);
+    this.#span?.end();
+    return true;
+  }
+}

@@ -1,0 +1,466 @@
+import {
+  backoffMs,
+  checkInteger,
+  checkOptions,
+  condition,
+  EventStream,
+  isMosaikError,
+  MosaikError,
+  microtasks,
+  OncePerTurn,
+  onAbort,
+  type Timer,
+  WatchSource,
+  waitAtMost,
+  waitOptions,
+} from "@mosaik/primitives";
+import type { WaitOptions } from "../../client/client.ts";
+import { call } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
+import {
+  closeReleaseMs,
+  closeReportsMs,
+  closeTimeoutMsDefault,
+  jobBatchBytes,
+  latestRunWeight,
+  longStuckMs,
+  turnMs,
+  workerBackoff,
+  workerEventsMax,
+} from "../config.ts";
+import { inBatches } from "../queue/batches.ts";
+import type { JobAssignment, QueueRules } from "../queue/operations/layout.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
+import { registerWorker, reportRuns } from "../queue/operations/queue-operations.ts";
+import type { Report, StartedRun, WorkerState } from "../queue/operations/queue-write.ts";
+import { orEndless } from "../queue/settings.ts";
+import type { StepReceipt, StepReport } from "../workflow/operations/journals.ts";
+import { Registration } from "./registration.ts";
+import { Run, type RunInit } from "./run.ts";
+import { StartDeadline } from "./start-deadline.ts";
+import type { CloseWorkerOptions, JobWorker, WorkerEvent } from "./worker-api.ts";
+
+/** The settings of a {@link Worker}. */
+export interface WorkerInit<Value> extends RunInit<Value> {
+  readonly rules: QueueRules;
+  readonly concurrency: number;
+  readonly leaseMs: number;
+}
+
+/** A job that the worker holds, and whose end it has not reported yet. */
+interface Held<Value> {
+  readonly registration: Registration;
+  readonly key: Key;
+  /** Undefined until the handler starts. */
+  run: Run<Value> | undefined;
+}
+
+/** A report that the data nodes have not confirmed, with the number of the worker that was given the run. */
+interface PendingReport {
+  readonly worker: number;
+  readonly report: Report;
+}
+
+/** A report about a step that the data nodes have not confirmed. */
+interface PendingStep {
+  readonly worker: number;
+  readonly step: StepReport;
+  confirmed(receipt: StepReceipt): void;
+}
+
+/**
+ * A worker. The data nodes push assignments to it, and it reports how each run has ended.
+ *
+ * 1. A handler starts only while the lease is held under which its job was assigned, and only soon after that.
+ * 2. A handler keeps its slot until it returns. If it has outlived its run, it is stuck, and the worker asks for one job
+ *    less.
+ * 3. One request is under way at a time. Reports that arise meanwhile share the next one, and are sent until they are
+ *    confirmed; the queue counts each of them once.
+ */
+export class Worker<Value> implements JobWorker {
+  readonly #init: WorkerInit<Value>;
+  readonly #held = new Map<number, Held<Value>>();
+  /** The tokens of the runs whose handlers have not returned. */
+  readonly #handlers = new Set<number>();
+  /** For each stuck handler, the timer after which its token counts among those that have been stuck for long. */
+  readonly #stuckTimers = new Map<number, Timer>();
+  readonly #longStuck = new Set<number>();
+  /** The latest report of each run, by its token. */
+  readonly #reports = new Map<number, PendingReport>();
+  /** The reports about steps, in the order in which they have arisen. */
+  readonly #steps = new Set<PendingStep>();
+  /** The starts that have not been reported to the rate limiter yet. */
+  readonly #started: StartedRun[] = [];
+  readonly #startDeadline: StartDeadline;
+  readonly #streams = new Set<EventStream<WorkerEvent>>();
+  /** Changes whenever `close()` may be able to continue. */
+  readonly #progress = new WatchSource(0);
+  readonly #sending: OncePerTurn;
+  /** Makes a closing node wait for this worker. */
+  readonly #work: Disposable;
+  #registration: Registration | undefined;
+  /** What the queue is known to have stored about this worker; `undefined` if that has to be confirmed. */
+  #confirmed: WorkerState | undefined;
+  /** The average duration of recent handlers. A new worker assumes that its handlers are slow. */
+  #averageRunMs = turnMs;
+  /** The token of the latest assignment that has asked for a receipt. */
+  #receivedToken = 0;
+  #hasJoined = false;
+  #isBusy = false;
+  #isTurnOfSteps = false;
+  #failures = 0;
+  #pause: Timer | undefined;
+  #state: "working" | "stopping" | "closed" = "working";
+  #closing: Promise<void> | undefined;
+
+  constructor(init: WorkerInit<Value>) {
+    const { clock, lifecycle } = init.client.context;
+    this.#init = init;
+    this.#startDeadline = new StartDeadline(clock, init.leaseMs);
+    this.#sending = new OncePerTurn(clock, () => void this.#send());
+    this.#sending.schedule();
+    this.#work = lifecycle.addWork(
+      (withinMs) => this.close({ timeoutMs: Math.min(withinMs, queueLimits.timeoutMs) }),
+      `queue ${init.queue.name}`,
+    );
+  }
+
+  get running(): number {
+    return this.#handlers.size;
+  }
+
+  get stuck(): number {
+    let stuck = 0;
+    for (const token of this.#handlers) if (!this.#held.has(token)) stuck++;
+    return stuck;
+  }
+
+  events(options?: WaitOptions): AsyncIterableIterator<WorkerEvent> {
+    checkOptions("events()", options, waitOptions);
+    const events = new EventStream<WorkerEvent>({
+      backlogMax: workerEventsMax,
+      lagged: (missed) => ({ kind: "lagged", missed }),
+      onEnd: (stream) => this.#streams.delete(stream),
+      signal: options?.signal,
+    });
+    if (this.#state === "closed") events.end();
+    if (!events.ended) this.#streams.add(events);
+    return events;
+  }
+
+  async close(options?: CloseWorkerOptions): Promise<void> {
+    checkOptions("close()", options, { timeoutMs: true });
+    const timeoutMs = orEndless(options?.timeoutMs ?? closeTimeoutMsDefault, queueLimits.timeoutMs);
+    checkInteger("timeoutMs", timeoutMs, 0, queueLimits.timeoutMs);
+    this.#closing ??= this.#close(timeoutMs);
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const { clock, log } = this.#init.client.context;
+    const queue = this.#init.queue.name;
+    const endMs = clock.monotonic() + timeoutMs;
+    const until = (ms: number, holds: () => boolean): Promise<boolean> =>
+      waitAtMost(clock, ms, Promise.resolve(condition(this.#progress, holds)));
+    if (this.#state === "working") this.#state = "stopping";
+    this.#changed();
+    if (!(await until(timeoutMs, () => this.#held.size === 0))) {
+      // The release of the lease gives these jobs back.
+      const jobs = this.#abortAll(
+        new MosaikError("CLOSED", "the worker was closed before the job had finished"),
+      );
+      log.warn("a worker has closed before its jobs had finished, so they will run again", {
+        queue,
+        jobs,
+        timeoutMs,
+      });
+    }
+    const { least, most } = closeReportsMs;
+    const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
+    // An assignment that is still on its way counts against the rate limit, unless the worker stays to decline it.
+    const hasHeardAll = (): boolean =>
+      this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
+      (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
+    await until(
+      reportsMs,
+      () => this.#reports.size + this.#steps.size + this.#held.size === 0 && hasHeardAll(),
+    );
+    if (this.#reports.size > 0) {
+      const jobs = this.#reports.size;
+      log.warn(
+        "a worker has closed before its last outcomes were stored, so those jobs may run again",
+        { queue, jobs },
+      );
+    }
+    const releasing = this.#registration?.lease.release();
+    this.#end();
+    if (releasing !== undefined) await waitAtMost(clock, closeReleaseMs, releasing);
+  }
+
+  #end(): void {
+    this.#state = "closed";
+    this.#work[Symbol.dispose]();
+    this.#pause?.cancel();
+    for (const timer of this.#stuckTimers.values()) timer.cancel();
+    this.#reports.clear();
+    this.#steps.clear();
+    for (const stream of [...this.#streams]) stream.end();
+    this.#changed();
+  }
+
+  #changed(): void {
+    this.#sending.schedule();
+    if (this.#state !== "working") this.#progress.set(this.#progress.value + 1);
+  }
+
+  #emit(event: WorkerEvent): void {
+    for (const stream of this.#streams) stream.push(event);
+  }
+
+  #ownState(): WorkerState {
+    const { stuck } = this;
+    const slots = this.#state === "working" ? this.#init.concurrency - stuck : 0;
+    const jobsInTurn = Math.min(Math.floor(turnMs / this.#averageRunMs), this.#init.concurrency);
+    const turnJobs = Math.max(1, jobsInTurn);
+    const longStuck = this.#longStuck.size;
+    return {
+      slots,
+      stuck,
+      longStuck,
+      startWithinMs: this.#startDeadline.withinMs,
+      turnJobs,
+      receivedToken: this.#receivedToken,
+    };
+  }
+
+  #hasNews(): boolean {
+    const { slots, stuck, longStuck } = this.#ownState();
+    return (
+      this.#started.length > 0 ||
+      this.#confirmed?.slots !== slots ||
+      this.#confirmed.stuck !== stuck ||
+      this.#confirmed.longStuck !== longStuck ||
+      this.#confirmed.receivedToken !== this.#receivedToken
+    );
+  }
+
+  /** Makes the next request, if one is needed. Reports go first, so that a finished job is not assigned again. */
+  async #send(): Promise<void> {
+    if (this.#isBusy || this.#pause !== undefined || this.#state === "closed") return;
+    const registration = this.#registration;
+    const [firstStep] = this.#steps;
+    const [first = firstStep] = this.#reports.values();
+    let request: Promise<void>;
+    if (first !== undefined) request = this.#report(first.worker);
+    else if (registration === undefined && this.#state === "working") request = this.#join();
+    else if (registration !== undefined && this.#hasNews())
+      request = this.#report(registration.number);
+    else return;
+    this.#isBusy = true;
+    try {
+      await request;
+      this.#failures = 0;
+    } catch (error) {
+      this.#failed(error);
+    }
+    this.#isBusy = false;
+    this.#changed();
+  }
+
+  #failed(error: unknown): void {
+    if (this.#state === "closed" || isMosaikError(error, "CLOSED")) return this.#end();
+    const { clock, log, random } = this.#init.client.context;
+    const facts = { queue: this.#init.queue.name, error };
+    if (this.#failures++ === 0) log.warn("a worker cannot use its queue, and keeps trying", facts);
+    this.#pause = clock.after(backoffMs(workerBackoff, this.#failures, random), () => {
+      this.#pause = undefined;
+      this.#changed();
+    });
+  }
+
+  async #join(): Promise<void> {
+    const { client, queue, leaseMs, rules } = this.#init;
+    const state = this.#ownState();
+    let answered = (_now: number): void => {};
+    const { lease, output } = await client.leases.grant(
+      { leaseMs, collection: queue, key: "", isExclusive: false },
+      (id) => {
+        // The request leaves only now, after the search for a data node.
+        answered = this.#startDeadline.beginRequest();
+        return call(queue, registerWorker, { lease: id, state, rules, isNew: !this.#hasJoined });
+      },
+    );
+    answered(output.now);
+    this.#hasJoined = true;
+    if (this.#state === "closed") return lease.release();
+    const registration: Registration = new Registration(client, queue, lease, output.worker, {
+      assigned: (token, key, assignment) => {
+        this.#held.set(token, { registration, key, run: undefined });
+        if (assignment?.needsReceipt) {
+          this.#receivedToken = token;
+          this.#changed();
+        }
+        // A change in the same batch may revoke this assignment, so the handler starts after the
+        // whole batch.
+        microtasks.soon(() => this.#start(token, assignment));
+      },
+      revoked: (token) => {
+        const run = this.#held.get(token)?.run;
+        this.#decline(token);
+        run?.abort(new MosaikError("JOB_CANCELLED", "the job was cancelled, replaced or removed"));
+      },
+      touched: (token) => this.#held.get(token)?.run?.refresh(),
+      deleted: (token) => {
+        if (this.#held.has(token)) lease.lose("the data nodes have ended it");
+      },
+      missed: () => {
+        this.#confirmed = undefined;
+        this.#changed();
+      },
+    });
+    this.#registration = registration;
+    this.#confirmed = state;
+    onAbort(lease.signal, (reason) => this.#leaseEnded(reason));
+    // A lease that is lost from the start counts as a failure, so that the next attempt comes after a pause.
+    lease.signal.throwIfAborted();
+  }
+
+  #leaseEnded(reason: unknown): void {
+    this.#registration = undefined;
+    const abortedRuns = this.#abortAll(reason);
+    // A lease is released only when the worker or its node closes.
+    if (isMosaikError(reason, "CLOSED")) return this.#end();
+    this.#emit({ kind: "lease-lost", reason });
+    this.#init.client.context.log.warn("a worker has lost its lease, and will register again", {
+      queue: this.#init.queue.name,
+      abortedRuns,
+      error: reason,
+    });
+    this.#changed();
+  }
+
+  /** Gives up all jobs without a report, and returns their number. */
+  #abortAll(reason: unknown): number {
+    const held = [...this.#held.values()];
+    this.#held.clear();
+    for (const { run } of held) run?.abort(reason);
+    return held.length;
+  }
+
+  async #report(worker: number): Promise<void> {
+    const { client, queue } = this.#init;
+    const own = [...this.#reports.values()].filter((pending) => pending.worker === worker);
+    const ownSteps = [...this.#steps].filter((pending) => pending.worker === worker);
+    let [batch = []] = inBatches(own, ({ report }) => bytesOf(report));
+    let [stepBatch = []] = inBatches(ownSteps, ({ step }) => bytesOfStep(step));
+    // The largest job result and the largest step result do not fit into one write together, so
+    // large results take turns.
+    if (batch[0] && stepBatch[0] && bytesOfStep(stepBatch[0].step) > jobBatchBytes) {
+      this.#isTurnOfSteps = !this.#isTurnOfSteps;
+      if (this.#isTurnOfSteps) batch = [];
+      else stepBatch = [];
+    }
+    const reports = batch.map(({ report }) => report);
+    const steps = stepBatch.length > 0 && { steps: stepBatch.map(({ step }) => step) };
+    // These are sent only once. If they get lost, the rate limit assumes the latest possible starts.
+    const started = this.#started.splice(0, queueLimits.batchJobs);
+    const answered = this.#startDeadline.beginRequest();
+    const state = this.#ownState();
+    this.#confirmed = undefined;
+    const {
+      isRegistered,
+      now,
+      receipts = [],
+    } = await client.run(call(queue, reportRuns, { worker, state, started, reports, ...steps }));
+    answered(now);
+    for (const [at, receipt] of receipts.entries()) {
+      const pending = stepBatch[at];
+      if (pending !== undefined && this.#steps.delete(pending)) pending.confirmed(receipt);
+    }
+    for (const pending of batch) {
+      const { token } = pending.report;
+      if (this.#reports.get(token) === pending) this.#reports.delete(token);
+    }
+    if (this.#registration?.number !== worker) return;
+    if (isRegistered) this.#confirmed = state;
+    else this.#registration.lease.lose("the queue no longer knows this worker");
+  }
+
+  #start(token: number, assignment: JobAssignment | undefined): void {
+    const held = this.#held.get(token);
+    if (held === undefined || !held.registration.lease.isHeld) return;
+    const hasSlot = this.#state === "working" && this.#handlers.size < this.#init.concurrency;
+    if (!hasSlot || assignment === undefined || !this.#startDeadline.allows(assignment)) {
+      return this.#decline(token);
+    }
+    if (assignment.isRateLimited) {
+      this.#started.push([token, assignment.startBy]);
+      this.#changed();
+    }
+    const listener = {
+      report: (report: Report) => this.#addReport(report),
+      step: (step: StepReport) =>
+        new Promise<StepReceipt>((confirmed) => {
+          this.#steps.add({ worker: held.registration.number, step, confirmed });
+          this.#changed();
+        }),
+      emit: (event: WorkerEvent) => this.#emit(event),
+      outlived: () => this.#watchStuck(token),
+    };
+    held.run = new Run(this.#init, listener, held.key, token, assignment);
+    this.#handlers.add(token);
+    void held.run.execute((tookMs) => {
+      this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
+      this.#handlers.delete(token);
+      this.#stuckTimers.get(token)?.cancel();
+      this.#stuckTimers.delete(token);
+      this.#longStuck.delete(token);
+      this.#changed();
+    });
+  }
+
+  /** Each handler has its own timer, because many handlers that are slow to stop may overlap without any being stuck for long. */
+  #watchStuck(token: number): void {
+    if (this.#state === "closed") return;
+    const timer = this.#init.client.context.clock.after(longStuckMs, () => {
+      this.#longStuck.add(token);
+      this.#changed();
+    });
+    this.#stuckTimers.set(token, timer);
+  }
+
+  #decline(token: number): void {
+    const held = this.#held.get(token);
+    if (held !== undefined) this.#addReport({ kind: "declined", id: held.key, token });
+  }
+
+  /** Queues a report about a job that the worker holds. Every report but progress gives the job up. */
+  #addReport(report: Report): void {
+    const held = this.#held.get(report.token);
+    if (held === undefined) return;
+    if (report.kind !== "progress") this.#held.delete(report.token);
+    // A new report goes to the end of the line. Frequent progress would otherwise keep every result from being sent.
+    this.#reports.delete(report.token);
+    this.#reports.set(report.token, { worker: held.registration.number, report });
+    this.#changed();
+  }
+}
+
+function bytesOfStep({ id, change }: StepReport): number {
+  const { name = "", error = "", output, target } = change ?? {};
+  return (
+    2 * (id.length + name.length) + 3 * error.length + (output?.length ?? 0) + (target?.length ?? 0)
+  );
+}
+
+function bytesOf(report: Report): number {
+  // A character takes up to three bytes in UTF-8.
+  if (report.kind === "failed") {
+    return 2 * (report.id.length + (report.blamed?.join("").length ?? 0)) + 3 * report.error.length;
+  }
+  return 2 * report.id.length + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
+}

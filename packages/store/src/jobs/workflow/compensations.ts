@@ -1,0 +1,141 @@
+import { type Clock, waitAtMost } from "@mosaik/primitives";
+import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
+import type { Key } from "../../engine/table.ts";
+import { interruptedStepLosses, interruptedStepMs, replayWaitMs } from "../config.ts";
+import { PermanentError } from "../failure.ts";
+import type { JobRun } from "../worker/worker-api.ts";
+import type { Children } from "./children.ts";
+import { undoPrefix } from "./define-signal.ts";
+import type { Journal, SeenRecord } from "./journal.ts";
+import type { Ending } from "./operations/compensation.ts";
+import { type FoundStep, Replay } from "./replay.ts";
+import type { Step } from "./step-api.ts";
+import { isInDoubt, type Steps } from "./steps.ts";
+
+/** What {@link Compensations} need to know of their run. */
+export interface CompensationsInit {
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly children: Children;
+  readonly ending: Ending;
+  /** The time limit of the run, in milliseconds. */
+  readonly timeoutMs: number | undefined;
+}
+
+/**
+ * A run that undoes the steps of a job that has failed permanently or was cancelled. It finds the
+ * compensations by replaying the handler, finishes the interrupted steps, and then runs each
+ * compensation as a step. If this run is lost, a later run therefore continues at the same point.
+ */
+export class Compensations {
+  readonly #init: CompensationsInit;
+  /** The steps that have no result, although their functions may have had an effect. */
+  readonly #unfinished = new Set<string>();
+
+  constructor(init: CompensationsInit) {
+    this.#init = init;
+  }
+
+  /** @throws `PermanentError` if a compensation has failed for good; the reason if the run ends first. */
+  async run(handle: (run: JobRun) => unknown, run: JobRun): Promise<void> {
+    const { clock, journal, ending, timeoutMs = Number.POSITIVE_INFINITY } = this.#init;
+    const wanted = new Set<string>();
+    for (const [key, record] of journal.records()) {
+      const name = String(decodeKey(key));
+      if (!record.hasCompensation || this.#hasCompensationEnded(name)) continue;
+      if (isInDoubt(record)) this.#unfinished.add(name);
+      if (record.state === "completed" || this.#unfinished.has(name)) wanted.add(name);
+    }
+    // The replay gets only half of the timeout, so that there is time left to undo the steps that
+    // it finds.
+    const waitMs = Math.min(replayWaitMs, timeoutMs / 2);
+    const replay = new Replay({ ...this.#init, sequence: ending.sequence, wanted, waitMs });
+    const found = await replay.find(handle, run);
+    // The interrupted step may be what caused the job's timeouts or crashes. It must not also block
+    // the compensations.
+    if (ending.failures === 0 && ending.losses < interruptedStepLosses) {
+      const finishing = [...this.#unfinished].map((name) => this.#finish(name, found.get(name)));
+      // The run stays awake between their attempts, so that the time limit covers all of them.
+      await journal.busy(waitAtMost(clock, interruptedStepMs, Promise.all(finishing)));
+    }
+    const placeOf = (name: string): number =>
+      this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);
+    for (const name of [...wanted].sort((a, b) => placeOf(b) - placeOf(a))) {
+      await this.#undo(name, found.get(name), replay);
+    }
+    this.#throwIfAnyFailed();
+  }
+
+  #record(name: string): SeenRecord | undefined {
+    return this.#init.journal.get(encodeKey(name));
+  }
+
+  #hasCompensationEnded(name: string): boolean {
+    return (this.#record(undoPrefix + name)?.state ?? "waiting") !== "waiting";
+  }
+
+  /** Gives an interrupted step its remaining attempts, because a compensation needs its result. */
+  async #finish(name: string, step: FoundStep | undefined): Promise<void> {
+    if (step === undefined || this.#record(name)?.state !== "waiting") return;
+    await this.#settle(() => this.#init.steps.step(name, step.run, step.options));
+    if (!this.#record(name)?.isInDoubt) this.#unfinished.delete(name);
+  }
+
+  async #undo(name: string, found: FoundStep | undefined, replay: Replay): Promise<void> {
+    const { steps } = this.#init;
+    const { compensate, retry } = found?.options ?? {};
+    const isUnfinished = this.#unfinished.has(name);
+    const record = this.#record(name);
+    if (!isUnfinished && record?.state !== "completed") return;
+    // A release that keeps a step without its compensation has decided that there is nothing to undo.
+    if (found !== undefined && compensate === undefined) return;
+    const undo = async (step: Step): Promise<void> => {
+      if (compensate === undefined) throw new PermanentError(replay.explainMissing());
+      if (isUnfinished) {
+        const why = record?.error
+          ? `its last error was ${firstLine(record.error)}`
+          : "it was interrupted and could not be finished";
+        throw new PermanentError(
+          `the step may have had an effect, but has no result to undo: ${why}`,
+        );
+      }
+      await compensate(steps.decodeResult(record?.output ?? null), step);
+    };
+    await this.#settle(() => steps.step(undoPrefix + name, undo, { retry }, "compensation"));
+  }
+
+  /** Waits for a step. If it fails, its record says so. */
+  async #settle(step: () => Promise<unknown>): Promise<void> {
+    try {
+      await step();
+    } catch (error) {
+      if (!this.#init.steps.isStepFailure(error)) throw error;
+    }
+  }
+
+  #throwIfAnyFailed(): void {
+    const { journal, steps, ending } = this.#init;
+    const failed = [...journal.records()].filter(
+      ([, { kind, state }]) => kind === "compensation" && state === "failed",
+    );
+    if (failed.length === 0) return;
+    const stepOf = (key: Key): string => String(decodeKey(key)).slice(undoPrefix.length);
+    const reasons = failed.map(([key, { error }]) => `"${stepOf(key)}" (${firstLine(error)})`);
+    const error = new PermanentError(
+      `the job ${ending.state === "failed" ? "has failed" : "was cancelled"}, and these steps could not be undone: ` +
+        `${reasons.join(", ")}; retrying the job runs their compensations again`,
+      ending.state === "failed" ? { cause: ending.error } : undefined,
+    );
+    for (const [key] of failed) {
+      // A retry has to finish such a step before it can undo it.
+      if (this.#record(stepOf(key))?.isInDoubt) steps.noteFailure(error, encodeKey(stepOf(key)));
+      steps.noteFailure(error, key);
+    }
+    throw error;
+  }
+}
+
+function firstLine(text: string): string {
+  return text.split("\n", 1)[0] ?? "";
+}

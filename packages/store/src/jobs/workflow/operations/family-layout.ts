@@ -1,0 +1,91 @@
+/**
+ * How parents and their children find each other, also across queues.
+ *
+ * | queue | key | value |
+ * |---|---|---|
+ * | the parent's | `C` journal, order of the child | the {@link FamilyLink}, for as long as the parent waits to hear of the child's end |
+ * | the child's | `P` order of the child | the {@link FamilyLink}, for as long as the child exists |
+ * | either | `U` number | a {@link Cascade} that one write could not finish |
+ *
+ * @module
+ */
+import type { CollectionRef } from "../../../engine/operation.ts";
+import { counterKey, type Key, type ReadonlyTable } from "../../../engine/table.ts";
+import { decodeData, encodeData } from "../../../wire.ts";
+import { type JobRecord, queueKeys } from "../../queue/operations/layout.ts";
+
+/** A job of any queue. Its order tells it apart from other jobs that have had its id. */
+export interface JobRef {
+  readonly queue: CollectionRef;
+  readonly id: Key;
+  readonly order: number;
+}
+
+/** A parent and one of its children. */
+export interface FamilyLink {
+  readonly parent: JobRef;
+  readonly child: JobRef;
+  /** The journal of the parent, and the name of the child's record in it. */
+  readonly journal: number;
+  readonly name: Key;
+}
+
+/** Why a child has no result for its parent. `too-large`: it has completed, but the parent's journal is full. */
+export type ChildFailure = "failed" | "cancelled" | "replaced" | "removed" | "too-large";
+
+/** The `target` of a record of the kind `child`. */
+export interface ChildTarget extends JobRef {
+  readonly failure?: ChildFailure | undefined;
+}
+
+/** Work on more links than one write may touch. */
+export type Cascade =
+  /** Cancels the children that a journal still waits for. */
+  | { readonly kind: "cancel"; readonly journal: number }
+  /**
+   * Goes through the links with a prefix, from the key `start` on, and ends those to a queue that was dropped. A child
+   * whose order is not below `before` belongs to a new queue with that name.
+   */
+  | {
+      readonly kind: "dropped";
+      readonly queue: string;
+      readonly before: number;
+      readonly prefix: Key;
+      readonly start: Key;
+    };
+
+/** The prefix of the links to the children of a journal. */
+export function childrenPrefix(journal: number): Key {
+  return queueKeys.children + counterKey(journal);
+}
+
+/** The key of a link in the queue of the parent. */
+export function childKey({ journal, child }: FamilyLink): Key {
+  return childrenPrefix(journal) + counterKey(child.order);
+}
+
+/** The key of a link in the queue of the child. */
+export function parentKey(childOrder: number): Key {
+  return queueKeys.parent + counterKey(childOrder);
+}
+
+/** Encodes the `target` of a record of the kind `child`. */
+export function encodeChild(child: ChildTarget): Uint8Array {
+  return encodeData(child);
+}
+
+/** Decodes the `target` of a record of the kind `child`. */
+export function decodeChild(bytes: Uint8Array): ChildTarget {
+  return decodeData<ChildTarget>(bytes);
+}
+
+/** The link from a job to its parent, if it is a child. */
+export function readLink(table: ReadonlyTable, job: JobRecord): FamilyLink | undefined {
+  const entry = job.flow?.hasParent ? table.get(parentKey(job.order)) : undefined;
+  return entry && decodeData<FamilyLink>(entry.value);
+}
+
+/** The job that has started this one, if it is a child. That job may be gone by now. */
+export function readParent(table: ReadonlyTable, job: JobRecord): JobRef | undefined {
+  return readLink(table, job)?.parent;
+}

@@ -1,0 +1,176 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import {
+  type CollectionRef,
+  defineWrite,
+  type WriteContext,
+  type WriteOperation,
+} from "../../../engine/operation.ts";
+import { need } from "../../../engine/rights.ts";
+import {
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  type Table,
+  take,
+} from "../../../engine/table.ts";
+import {
+  hasEnded,
+  heldJob,
+  type JobRecord,
+  queueKeys,
+  readQueueHead,
+} from "../../queue/operations/layout.ts";
+import { change, type NewJob, type QueueWrite } from "../../queue/operations/queue-write.ts";
+import { newJobSchema, runEntries, stepNameSchema } from "../../queue/operations/schemas.ts";
+import { isCompensating } from "./compensation.ts";
+import { decodeChild, type FamilyLink, type JobRef, readLink } from "./family-layout.ts";
+import { flowOf } from "./journals.ts";
+import { readStepRecord } from "./step-layout.ts";
+
+/** A child that a run starts. */
+export interface ChildStart {
+  /** The parent, and the token of its run. */
+  readonly id: Key;
+  readonly token: number;
+  /** The name of the child's record. */
+  readonly name: Key;
+  readonly queue: { readonly name: string; readonly codec: string };
+  /** Its `replace` is ignored. */
+  readonly job: NewJob;
+}
+
+function queueOf({ name, codec }: ChildStart["queue"]): CollectionRef {
+  return { name, kind: "queue", codec };
+}
+
+/**
+ * Adds a job to any queue, and records it in the journal of the job that a run holds. Returns the id of the child.
+ * Repeating it has no further effect.
+ */
+export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
+  "queue.start-child",
+  ({ queue }, { collection }) => [need(collection, "work"), need(queueOf(queue), "add")],
+  v.object({
+    ...runEntries,
+    name: stepNameSchema,
+    queue: v.object({ name: v.string(), codec: v.string() }),
+    job: newJobSchema,
+  }),
+  (table, start: ChildStart, context, collection) => {
+    const { id, name, job } = start;
+    const held = heldJob(table, start, context.peer);
+    const record = readStepRecord(table, held, name);
+    // A record without a target is a refusal, which stands until a retry of the job forgets it.
+    const isRefused = record?.target === null && record.attempts > 0;
+    if (record !== undefined && (record.kind !== "child" || isRefused)) {
+      throw new MosaikError(
+        "ALREADY_EXISTS",
+        "the job has a step or a wait with the name of the child",
+      );
+    }
+    const earlier = record?.target ? decodeChild(record.target) : undefined;
+    if (earlier !== undefined && record?.attempts !== 0) return earlier.id;
+    const queue = queueOf(start.queue);
+    const sharesKey = queue.name === collection.name && held.key !== null && held.key === job.key;
+    // Under any limit, waiting parents could hold all shares of the key.
+    if (sharesKey && readQueueHead(table).rules?.keyConcurrency !== Number.MAX_SAFE_INTEGER) {
+      const message =
+        "a child cannot have the key of its parent in the same queue, because the parent holds that key until it " +
+        "ends; give the child another key or none, or set perKey.concurrency to Infinity";
+      throw new MosaikError("INVALID_VALUE", message, { data: { field: "key" } });
+    }
+    const parent = { queue: queueOf(collection), id, order: held.order };
+    const childTable = context.table(queue);
+    const linkTo = (childId: Key, { order }: JobRecord): FamilyLink => ({
+      parent,
+      child: { queue, id: childId, order },
+      journal: flowOf(held).journal,
+      name,
+    });
+    const link = change(childTable, context, (children) => {
+      if (earlier !== undefined && children.job(earlier.id)?.order === earlier.order) {
+        return linkTo(earlier.id, takeUp(children, earlier.id, job.capacity));
+      }
+      return linkTo(job.id, add(children, childTable, job, parent, flowOf(held).journal));
+    });
+    change(table, context, (parents) => parents.family.becomeParent(link));
+    // This comes last, because a child that has completed already tells its parent so at once.
+    change(childTable, context, (children) =>
+      children.family.becomeChild(link, storedJob(children, link.child.id)),
+    );
+    return link.child.id;
+  },
+);
+
+/** A parent that is retried goes on with the child that it had, so that the child keeps its own steps. */
+function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): JobRecord {
+  refuseIfCompensating(storedJob(children, id));
+  children.retry(id, capacity);
+  return storedJob(children, id);
+}
+
+function add(
+  children: QueueWrite,
+  table: Table,
+  job: NewJob,
+  parent: JobRef,
+  journal: number,
+): JobRecord {
+  const existing = children.job(job.id);
+  // A parent that was replaced, or that starts over after its compensations, meets the children that it had before.
+  const link = existing && readLink(table, existing);
+  const isLeftOver =
+    link?.parent.queue.name === parent.queue.name &&
+    link.parent.id === parent.id &&
+    link.journal !== journal;
+  if (existing !== undefined && isLeftOver) refuseIfUnfinished(existing);
+  if (children.add({ ...job, replace: isLeftOver })) return storedJob(children, job.id);
+  const message =
+    "the queue of the child has another job with its id, which this parent has not started or has started under " +
+    "another name; remove that job, leave the id out, or make it from run.id and the name of the child";
+  throw new MosaikError("ALREADY_EXISTS", message);
+}
+
+/** Replacing such a child would skip its compensations, or end work that a completed parent has left running. */
+function refuseIfUnfinished(child: JobRecord): void {
+  refuseIfCompensating(child);
+  if (hasEnded(child.state)) return;
+  const message =
+    "a child with this id, which an earlier job with the parent's id has started, has not ended yet; wait for it, " +
+    "or cancel it";
+  throw new MosaikError("REJECTED", message, { data: { reason: "unfinished" } });
+}
+
+function refuseIfCompensating(child: JobRecord): void {
+  if (!isCompensating(child)) return;
+  const message = "the child is still undoing its steps, and can start again only after that";
+  throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
+}
+
+function storedJob(queue: QueueWrite, id: Key): JobRecord {
+  const job = queue.job(id);
+  invariant(job !== undefined, "a child that was added or found is stored");
+  return job;
+}
+
+/** Lets the other queues know that a queue is being dropped, if it has parents or children. */
+export function tellRelatives(table: Table, context: WriteContext, dropped: CollectionRef): void {
+  const { parent, children } = queueKeys;
+  for (const [own, theirs] of [
+    [parent, children],
+    [children, parent],
+  ] as const) {
+    if (!hasEntries(table, own)) continue;
+    for (const other of context.collections()) {
+      if (other.kind !== "queue" || other.name === dropped.name) continue;
+      const otherTable = context.table(queueOf(other));
+      if (!hasEntries(otherTable, theirs)) continue;
+      change(otherTable, context, (queue) => queue.family.dropped(dropped.name, theirs));
+    }
+  }
+}
+
+function hasEntries(table: ReadonlyTable, prefix: Key): boolean {
+  return take(table, prefixRange(prefix), 1).length > 0;
+}

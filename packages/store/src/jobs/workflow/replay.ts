@@ -1,0 +1,192 @@
+import { type Clock, OncePerTurn, type Timer } from "@mosaik/primitives";
+import { encodeKey } from "../../encoding/key-format.ts";
+import { describeFailure } from "../failure.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
+import type { JobRun } from "../worker/worker-api.ts";
+import type { Children } from "./children.ts";
+import type { Journal, SeenRecord } from "./journal.ts";
+import type { StepKind } from "./operations/step-layout.ts";
+import type { JobSteps, Step, StepOptions } from "./step-api.ts";
+import type { Steps } from "./steps.ts";
+
+/** What a {@link Replay} needs of its run. */
+export interface ReplayInit {
+  readonly clock: Clock;
+  readonly journal: Journal;
+  readonly steps: Steps;
+  readonly children: Children;
+  /** The sequence of the latest outcome that the handler may see. */
+  readonly sequence: number;
+  /** The names of the steps to find. */
+  readonly wanted: ReadonlySet<string>;
+  /** How long the handler may take to reach its next step, in milliseconds. */
+  readonly waitMs: number;
+}
+
+/** A step as the handler has passed it to `run.step()`. */
+export interface FoundStep {
+  readonly run: (step: Step) => unknown;
+  readonly options: StepOptions | undefined;
+}
+
+/**
+ * Replays a handler against the records of its job, to find the functions of some of its steps.
+ * Nothing new starts. A step or wait that had not ended when the job failed or was cancelled never
+ * settles, and nothing settles once all wanted steps are found.
+ *
+ * The handler gets the promises of the journal themselves. A wrapper would count as awaiting them, so
+ * waits would settle earlier than in the other runs, and a race could have another winner.
+ */
+export class Replay {
+  readonly #init: ReplayInit;
+  readonly #found = new Map<string, FoundStep>();
+  readonly #seen = new Set<string>();
+  /** Lets the handler pass a step or a sleep that has no record. */
+  readonly #skips: (() => void)[] = [];
+  readonly #over = Promise.withResolvers<void>();
+  readonly #turn: OncePerTurn;
+  #timer: Timer | undefined;
+  #isOver = false;
+  /** What may have kept the handler from reaching a step: the last step that was skipped, a call that cannot settle, and its error. */
+  #skipped: string | undefined;
+  #blocked: string | undefined;
+  #thrown: string | undefined;
+
+  constructor(init: ReplayInit) {
+    this.#init = init;
+    this.#turn = new OncePerTurn(init.clock, () => this.#advance());
+  }
+
+  /** Returns the wanted steps that the handler has reached. @throws the reason if the run ends first. */
+  async find(
+    handle: (run: JobRun) => unknown,
+    run: JobRun,
+  ): Promise<ReadonlyMap<string, FoundStep>> {
+    if (this.#init.wanted.size === 0) return this.#found;
+    // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
+    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch(
+      (thrown) => {
+        this.#thrown = describeFailure(thrown).split("\n", 1)[0];
+      },
+    );
+    this.#turn.schedule();
+    try {
+      await Promise.race([this.#over.promise, this.#init.journal.untilEnded()]);
+    } finally {
+      this.#stop();
+    }
+    return this.#found;
+  }
+
+  /** Says why a wanted step was not found, as far as that is known. */
+  explainMissing(): string {
+    return [
+      "the handler did not reach this step when it was replayed",
+      this.#skipped && `it got undefined from "${this.#skipped}", which this job never ran`,
+      this.#blocked,
+      this.#thrown && `it threw ${this.#thrown}`,
+      "retry the job with a release that reaches the step",
+    ]
+      .filter((part) => part !== undefined)
+      .join("; ");
+  }
+
+  #forHandler(run: JobRun): JobSteps {
+    const { children, wanted, journal } = this.#init;
+    return {
+      step: (name, perform, options) => {
+        if (!this.#isOver && wanted.has(name) && !this.#found.has(name)) {
+          // The compensation is only ever called with the result of this step.
+          this.#found.set(name, { run: perform, options: options as StepOptions | undefined });
+          if (this.#found.size === wanted.size) {
+            this.#stop();
+            return never();
+          }
+        }
+        return this.#replay(name, "step", () => run.step(name, perform, options));
+      },
+      sleep: (name, ms) => this.#replay(name, "sleep", () => run.sleep(name, ms)),
+      waitForSignal: (signal, options) =>
+        this.#replay(options?.name ?? signal.name, "signal", () =>
+          run.waitForSignal(signal, options),
+        ),
+      startChild: (name, queue, value, options) => {
+        if (this.#isOver) return this.#refuse();
+        const key = encodeKey(name);
+        const outcome = (async () => {
+          if (journal.get(key)?.kind === "child") return children.recorded<never>(name, key, queue);
+          // An invalid child leaves no record, and the handler may have caught that error.
+          children.check(name, queue, value, options);
+          this.#blocked = `it stopped at the child "${name}", which this job never started`;
+          return this.#refuse();
+        })();
+        // It may be rejected before the handler gets to it, which must not crash the process.
+        outcome.catch(() => {});
+        return outcome;
+      },
+      waitForChild: (child) => {
+        const record = journal.get(encodeKey(children.nameOf(child)));
+        if (this.#isOver || record === undefined || !this.#hadEnded(record)) return this.#refuse();
+        this.#turn.schedule();
+        return run.waitForChild(child);
+      },
+    };
+  }
+
+  #replay<Value>(name: string, kind: StepKind, recorded: () => Promise<Value>): Promise<Value> {
+    // A name that is used twice may be why the job has failed.
+    if (this.#isOver || this.#seen.has(name)) return this.#refuse();
+    this.#seen.add(name);
+    this.#turn.schedule();
+    const record = this.#init.journal.get(encodeKey(name));
+    if (record === undefined && kind !== "signal") {
+      // The step never ran, so it has no result, whatever its type says.
+      this.#skipped = name;
+      return new Promise((resolve) => this.#skips.push(() => resolve(undefined as Value)));
+    }
+    if (record?.kind !== kind)
+      this.#blocked = `it stopped at "${name}", which this job has not recorded as a ${kind}`;
+    return record?.kind === kind && this.#hadEnded(record) ? recorded() : never();
+  }
+
+  /** Whether an earlier run can have acted on the outcome of a record. */
+  #hadEnded({ kind, state, sequence, attempts }: SeenRecord): boolean {
+    const isUnchecked = kind === "signal" && state === "completed" && attempts === 0;
+    if (state === "abandoned") return false;
+    return state !== "waiting" && sequence <= this.#init.sequence && !isUnchecked;
+  }
+
+  /** A compensation that waited forever would keep its job from ending. */
+  #refuse(): Promise<never> {
+    if (!this.#init.steps.isInStep) return never();
+    throw new TypeError("a compensation cannot begin steps, waits or children of its own");
+  }
+
+  /** Decides what to do when the handler has got every recorded outcome that it has asked for. */
+  #advance(): void {
+    this.#timer?.cancel();
+    if (this.#isOver) return;
+    if (this.#init.journal.isHandingOut) return this.#turn.schedule();
+    // A step without a record may have been added by a later release, before the steps that are still wanted.
+    const skip = this.#skips.shift();
+    if (skip === undefined)
+      this.#timer = this.#init.clock.after(this.#init.waitMs, () => this.#stop());
+    else if (this.#seen.size > 2 * queueLimits.steps)
+      this.#stop(); // a loop that only a real result would end
+    else {
+      skip();
+      this.#turn.schedule();
+    }
+  }
+
+  #stop(): void {
+    this.#isOver = true;
+    this.#init.journal.dropWaiters();
+    this.#timer?.cancel();
+    this.#over.resolve();
+  }
+}
+
+function never(): Promise<never> {
+  return new Promise(() => {});
+}

@@ -1,0 +1,263 @@
+import type { Transaction, TransactionOptions } from "../../transaction/transaction.ts";
+import type { QueueDefinition } from "../queue/define-queue.ts";
+import type { JobOptions, JobRetry } from "../queue/job.ts";
+import type { SignalDefinition } from "./define-signal.ts";
+import type { StepKind } from "./operations/step-layout.ts";
+
+/** One attempt of a step. It is passed to the step's function. */
+export interface Step {
+  /**
+   * The number of this attempt, starting at 1. An attempt that was lost with its worker is not
+   * counted.
+   */
+  readonly attempt: number;
+  /**
+   * A string that is the same for every attempt of this step, and different for every other step
+   * and job. Pass it to other systems, such as a payment provider, so that they can ignore a
+   * repeated request. It contains the name of the queue, the name of the step and the id of the
+   * job.
+   */
+  readonly idempotencyKey: string;
+  /** Aborts when the run has ended and the result of the step can no longer be stored. */
+  readonly signal: AbortSignal;
+  /**
+   * Runs a transaction that commits together with the record of this step, so its writes take
+   * effect **exactly once**. The commit completes the step, so make it the last thing that the step
+   * does.
+   *
+   * @returns What the callback returns. This also becomes the result of the step.
+   * @throws `LEASE_LOST` if the run has lost its job, and `ALREADY_EXISTS` if the step has already
+   * committed a transaction. In both cases nothing is written. It can also throw the errors of
+   * `node.transaction`.
+   * @example
+   * ```ts
+   * orders.work(async ({ item }, run) => {
+   *   const left = await run.step("reserve", (step) =>
+   *     step.transaction((tx) => tx.open(Stock).increment(item, -1)),
+   *   );
+   * });
+   * ```
+   */
+  transaction<Value>(
+    callback: (tx: Transaction) => Value | PromiseLike<Value>,
+    options?: TransactionOptions,
+  ): Promise<Value>;
+}
+
+/** Options of {@link JobSteps.step}. */
+export interface StepOptions<Value = unknown> {
+  /** The attempts and the backoff of this step. Omitted fields come from the job. */
+  readonly retry?: JobRetry | undefined;
+  /**
+   * Undoes the step if its job fails permanently or is cancelled. Compensations run one at a time,
+   * starting with the step that ended last. Each compensation is itself a step, with the name
+   * `undo:NAME` and the same `retry`. If a compensation fails permanently, the others still run,
+   * and the job becomes a dead letter.
+   *
+   * Take the step's result from the first argument, because the run that compensates may not
+   * execute the code after the step.
+   *
+   * @example
+   * ```ts
+   * orders.work(async ({ price }, run) => {
+   *   await run.step("charge", ({ idempotencyKey }) => payments.charge(price, { idempotencyKey }), {
+   *     compensate: (payment, { idempotencyKey }) => payments.refund(payment.id, { idempotencyKey }),
+   *   });
+   * });
+   * ```
+   */
+  readonly compensate?: ((result: Value, step: Step) => unknown) | undefined;
+}
+
+/** Options of {@link JobSteps.startChild}. They are the {@link JobOptions} without `replace`. */
+export type ChildOptions = Omit<JobOptions, "replace">;
+
+declare const childResult: unique symbol;
+
+/** A job that {@link JobSteps.startChild} has started. Pass it to {@link JobSteps.waitForChild}. */
+export interface ChildJob<Result = unknown> {
+  /** The id of the child. */
+  readonly id: string;
+  /** The name of the child's queue. */
+  readonly queue: string;
+  /** Carries the type of the child's result. It does not exist at run time. */
+  readonly [childResult]?: Result;
+}
+
+/** Options of {@link JobSteps.waitForSignal}. */
+export interface SignalWaitOptions {
+  /**
+   * How long to wait, in milliseconds, counted from when the job first reaches this wait. Default:
+   * no limit.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** The name of this wait. Set it to wait for the same signal again. Default: the name of the signal. */
+  readonly name?: string | undefined;
+}
+
+/** The outcome of a wait for a signal: either the signal's value, or `timedOut: true`. */
+export type SignalOutcome<Value> =
+  | { readonly timedOut: false; readonly value: Value }
+  | { readonly timedOut: true; readonly value?: undefined };
+
+/**
+ * The methods of {@link JobRun} that make a job a durable workflow. Whenever the job resumes, its
+ * handler runs again from the start, and the steps and waits that have ended return their recorded
+ * outcomes. So **every side effect belongs in a step**.
+ *
+ * Each step and wait needs a name of 1 to 200 characters that is unique within its job. A job may
+ * have 10,000 steps and waits, with 16 MiB of results in total. Using a name twice or exceeding a
+ * limit makes the job a dead letter, and so does a wait inside the function of a step.
+ */
+export interface JobSteps {
+  /**
+   * Runs a function and stores its result. Later runs of the job get that result without calling
+   * the function. The function runs **at least once**, because its worker may crash before the
+   * result is stored. If the function throws, only this step is retried, and the job sleeps during
+   * the backoff. Steps may run in parallel.
+   *
+   * @returns A copy of the result, as superjson decodes it. A result that cannot be encoded or
+   * exceeds 256 KiB makes the job a dead letter.
+   * @throws `STEP_FAILED` once the function has used up its attempts or thrown a
+   * {@link PermanentError}. Unless the handler catches this error, the job becomes a dead letter at
+   * once. If the run has lost its job, the call throws the reason of `run.signal`.
+   * @example
+   * ```ts
+   * orders.work(async ({ price }, run) => {
+   *   const payment = await run.step(
+   *     "charge",
+   *     ({ idempotencyKey }) => payments.charge(price, { idempotencyKey }),
+   *     { retry: { attempts: 3 } },
+   *   );
+   *   return payment.id;
+   * });
+   * ```
+   */
+  step<Value>(
+    name: string,
+    run: (step: Step) => Value | PromiseLike<Value>,
+    options?: StepOptions<NoInfer<Value>>,
+  ): Promise<Value>;
+  /**
+   * Pauses the workflow. The time counts from when the job first reaches this sleep. Meanwhile the
+   * job is `sleeping`, and occupies no worker.
+   *
+   * @param ms - The duration in milliseconds, up to 100 years. A negative number counts as 0.
+   * @throws The reason of `run.signal` if the run has lost its job.
+   * @example
+   * ```ts
+   * mails.work(async ({ to }, run) => {
+   *   await run.sleep("trial", 30 * 86_400_000);
+   *   await run.step("remind", () => sendMail(to));
+   * });
+   * ```
+   */
+  sleep(name: string, ms: number): Promise<void>;
+  /**
+   * Waits for a signal that {@link Queue.signal} sends to this job. Meanwhile the job is
+   * `sleeping`, and occupies no worker. A signal that arrives early is kept, and each signal ends
+   * one wait. A value that does not match the schema is dropped with a warning, and the wait
+   * continues.
+   *
+   * A wait that loses a `Promise.race` against other steps or waits uses up no signal. The signal
+   * goes to the next wait for it. Pass the wait to the race directly or through `then`, because a
+   * wait inside an `async` function does not notice that the function has lost.
+   *
+   * @throws The reason of `run.signal` if the run has lost its job.
+   * @example
+   * ```ts
+   * orders.work(async (order, run) => {
+   *   const approval = await run.waitForSignal(Approval, { timeoutMs: 86_400_000 });
+   *   return approval.timedOut || !approval.value ? "declined" : "approved";
+   * });
+   * ```
+   */
+  waitForSignal<Value, Input>(
+    signal: SignalDefinition<Value, Input>,
+    options?: SignalWaitOptions,
+  ): Promise<SignalOutcome<Value>>;
+  /**
+   * Adds a job to any queue as a child of this job. The child is added only once, no matter how
+   * often this job resumes. It is cancelled if this job fails permanently or is cancelled, removed
+   * or replaced. It keeps running if this job is completed.
+   *
+   * @throws `ALREADY_EXISTS` if the queue has a job with the given `id`, unless an earlier job with
+   * this job's id has started it. `REJECTED` until such a child has ended, and while the queue
+   * is draining or full. `INVALID_VALUE` or `TOO_LARGE` for a bad value. `INVALID_VALUE` if the
+   * child has the same queue and `key` as this job, unless `perKey.concurrency` is `Infinity`.
+   * `NOT_ALLOWED` if the node lacks the grant to add to the queue. In all of these cases, no child
+   * was started. If the handler goes on to another step or wait, every later run gets the same error.
+   * @example
+   * ```ts
+   * orders.work(async ({ item }, run) => {
+   *   await run.startChild("label", Labels, item, { priority: 1 });
+   * });
+   * ```
+   */
+  startChild<Value, Result, Input, Returned>(
+    name: string,
+    queue: QueueDefinition<Value, Result, Input, Returned>,
+    value: NoInfer<Input>,
+    options?: ChildOptions,
+  ): Promise<ChildJob<Result>>;
+  /**
+   * Waits until a child has ended, and returns its result. Meanwhile this job is `sleeping`, and
+   * occupies no worker. The outcome is stored with this job, so it does not depend on the retention
+   * of the child's queue.
+   *
+   * @throws `JOB_FAILED` if the child has become a dead letter, with its error in `data.error`.
+   * `JOB_CANCELLED` if the child was cancelled or replaced. `NOT_FOUND` if the child was removed,
+   * or its queue was dropped. `TOO_LARGE` if this job has no room for the result. Unless the
+   * handler catches these errors, this job becomes a dead letter at once, and retrying it also
+   * retries the child.
+   * @throws `UNREADABLE_VALUE` if the result does not match this node's schema.
+   * @example
+   * ```ts
+   * orders.work(async ({ item }, run) => {
+   *   const child = await run.startChild("label", Labels, item);
+   *   return run.waitForChild(child);
+   * });
+   * ```
+   */
+  waitForChild<Result>(child: ChildJob<Result>): Promise<Result>;
+}
+
+/** A step or a wait of a workflow, as {@link Queue.steps} lists it. */
+export interface JobStep {
+  /** The name that the handler gave to the step or wait. */
+  readonly name: string;
+  /** Whether this is a step, a sleep, a wait for a signal, a child or a compensation. */
+  readonly kind: StepKind;
+  /**
+   * `waiting` means that it waits for a time, a signal, a child or its next attempt. `timed-out`
+   * means that no signal arrived in time. `abandoned` means that it was still waiting when the job
+   * ended, or that it lost a race and a later wait for the same signal took its place.
+   */
+  readonly state: "waiting" | "completed" | "failed" | "timed-out" | "abandoned";
+  /** When it began, in milliseconds since 1970. */
+  readonly startedAt: number;
+  /** When it ended, in milliseconds since 1970, or `undefined` if it has not ended. */
+  readonly endedAt: number | undefined;
+  /**
+   * When the sleep ends, the wait times out or the next attempt is due, in milliseconds since 1970.
+   * It is set only in the state `waiting`.
+   */
+  readonly dueAt: number | undefined;
+  /** The number of attempts of a step that have ended. It is 0 for a wait. */
+  readonly attempts: number;
+  /** The result of a step, or the value of a signal. */
+  readonly result: unknown;
+  /** The last error, with its stack and its causes. */
+  readonly error: string | undefined;
+  /** The name of the signal, if this is a wait for a signal. */
+  readonly signal?: string;
+  /**
+   * The child job, if this is a child. If the child's queue has its own codec, `result` is missing.
+   */
+  readonly child?: ChildJob;
+  /**
+   * The reason why this node cannot decode the result, which is then `undefined`. Absent if the
+   * result is readable.
+   */
+  readonly unreadable?: string;
+}

@@ -1,0 +1,69 @@
+import { decodeUtf8 } from "@mosaik/primitives";
+import type { KeyspaceClient } from "../../client/client.ts";
+import { decodeKey } from "../../encoding/key-format.ts";
+import { type CollectionRef, call } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
+import { encodeJobId } from "../queue/job-format.ts";
+import { childJob } from "./children.ts";
+import { StepValues } from "./define-signal.ts";
+import { decodeChild } from "./operations/family-layout.ts";
+import { decodeStep, type StepRecord } from "./operations/step-layout.ts";
+import { listSteps, type StepPage } from "./operations/step-operations.ts";
+import type { JobStep } from "./step-api.ts";
+
+/** Reads the steps and waits of a job, in the order in which they were first stored. */
+export async function readTimeline(
+  client: KeyspaceClient,
+  queue: CollectionRef,
+  id: string,
+  signal: AbortSignal | undefined,
+): Promise<JobStep[]> {
+  const key = encodeJobId(id);
+  const records: [Key, StepRecord][] = [];
+  let last: StepPage | undefined;
+  for (let start: Key | undefined = ""; start !== undefined; start = last.next) {
+    const page: StepPage | null = await client.run(call(queue, listSteps, { id: key, start }), {
+      signal,
+    });
+    if (page === null) return [];
+    // The job was replaced between two pages.
+    if (last !== undefined && page.journal !== last.journal) {
+      return readTimeline(client, queue, id, signal);
+    }
+    for (const [name, bytes] of page.records) records.push([name, decodeStep(bytes)]);
+    last = page;
+  }
+  const results = new StepValues(queue.name, "result of a step");
+  return records
+    .sort(([, a], [, b]) => a.number - b.number)
+    .map(([name, record]) => {
+      const step = describeStep(String(decodeKey(name)), record, last?.hasEnded === true);
+      if (record.state === "failed") return step;
+      if (record.kind === "child" && record.target !== null) {
+        if (decodeChild(record.target).queue.codec !== results.codecId) return step;
+      }
+      try {
+        return { ...step, result: results.decode(record.output, id) };
+      } catch (error) {
+        return { ...step, unreadable: String(error) };
+      }
+    });
+}
+
+function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): JobStep {
+  const { kind, startedAt, target } = record;
+  const state = record.state === "waiting" && hasJobEnded ? "abandoned" : record.state;
+  return {
+    name,
+    kind,
+    state,
+    startedAt,
+    endedAt: record.endedAt || undefined,
+    dueAt: (state === "waiting" && record.dueAt) || undefined,
+    attempts: kind === "signal" || kind === "child" ? 0 : record.attempts,
+    result: undefined,
+    error: record.error || undefined,
+    ...(kind === "signal" && target !== null && { signal: decodeUtf8(target) }),
+    ...(kind === "child" && target !== null && { child: childJob(target) }),
+  };
+}

@@ -1,0 +1,284 @@
+import { checkOptions, type Schema, waitOptions } from "@mosaik/primitives";
+import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
+import type { CollectionDefinition } from "../client/definition.ts";
+import type { ChangeStream } from "../collection/local/feed.ts";
+import { FrozenValues } from "../collection/local/frozen-values.ts";
+import { followCollection } from "../collection/local/replica.ts";
+import {
+  type Tracking,
+  type WatchEvent,
+  type WatchOptions,
+  watchChanges,
+  watchOptions,
+} from "../collection/local/watch.ts";
+import {
+  checkDefinitionOptions,
+  type IncrementOptions,
+  lifetimeOf,
+  type SetOptions,
+  type TtlOptions,
+  ttlOptions,
+  type ValueOptions,
+  valueOptions,
+} from "../collection/options.ts";
+import { RemoteTable } from "../collection/remote-table.ts";
+import { onlySlot, RemoteValues } from "../collection/remote-values.ts";
+import { Values } from "../encoding/values.ts";
+import { deleteEntry } from "../engine/entry-operations.ts";
+import type { CollectionRef } from "../engine/operation.ts";
+import { type CellChange, type CellReplica, type CellView, trackCell } from "./cell-replica.ts";
+import { expireEntry } from "./operations.ts";
+
+/** What all handles of the definition of a cell or a write-once value share. */
+export interface CellParts<Value> {
+  readonly collection: CollectionRef;
+  readonly schema: Schema<Value>;
+  readonly values: Values<Value>;
+  readonly tracking: Tracking<CellReplica<Value>, CellChange<Value>>;
+}
+
+/** Creates the {@link CellParts} of a definition. */
+export function cellParts<Value>(
+  name: string,
+  kind: string,
+  { schema, codec }: ValueOptions<Value, unknown>,
+): CellParts<Value> {
+  const values = new Values<Value>(name, schema, codec);
+  const collection = { name, kind, codec: values.codecId };
+  return { collection, schema, values, tracking: trackCell(new FrozenValues(values)) };
+}
+
+/**
+ * Defines a cell: a single value that all nodes of a network share. A new cell is empty. Open it
+ * with `node.open`, or with `tx.open` in a transaction.
+ *
+ * @param name - identifies the cell in the network; 1 to 128 characters.
+ * @throws `TypeError` or `RangeError` if the name or an option is invalid.
+ * @example
+ * ```ts
+ * const lastInvoice = await node.open(defineCell("last-invoice", { schema: z.number() }));
+ * await lastInvoice.set(1_000);
+ * console.log(await lastInvoice.increment()); // 1001
+ * ```
+ */
+export function defineCell<Value, Input = Value>(
+  name: string,
+  options: ValueOptions<Value, Input>,
+): CollectionDefinition<SharedCell<Value, Input>, CellHandle<Value, Input>> {
+  checkDefinitionOptions("defineCell", name, options, valueOptions);
+  const parts = cellParts<Value>(name, "cell", options);
+  return {
+    ...parts.collection,
+    createHandle: (client) => new SharedCell(client, parts),
+    createTransactionHandle: (transaction) => new CellHandle(transaction, parts),
+  };
+}
+
+/**
+ * The read and write methods of a cell. `tx.open` returns a `CellHandle`. `node.open` returns a
+ * {@link SharedCell}, which adds `watch()` and `replica()`. A cell behaves like one entry of a map,
+ * and the guarantees and common errors of a {@link MapHandle} apply.
+ */
+export class CellHandle<Value, Input = Value> {
+  /** The name of the cell. */
+  readonly name: string;
+  readonly #table: RemoteTable;
+  readonly #remote: RemoteValues<Value>;
+
+  constructor(executor: Executor, { collection, schema, values }: CellParts<Value>) {
+    this.name = collection.name;
+    this.#table = new RemoteTable(executor, collection);
+    this.#remote = new RemoteValues(this.#table, values, schema);
+  }
+
+  /**
+   * Returns the value, or `undefined` if the cell is empty or its value has expired.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const text = (await banner.get()) ?? "Welcome";
+   * ```
+   */
+  async get(options?: WaitOptions): Promise<Value | undefined> {
+    return this.#remote.get(onlySlot, options);
+  }
+
+  /**
+   * Stores a value of up to 500 KiB. **This removes the TTL**, unless you pass `keepTtl` or a new
+   * `ttlMs`.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.set("Maintenance at noon", { ttlMs: 3_600_000 });
+   * ```
+   */
+  async set(value: Input, options?: SetOptions): Promise<void> {
+    return this.#remote.set(onlySlot, value, options);
+  }
+
+  /**
+   * Stores a value only if the cell is empty.
+   *
+   * @returns True if the value was stored.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await lastInvoice.setIfAbsent(1_000);
+   * ```
+   */
+  async setIfAbsent(value: Input, options?: TtlOptions): Promise<boolean> {
+    checkOptions("setIfAbsent()", options, ttlOptions);
+    return this.#remote.setIfAbsent(onlySlot, value, options);
+  }
+
+  /**
+   * Atomically replaces the value if it still equals `expected`. Values are compared by content.
+   * The cell keeps its TTL, unless you pass `ttlMs`.
+   *
+   * @param expected - a value as `get` returns it, or `undefined` if the cell must be empty.
+   * @param next - the new value, or `undefined` to empty the cell.
+   * @returns True if the value matched and was replaced.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.compareAndSet("Maintenance at noon", "Maintenance is over");
+   * ```
+   */
+  async compareAndSet(
+    expected: Value | undefined,
+    next: Input | undefined,
+    options?: TtlOptions,
+  ): Promise<boolean> {
+    return this.#remote.compareAndSet(onlySlot, expected, next, options);
+  }
+
+  /**
+   * Atomically adds to a number and returns the new value. An empty cell counts as 0. An existing
+   * value keeps its TTL. {@link MapHandle.increment} explains which rules of the schema are
+   * enforced.
+   *
+   * @param by - a finite number, which may be negative. Default: 1.
+   * @throws `REJECTED` if the result would be out of range or the value is not a number.
+   * `UNREADABLE_VALUE` if the result **was stored** but breaks another rule of the schema.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const invoiceNumber = await lastInvoice.increment();
+   * ```
+   */
+  async increment(by = 1, options?: IncrementOptions): Promise<number> {
+    return this.#remote.increment(onlySlot, by, options);
+  }
+
+  /**
+   * Empties the cell.
+   *
+   * @returns True if the cell had a value.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.delete();
+   * ```
+   */
+  async delete(options?: WaitOptions): Promise<boolean> {
+    checkOptions("delete()", options, waitOptions);
+    return this.#table.run(deleteEntry, onlySlot.encoded, options);
+  }
+
+  /**
+   * Sets or removes the TTL without changing the value.
+   *
+   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the value forever.
+   * @returns True if the cell has a value.
+   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await banner.expire(10 * 60_000);
+   * ```
+   */
+  async expire(ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
+    checkOptions("expire()", options, waitOptions);
+    const lifetime = lifetimeOf(this.name, { ttlMs });
+    return this.#table.run(expireEntry, { key: onlySlot.encoded, lifetime }, options);
+  }
+
+  /**
+   * Returns the milliseconds until the value expires, `Infinity` if it has no TTL, or `undefined`
+   * if the cell is empty.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const leftMs = await banner.ttl();
+   * ```
+   */
+  async ttl(options?: WaitOptions): Promise<number | undefined> {
+    checkOptions("ttl()", options, waitOptions);
+    return this.#table.ttl(onlySlot.encoded, options);
+  }
+}
+
+/** A cell that all nodes share, as `node.open` returns it. It holds no data and needs no closing. */
+export class SharedCell<Value = unknown, Input = Value> extends CellHandle<Value, Input> {
+  readonly #client: KeyspaceClient;
+  readonly #parts: CellParts<Value>;
+
+  constructor(client: KeyspaceClient, parts: CellParts<Value>) {
+    super(client, parts);
+    this.#client = client;
+    this.#parts = parts;
+  }
+
+  /**
+   * Yields every change once and in order, or a `resync` event if changes were missed. See
+   * {@link SharedMap.watch} for details.
+   *
+   * @throws `DATA_LOST` if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logBanner() {
+   *   for await (const event of banner.watch({ after: 0 })) {
+   *     console.log(event.kind === "resync" ? event.view.get() : event.changes);
+   *   }
+   * }
+   * ```
+   */
+  watch(options?: WatchOptions): ChangeStream<WatchEvent<CellView<Value>, CellChange<Value>>> {
+    checkOptions("watch()", options, watchOptions);
+    return watchChanges(this.#client, this.#parts.collection, this.#parts.tracking, options);
+  }
+
+  /**
+   * Loads a local copy with a synchronous `get`, and keeps the copy up to date until you close it.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
+   * @example
+   * ```ts
+   * using localBanner = await banner.replica();
+   * const text = localBanner.get();
+   * ```
+   */
+  async replica(options?: WaitOptions): Promise<CellReplica<Value>> {
+    const { collection, tracking } = this.#parts;
+    return tracking.view(await followCollection(this.#client, collection, options));
+  }
+}

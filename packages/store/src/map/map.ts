@@ -1,0 +1,575 @@
+import {
+  checkOptions,
+  checkType,
+  type OptionNames,
+  type Schema,
+  waitOptions,
+} from "@mosaik/primitives";
+import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
+import type { CollectionDefinition } from "../client/definition.ts";
+import { requestOverheadBytes } from "../collection/config.ts";
+import type { ChangeStream } from "../collection/local/feed.ts";
+import { FrozenValues } from "../collection/local/frozen-values.ts";
+import { followCollection } from "../collection/local/replica.ts";
+import {
+  type Tracking,
+  type WatchEvent,
+  type WatchOptions,
+  watchChanges,
+  watchOptions,
+} from "../collection/local/watch.ts";
+import {
+  arrayFrom,
+  type CacheLimitOptions,
+  checkDefinitionOptions,
+  type IncrementOptions,
+  lifetimeOf,
+  limitOf,
+  readLimit,
+  type ScanOptions,
+  type SetOptions,
+  scanOptions,
+  setOptions,
+  type TtlOptions,
+  ttlOptions,
+  type ValueOptions,
+  valueOptions,
+} from "../collection/options.ts";
+import { keyBytes, nextPart, RemoteTable } from "../collection/remote-table.ts";
+import { RemoteValues, type Slot } from "../collection/remote-values.ts";
+import { readBytesMax } from "../config.ts";
+import type { CollectionKey } from "../encoding/key-format.ts";
+import { type KeyPrefix, Keys } from "../encoding/keys.ts";
+import { Values } from "../encoding/values.ts";
+import { countEntries } from "../engine/common-operations.ts";
+import { clearEntries, deleteEntry } from "../engine/entry-operations.ts";
+import type { CollectionRef } from "../engine/operation.ts";
+import type { Entry, Key } from "../engine/table.ts";
+import { type MapChange, type MapReplica, type MapView, trackMap } from "./map-replica.ts";
+import { deleteEntries, expireEntry, getValues, hasEntry, setEntries } from "./operations.ts";
+
+/** Options of {@link defineMap}. */
+export interface MapOptions<K, Value, Input = Value> extends ValueOptions<Value, Input> {
+  /**
+   * The schema of the keys: strings, numbers, bigints, booleans or tuples of these. An encoded key
+   * may have up to 1,536 bytes. The schema may normalize keys, as `trim()` does, but not convert
+   * them to another type. Default: any string.
+   */
+  readonly key?: Schema<K> | undefined;
+  /**
+   * A size limit for this map, such as `{ bytes: 100e6 }`, or
+   * `{ entries: 10_000, whenFull: "evict" }` for a cache. Default: only the quota of the key space
+   * applies.
+   */
+  readonly limit?: CacheLimitOptions | undefined;
+}
+
+const mapOptions: OptionNames<MapOptions<never, never>> = {
+  ...valueOptions,
+  key: true,
+  limit: true,
+};
+
+/** What all handles of one definition share. */
+interface MapParts<K extends CollectionKey, Value> {
+  readonly collection: CollectionRef;
+  readonly schema: Schema<Value>;
+  readonly keys: Keys<K>;
+  readonly values: Values<Value>;
+  readonly tracking: Tracking<MapReplica<K, Value>, MapChange<K, Value>>;
+}
+
+/**
+ * Defines a map that all nodes of a network share, sorted by key. Open it with `node.open`, or with
+ * `tx.open` in a transaction.
+ *
+ * @param name - identifies the map in the network; 1 to 128 characters.
+ * @throws `TypeError` or `RangeError` if the name or an option is invalid.
+ * @example
+ * ```ts
+ * const Accounts = defineMap("accounts", { schema: z.number() });
+ *
+ * const accounts = await node.open(Accounts);
+ * await accounts.set("ann", 100);
+ * console.log(await accounts.get("ann")); // 100
+ * ```
+ */
+export function defineMap<K extends CollectionKey = string, Value = unknown, Input = Value>(
+  name: string,
+  options: MapOptions<K, Value, Input>,
+): CollectionDefinition<SharedMap<K, Value, Input>, MapHandle<K, Value, Input>> {
+  checkDefinitionOptions("defineMap", name, options, mapOptions);
+  const { schema } = options;
+  const keys = new Keys(name, options.key);
+  const values = new Values<Value>(name, schema, options.codec);
+  const limit = readLimit(name, options.limit, { mayEvict: true });
+  const collection = { name, kind: "map", codec: values.codecId, ...limit };
+  const tracking = trackMap(keys, new FrozenValues(values));
+  const parts = { collection, schema, keys, values, tracking };
+  return {
+    ...collection,
+    schemas: { value: schema, key: options.key },
+    createHandle: (client) => new SharedMap(client, parts),
+    createTransactionHandle: (transaction) => new MapHandle(transaction, parts),
+  };
+}
+
+/**
+ * The read and write methods of a map. `tx.open` returns a `MapHandle`. `node.open` returns a
+ * {@link SharedMap}, which adds `watch()` and `replica()`.
+ *
+ * Reads are linearizable: they see every write that was acknowledged earlier, on any node. A write
+ * resolves once a majority of the data nodes has stored it. In a transaction, writes take effect at
+ * the commit instead.
+ *
+ * A request fails if the data nodes have not answered for ten seconds. Besides the errors that each
+ * method lists, any call can reject with:
+ *
+ * - `INVALID_VALUE` or `TOO_LARGE` if a key is invalid or too long.
+ * - `NOT_ALLOWED` if the network uses tickets and this node has no grant for the call.
+ * - `OVERLOADED` if this node already has 64 MiB of pending requests.
+ * - `DATA_LOST` if the data nodes have lost the key space.
+ * - `CLOSED` if the node is closed or the transaction has ended.
+ * - The reason of `options.signal` if the signal aborts.
+ */
+export class MapHandle<K extends CollectionKey = string, Value = unknown, Input = Value> {
+  /** The name of the map. */
+  readonly name: string;
+  readonly #table: RemoteTable;
+  readonly #remote: RemoteValues<Value>;
+  readonly #keys: Keys<K>;
+  readonly #values: Values<Value>;
+
+  constructor(executor: Executor, { collection, schema, keys, values }: MapParts<K, Value>) {
+    this.name = collection.name;
+    this.#table = new RemoteTable(executor, collection);
+    this.#remote = new RemoteValues(this.#table, values, schema);
+    this.#keys = keys;
+    this.#values = values;
+  }
+
+  /**
+   * Returns the value of a key, or `undefined` if the key is missing or has expired. Each call
+   * returns a new copy of the value.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const price = (await prices.get("nail")) ?? 0;
+   * ```
+   */
+  async get(key: K, options?: WaitOptions): Promise<Value | undefined> {
+    return this.#remote.get(this.#slot(key), options);
+  }
+
+  /**
+   * Returns true if the key exists and has not expired.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const isLoggedIn = await sessions.has(sessionId);
+   * ```
+   */
+  async has(key: K, options?: WaitOptions): Promise<boolean> {
+    checkOptions("has()", options, waitOptions);
+    return this.#table.run(hasEntry, this.#keys.encode(key), options);
+  }
+
+  /**
+   * Returns the number of entries. The data nodes keep a count, so the call is cheap even for a
+   * large map.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * console.log(`${await sessions.size()} users are logged in`);
+   * ```
+   */
+  async size(options?: WaitOptions): Promise<number> {
+    checkOptions("size()", options, waitOptions);
+    return this.#table.run(countEntries, null, options);
+  }
+
+  /**
+   * Returns the values of several keys in the order of the keys, with `undefined` for each missing
+   * key. The result is a consistent snapshot for up to 1,000 keys, 30 KiB of keys and 256 KiB of
+   * values. Larger requests take several reads.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const [nail, screw] = await prices.getMany(["nail", "screw"]);
+   * ```
+   */
+  async getMany(keys: Iterable<K>, options?: WaitOptions): Promise<(Value | undefined)[]> {
+    checkOptions("getMany()", options, waitOptions);
+    const given = arrayFrom("the keys of getMany()", keys);
+    const encoded = given.map((key) => this.#keys.encode(key));
+    const found: (Value | undefined)[] = [];
+    while (found.length < encoded.length) {
+      const part = nextPart(encoded, found.length, keyBytes, readBytesMax - requestOverheadBytes);
+      for (const bytes of await this.#table.run(getValues, part, options)) {
+        found.push(bytes === null ? undefined : this.#values.decode(bytes, given[found.length]));
+      }
+    }
+    return found;
+  }
+
+  /**
+   * Stores a value of up to 500 KiB. **This removes the entry's TTL**, unless you pass `keepTtl` or
+   * a new `ttlMs`.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.set(sessionId, { user: "ann" }, { ttlMs: 3_600_000 });
+   * ```
+   */
+  async set(key: K, value: Input, options?: SetOptions): Promise<void> {
+    return this.#remote.set(this.#slot(key), value, options);
+  }
+
+  /**
+   * Stores a value only if the key does not exist. An existing entry keeps its value and its TTL.
+   *
+   * @returns True if the value was stored.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const isNewOrder = await orders.setIfAbsent("A-1", "paid");
+   * ```
+   */
+  async setIfAbsent(key: K, value: Input, options?: TtlOptions): Promise<boolean> {
+    checkOptions("setIfAbsent()", options, ttlOptions);
+    return this.#remote.setIfAbsent(this.#slot(key), value, options);
+  }
+
+  /**
+   * Atomically replaces a value if it still equals `expected`. Values are compared by content, and
+   * the order of fields does not matter. The entry keeps its TTL, unless you pass `ttlMs`.
+   *
+   * @param expected - a value as `get` returns it, or `undefined` if the key must not exist.
+   * @param next - the new value, or `undefined` to delete the entry.
+   * @returns True if the value matched and was replaced.
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await orders.set("A-1", "paid");
+   * console.log(await orders.compareAndSet("A-1", "paid", "shipped")); // true
+   * console.log(await orders.compareAndSet("A-1", "paid", "shipped")); // false
+   * ```
+   */
+  async compareAndSet(
+    key: K,
+    expected: Value | undefined,
+    next: Input | undefined,
+    options?: TtlOptions,
+  ): Promise<boolean> {
+    return this.#remote.compareAndSet(this.#slot(key), expected, next, options);
+  }
+
+  /**
+   * Atomically adds to a number and returns the new value. A missing entry counts as 0. An existing
+   * entry keeps its TTL, and `ttlMs` applies only if this call creates the entry.
+   *
+   * The data nodes cannot run your schema. They do enforce `min` and `max`, and the bounds of a
+   * schema that supports Standard JSON Schema, such as a Zod or ArkType schema. To enforce any
+   * other rule, increment in a transaction.
+   *
+   * @param by - a finite number, which may be negative. Default: 1.
+   * @throws `REJECTED` if the increment was refused and nothing has changed. `data.reason` is
+   * `out-of-range`, `not-a-number`, or `missing` if there is no entry and the schema does not
+   * accept `by` as a first value.
+   * @throws `UNREADABLE_VALUE` if the result **was stored** but breaks another rule of the schema.
+   * `INVALID_VALUE` if the schema converts numbers, or accepts only integers and `by` is a
+   * fraction. `QUOTA_EXCEEDED` if there is no room for a new entry.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await stock.increment("nail", 3); // 3
+   * await stock.increment("nail", -1, { min: 0 }); // 2
+   * ```
+   */
+  async increment(key: K, by = 1, options?: IncrementOptions): Promise<number> {
+    return this.#remote.increment(this.#slot(key), by, options);
+  }
+
+  /**
+   * Deletes an entry.
+   *
+   * @returns True if the entry existed.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.delete(sessionId);
+   * ```
+   */
+  async delete(key: K, options?: WaitOptions): Promise<boolean> {
+    checkOptions("delete()", options, waitOptions);
+    return this.#table.run(deleteEntry, this.#keys.encode(key), options);
+  }
+
+  /**
+   * Stores many `[key, value]` pairs in order, and treats their TTLs as `set` does. If any entry is
+   * invalid, nothing is written.
+   *
+   * **The write is atomic only up to 1,000 entries and about 256 KiB.** Larger batches are written
+   * in several atomic parts, so readers may see only the first parts. If a later part fails, the
+   * error's `data.written` is the number of entries that were written before it.
+   *
+   * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
+   * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
+   * integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await prices.setMany(Object.entries({ nail: 3, screw: 5 }));
+   * ```
+   */
+  async setMany(entries: Iterable<readonly [K, Input]>, options?: SetOptions): Promise<void> {
+    checkOptions("setMany()", options, setOptions);
+    const lifetime = lifetimeOf(this.name, options);
+    const encoded = arrayFrom("the entries of setMany()", entries).map((entry) => {
+      checkType("an entry of setMany()", "a pair [key, value]", entry, Array.isArray(entry));
+      const slot = this.#slot(entry[0]);
+      return [slot.encoded, this.#remote.encode(slot, entry[1])] as const;
+    });
+    await this.#table.writeInParts(
+      encoded,
+      ([key, value]) => keyBytes(key) + value.byteLength,
+      async (part) => {
+        await this.#table.run(setEntries, { entries: part, lifetime }, options);
+        return part.length;
+      },
+    );
+  }
+
+  /**
+   * Deletes many entries. The call is atomic within the same limits as `setMany`.
+   *
+   * @returns The number of entries that existed.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * const deleted = await prices.deleteMany(["nail", "screw"]);
+   * ```
+   */
+  async deleteMany(keys: Iterable<K>, options?: WaitOptions): Promise<number> {
+    checkOptions("deleteMany()", options, waitOptions);
+    const encoded = arrayFrom("the keys of deleteMany()", keys).map((key) =>
+      this.#keys.encode(key),
+    );
+    return this.#table.writeInParts(encoded, keyBytes, (part) =>
+      this.#table.run(deleteEntries, part, options),
+    );
+  }
+
+  /**
+   * Deletes all entries atomically, in constant time.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.clear(); // logs everyone out
+   * ```
+   */
+  async clear(options?: WaitOptions): Promise<void> {
+    checkOptions("clear()", options, waitOptions);
+    return this.#table.run(clearEntries, null, options);
+  }
+
+  /**
+   * Sets or removes the TTL of an entry without changing its value.
+   *
+   * @param ttlMs - whole milliseconds from now, or `undefined` to keep the entry forever.
+   * @returns True if the entry exists.
+   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
+   * and `UNKNOWN_OUTCOME` if the write may have been applied.
+   * @example
+   * ```ts
+   * await sessions.expire(sessionId, 30 * 60_000); // another 30 minutes
+   * ```
+   */
+  async expire(key: K, ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
+    checkOptions("expire()", options, waitOptions);
+    const lifetime = lifetimeOf(this.name, { ttlMs });
+    return this.#table.run(expireEntry, { key: this.#keys.encode(key), lifetime }, options);
+  }
+
+  /**
+   * Returns the milliseconds until an entry expires, `Infinity` if it has no TTL, or `undefined` if
+   * it does not exist.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * const leftMs = await sessions.ttl(sessionId);
+   * ```
+   */
+  async ttl(key: K, options?: WaitOptions): Promise<number | undefined> {
+    checkOptions("ttl()", options, waitOptions);
+    return this.#table.ttl(this.#keys.encode(key), options);
+  }
+
+  /**
+   * Iterates over the `[key, value]` pairs in a range, sorted by key. Entries are fetched in pages
+   * of 1,000 entries or 256 KiB.
+   *
+   * **Each page is a linearizable read, but the iteration is not a snapshot.** No key appears
+   * twice, and every entry that exists during the whole iteration appears. Entries that are written
+   * meanwhile may or may not appear. For a snapshot, iterate in a transaction or over a replica.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * for await (const [sku, price] of prices.entries({ prefix: "tools/", limit: 100 })) {
+   *   console.log(sku, price);
+   * }
+   * ```
+   */
+  entries(options?: ScanOptions<K>): AsyncIterableIterator<[K, Value]> {
+    return this.#scan("entries()", options, (key, entry) => this.#entry(key, entry));
+  }
+
+  /**
+   * Iterates over the keys in a range, in pages like `entries`. It works even if some values do not
+   * match the schema.
+   *
+   * @throws `UNREADABLE_VALUE` if a stored key does not match this node's key schema. `UNAVAILABLE`
+   * or `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * for await (const id of orders.keys({ reverse: true, limit: 10 })) console.log(id);
+   * ```
+   */
+  keys(options?: ScanOptions<K>): AsyncIterableIterator<K> {
+    return this.#scan("keys()", options, (key) => this.#keys.decode(key));
+  }
+
+  /**
+   * Iterates over the values in a range of keys, in pages like `entries`.
+   *
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
+   * `NO_QUORUM` if the data nodes do not answer.
+   * @example
+   * ```ts
+   * let total = 0;
+   * for await (const count of stock.values()) total += count;
+   * ```
+   */
+  values(options?: ScanOptions<K>): AsyncIterableIterator<Value> {
+    return this.#scan("values()", options, (key, entry) => this.#entry(key, entry)[1]);
+  }
+
+  /** Iterates over all `[key, value]` pairs, like `entries()`. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<[K, Value]> {
+    return this.entries();
+  }
+
+  #slot(key: K): Slot {
+    return { encoded: this.#keys.encode(key), key };
+  }
+
+  #entry(encoded: Key, { value }: Entry): [K, Value] {
+    const key = this.#keys.decode(encoded);
+    return [key, this.#values.decode(value, key)];
+  }
+
+  #scan<Item>(
+    method: string,
+    options: ScanOptions<K> | undefined,
+    read: (key: Key, entry: Entry) => Item,
+  ): AsyncIterableIterator<Item> {
+    checkOptions(method, options, scanOptions);
+    const limit = limitOf(this.name, options?.limit);
+    return this.#table.scan(this.#keys.range(options), limit, options, read);
+  }
+}
+
+/** A map that all nodes share, as `node.open` returns it. It holds no data and needs no closing. */
+export class SharedMap<
+  K extends CollectionKey = string,
+  Value = unknown,
+  Input = Value,
+> extends MapHandle<K, Value, Input> {
+  readonly #client: KeyspaceClient;
+  readonly #parts: MapParts<K, Value>;
+
+  constructor(client: KeyspaceClient, parts: MapParts<K, Value>) {
+    super(client, parts);
+    this.#client = client;
+    this.#parts = parts;
+  }
+
+  /**
+   * Yields every change once and in order, with one event for each write or transaction. If the
+   * watcher has missed changes, it gets a `resync` event with the whole content instead.
+   *
+   * The watch starts when its request reaches a data node, so it sees every later write of this
+   * node. To be sure to see every write of other nodes too, pass the `version` of a replica as
+   * `after`, or pass `after: 0` to begin with a `resync`.
+   *
+   * While the data nodes are unreachable, the iteration waits. It ends when you leave the loop, the
+   * signal aborts or the node closes.
+   *
+   * @param options - `prefix` limits the watch to keys that begin with it.
+   * @throws `DATA_LOST` if the data nodes have lost the key space.
+   * @example
+   * ```ts
+   * async function logPriceChanges(signal: AbortSignal) {
+   *   for await (const event of prices.watch({ signal })) {
+   *     if (event.kind === "resync") console.log("all prices:", new Map(event.view));
+   *     else console.log(event.changes); // [ { kind: 'set', key: 'nail', value: 3 } ]
+   *   }
+   * }
+   * ```
+   */
+  watch(
+    options?: WatchOptions & { readonly prefix?: KeyPrefix<K> | undefined },
+  ): ChangeStream<WatchEvent<MapView<K, Value>, MapChange<K, Value>>> {
+    checkOptions("watch()", options, { ...watchOptions, prefix: true });
+    const { collection, tracking, keys } = this.#parts;
+    const prefix = keys.prefix(options?.prefix);
+    return watchChanges(this.#client, collection, tracking, options, prefix);
+  }
+
+  /**
+   * Loads the whole map into a local copy with synchronous reads, and keeps the copy up to date
+   * until you close it. The copy starts with every write that was acknowledged before this call.
+   * All replicas of a map on one node share their memory.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
+   * @example
+   * ```ts
+   * await prices.set("nail", 3);
+   * using localPrices = await prices.replica();
+   * console.log(localPrices.get("nail")); // 3, without a request
+   * ```
+   */
+  async replica(options?: WaitOptions): Promise<MapReplica<K, Value>> {
+    const { collection, tracking } = this.#parts;
+    return tracking.view(await followCollection(this.#client, collection, options));
+  }
+}

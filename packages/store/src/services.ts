@@ -1,0 +1,60 @@
+import type { Discovery } from "@mosaik/discovery";
+import type { ServiceFactory } from "@mosaik/transport";
+import { type Keyspace, keyspace } from "./client/keyspace.ts";
+import { type Open, openService } from "./client/open.ts";
+import { type Schedules, scheduleService } from "./jobs/schedule/schedule.ts";
+import { type Elections, electService } from "./lock/elect.ts";
+import { type Locks, lockService } from "./lock/lock.ts";
+import { type Transact, transactionService } from "./transaction/transaction.ts";
+
+/** The members that give a node access to shared data. */
+export interface KeyspaceServices {
+  /** Lists and drops collections and queues. See {@link Keyspace}. */
+  readonly data: Keyspace;
+  /** Opens a collection or a job queue. See {@link Open}. */
+  readonly open: Open;
+  /** Takes a distributed lock. See {@link Locks}. */
+  readonly lock: Locks;
+  /** Runs a function on one node at a time (leader election). See {@link Elections}. */
+  readonly elect: Elections;
+  /** Runs a function on a cron schedule, on one node. See {@link Schedules}. */
+  readonly schedule: Schedules;
+  /** Runs a serializable transaction over any collections and queues. See {@link Transact}. */
+  readonly transaction: Transact;
+}
+
+/** The factories of {@link KeyspaceServices}. */
+export type KeyspaceFactories = {
+  readonly data: ServiceFactory<Keyspace, { discovery: Discovery }>;
+} & {
+  readonly [Name in Exclude<keyof KeyspaceServices, "data">]: ServiceFactory<
+    KeyspaceServices[Name],
+    { data: Keyspace }
+  >;
+};
+
+/**
+ * Returns the services that make a `composeNode` node a client of the key space. They need
+ * discovery, but not groups. On a data node, list them after `dataNode`, so that they can still
+ * release their leases when the node closes.
+ * @example
+ * ```ts
+ * import { composeNode, discovery, keyspaceClient, libp2pTransport } from "mosaik/advanced";
+ *
+ * await using client = await composeNode({
+ *   network: "shop",
+ *   transport: libp2pTransport(),
+ *   services: { discovery: discovery(), ...keyspaceClient() },
+ * });
+ * ```
+ */
+export function keyspaceClient(): KeyspaceFactories {
+  return {
+    data: keyspace(),
+    open: openService(),
+    lock: lockService(),
+    elect: electService(),
+    schedule: scheduleService(),
+    transaction: transactionService(),
+  };
+}

@@ -1,0 +1,264 @@
+import { abortable, fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
+import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
+import type { TransactionExecutor } from "../client/definition.ts";
+import { lookAheadCallsMax } from "../config.ts";
+import {
+  type Call,
+  type CollectionRef,
+  checkInput,
+  inCollection,
+  type WriteContext,
+} from "../engine/operation.ts";
+import { decodeData, encodeData } from "../wire.ts";
+import { DraftJournal, DraftTable } from "./draft-table.ts";
+import { type Need, Snapshot } from "./snapshot.ts";
+
+/** A call that waits for its turn, or for the entries that it needs. */
+interface PendingCall {
+  readonly call: Call;
+  readonly signal: AbortSignal | undefined;
+  /** Set if something that it needs could not be fetched. */
+  failure?: { readonly error: unknown };
+  resolve(output: unknown): void;
+  reject(error: unknown): void;
+}
+
+/**
+ * One attempt of a transaction. It runs the same operations as the data nodes, in the order of the calls, against
+ * tables of fetched entries and buffered writes. If an operation needs entries that have not been fetched, its writes
+ * are undone, the entries are fetched, and it runs again.
+ */
+export class Attempt implements TransactionExecutor {
+  readonly #client: KeyspaceClient;
+  readonly #snapshot: Snapshot;
+  readonly #tables = new Map<string, DraftTable>();
+  readonly #deferred: Call[] = [];
+  #journal = new DraftJournal();
+  #pending: PendingCall[] = [];
+  #working: Promise<void> | undefined;
+  #conflict: MosaikError | undefined;
+  /** The errors of the calls that have failed after the callback returned, so that it could not handle them. */
+  #lateErrors: unknown[] | undefined;
+  #hasEnded = false;
+
+  /** @param signal - stops further fetches. */
+  constructor(client: KeyspaceClient, signal: AbortSignal) {
+    this.#client = client;
+    this.#snapshot = new Snapshot(client, signal);
+  }
+
+  /**
+   * Set once the version that this attempt reads is no longer available. The transaction must then
+   * start again, whatever its callback does.
+   */
+  get conflict(): MosaikError | undefined {
+    return this.#conflict;
+  }
+
+  /** @throws `CLOSED` after the attempt; `INCOMPATIBLE` if the attempt uses the name with another kind or codec. */
+  open(collection: CollectionRef): void {
+    if (this.#hasEnded) {
+      const message =
+        `collection "${collection.name}": the transaction has ended, so this call was not carried out; ` +
+        "use tx and its handles only inside the callback, and await every call";
+      throw new MosaikError("CLOSED", message, { data: { collection: collection.name } });
+    }
+    this.#table(collection);
+  }
+
+  async run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
+    const signal = options?.signal;
+    signal?.throwIfAborted();
+    const accepted = this.#accept(call);
+    const output = new Promise((resolve, reject) => {
+      this.#pending.push({ call: accepted, signal, resolve, reject });
+    });
+    // The work begins in a microtask, so that the calls of a `Promise.all` share their fetches.
+    this.#working ??= Promise.resolve().then(() => this.#work());
+    return (await (signal === undefined ? output : abortable(output, signal))) as Output; // the output of that call
+  }
+
+  defer(call: Call): void {
+    this.#deferred.push(this.#accept(call));
+  }
+
+  /**
+   * Waits for the calls that the callback has not awaited, including those that they go on to make.
+   *
+   * @throws the error of such a call, because committing without it would write only a part of the transaction.
+   */
+  async finish(): Promise<void> {
+    const errors: unknown[] = [];
+    this.#lateErrors = errors;
+    do {
+      await this.#working;
+      await new Promise<void>((resolve) => this.#client.context.clock.soon(resolve));
+    } while (this.#working !== undefined);
+    if (errors.length > 0) throw errors[0];
+  }
+
+  /** Refuses all further calls. */
+  end(): void {
+    this.#hasEnded = true;
+  }
+
+  /** The conditions of the commit. */
+  checks(): Call[] {
+    return [...this.#tables.values()].flatMap((table) => table.checks());
+  }
+
+  /** The writes of the commit. */
+  writes(): Call[] {
+    return [...[...this.#tables.values()].flatMap((table) => table.writes()), ...this.#deferred];
+  }
+
+  /** Checks a call as a data node would, and copies its input, which the caller may change before the commit. */
+  #accept({ collection, operation, input }: Call): Call {
+    this.open(collection);
+    try {
+      return { collection, operation, input: checkInput(operation, copy(input)) };
+    } catch (error) {
+      throw isMosaikError(error) ? inCollection(collection, error) : error;
+    }
+  }
+
+  #table({ name, kind, codec, limit }: CollectionRef): DraftTable {
+    const table =
+      this.#tables.get(name) ??
+      new DraftTable({ name, kind, codec, limit }, this.#snapshot, () => this.#journal);
+    this.#tables.set(name, table);
+    const used = table.collection;
+    if (used.kind === kind && used.codec === codec) return table;
+    const message =
+      `collection "${name}": the transaction has opened it with kind "${used.kind}" and codec "${used.codec}", ` +
+      `and then with kind "${kind}" and codec "${codec}"; use one definition, or choose another name`;
+    throw new MosaikError("INCOMPATIBLE", message, {
+      detail: "collection",
+      data: { collection: name },
+    });
+  }
+
+  async #work(): Promise<void> {
+    while (this.#pending.length > 0) {
+      const blocked = this.#pending.findIndex((pending) => !this.#settle(pending));
+      this.#pending = blocked < 0 ? [] : this.#pending.slice(blocked);
+      if (blocked >= 0) await this.#fetch();
+    }
+    this.#working = undefined;
+  }
+
+  /**
+   * Resolves or rejects a call. Returns false, and changes nothing, if the call needs a fetch
+   * first.
+   */
+  #settle({ call, signal, failure, resolve, reject }: PendingCall): boolean {
+    if (this.#conflict !== undefined) {
+      // After the callback has returned, nothing awaits the call. Rejecting it would end the process with an unhandled
+      // rejection, although the next attempt makes the call again.
+      if (this.#lateErrors === undefined) reject(this.#conflict);
+      return true;
+    }
+    let result: Result<unknown, unknown>;
+    if (signal?.aborted) result = fail(signal.reason);
+    else if (failure !== undefined) result = fail(failure.error);
+    else {
+      const journal = new DraftJournal();
+      result = this.#evaluate(call, journal);
+      if (!result.ok || journal.needs.length > 0) journal.rollback();
+      if (journal.needs.length > 0) return false;
+      // The reads of a refused call count too, because the callback may act on the refusal.
+      for (const note of journal.reads) note();
+    }
+    if (result.ok) resolve(result.value);
+    else {
+      this.#lateErrors?.push(result.error);
+      reject(result.error);
+    }
+    return true;
+  }
+
+  /**
+   * Does a dry run of the pending calls to learn which entries they need, and fetches all of them
+   * together.
+   */
+  async #fetch(): Promise<void> {
+    const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
+    const journal = new DraftJournal();
+    for (const pending of this.#pending.slice(0, lookAheadCallsMax)) {
+      this.#evaluate(pending.call, journal);
+      for (const [table, need] of journal.needs.splice(0)) {
+        const ofTable = wanted.get(table) ?? { needs: [], calls: new Set() };
+        wanted.set(table, ofTable);
+        ofTable.needs.push(need);
+        ofTable.calls.add(pending);
+      }
+    }
+    journal.rollback();
+    // The first read chooses the version, and the other collections have to wait for it.
+    const tables = [...wanted].slice(0, this.#snapshot.version === undefined ? 1 : undefined);
+    await Promise.all(
+      tables.map(async ([table, { needs, calls }]) => {
+        try {
+          await table.fetched.fetch(needs);
+        } catch (error) {
+          if (isMosaikError(error, "CONFLICT")) this.#conflict ??= error;
+          for (const pending of calls) pending.failure ??= { error };
+        }
+      }),
+    );
+  }
+
+  #evaluate(call: Call, journal: DraftJournal): Result<unknown, unknown> {
+    this.#journal = journal;
+    try {
+      // The output is copied, so that a caller who changes it cannot change what later calls read.
+      return ok(copy(this.#context().call(call)));
+    } catch (error) {
+      return fail(isMosaikError(error) ? inCollection(call.collection, error) : error);
+    }
+  }
+
+  /** Operations that need more than tables and the time can only run on the data nodes, through `defer`. */
+  #context(): WriteContext {
+    const { now } = this.#snapshot;
+    const context: WriteContext = {
+      now,
+      peer: this.#client.context.peer,
+      mayRead: true, // the data nodes have checked the reads that fill these tables
+      table: (collection) => this.#table(collection),
+      call: ({ collection, operation, input }) =>
+        operation.run(this.#table(collection), input, context, collection),
+      get version() {
+        return unsupported();
+      },
+      get wallMs() {
+        return unsupported();
+      },
+      get epoch() {
+        return unsupported();
+      },
+      get graceUntil() {
+        return unsupported();
+      },
+      collections: unsupported,
+      has: unsupported,
+      isReserveSpent: unsupported,
+      nextToken: unsupported,
+      create: unsupported,
+      drop: unsupported,
+      leaseEnded: unsupported,
+      resolve: unsupported,
+      actingAs: unsupported,
+    };
+    return context;
+  }
+}
+
+/** Copies plain data in the way that sending it would. */
+function copy(data: unknown): unknown {
+  return data === undefined ? undefined : decodeData(encodeData(data));
+}
+
+function unsupported(): never {
+  throw new MosaikError("UNSUPPORTED", "this operation cannot be used in a transaction");
+}

@@ -1,0 +1,235 @@
+import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { encodedKeyBytesMax } from "../config.ts";
+import { clearEntries, deleteEntry, putEntry } from "../engine/entry-operations.ts";
+import { type Call, type CollectionRef, call } from "../engine/operation.ts";
+import {
+  afterAllKeys,
+  checkEntrySize,
+  compareKeys,
+  type Entry,
+  type Key,
+  keyAfter,
+  type Range,
+  type Table,
+} from "../engine/table.ts";
+import { checkReads, type ReadRange } from "./operations.ts";
+import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
+import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
+
+/** What one run of an operation has done to the tables of an attempt. */
+export class DraftJournal {
+  /**
+   * The entries that the run needed but that were not fetched yet. If there are any, the run is
+   * discarded.
+   */
+  readonly needs: (readonly [DraftTable, Need])[] = [];
+  /** The steps that undo its writes. */
+  readonly undo: (() => void)[] = [];
+  /** The steps that add its reads to the conditions of the commit. */
+  readonly reads: (() => void)[] = [];
+
+  rollback(): void {
+    for (const step of this.undo.splice(0).reverse()) step();
+  }
+}
+
+/** Thrown to stop a run that cannot continue without a fetch. It never escapes from the attempt. */
+const notFetched = new Error("the entries have not been fetched yet");
+
+/** A buffered write. It has `ttlMs` if it sets a new TTL, which counts from the commit. */
+interface Put {
+  readonly value: Uint8Array;
+  readonly expiresAt?: number;
+  readonly ttlMs?: number;
+}
+
+/** The writes of an attempt to one collection. Clearing the collection replaces all of it. */
+interface Draft {
+  readonly isCleared: boolean;
+  /** The last write of each key; `undefined` deletes it. */
+  readonly writes: Map<Key, Put | undefined>;
+  /** The fetched entries, with the writes applied to them. */
+  readonly visible: SortedTree<Key, Entry | Put>;
+  /** The keys that were written since the entries were last counted. */
+  uncounted: Key[];
+}
+
+/**
+ * A collection as one attempt of a transaction sees it: the fetched entries, overlaid with the
+ * buffered writes. Operations run against it as they would on a data node, and it records their
+ * reads in the journal.
+ */
+export class DraftTable implements Table {
+  readonly collection: CollectionRef;
+  readonly fetched: Fetched;
+  readonly #snapshot: Snapshot;
+  readonly #journal: () => DraftJournal;
+  /** The keys on which a result has depended. More may have been fetched, but that causes no conflict. */
+  readonly #read = new RangeSet();
+  #hasReadCount = false;
+  #draft = newDraft(false);
+
+  constructor(collection: CollectionRef, snapshot: Snapshot, journal: () => DraftJournal) {
+    this.collection = collection;
+    this.#snapshot = snapshot;
+    this.#journal = journal;
+    this.fetched = new Fetched(collection, snapshot, (key, entry) => {
+      const { isCleared, writes, visible } = this.#draft;
+      if (!isCleared && !writes.has(key)) visible.set(key, entry);
+    });
+  }
+
+  get(key: Key): Entry | undefined {
+    const { isCleared, writes, visible } = this.#draft;
+    // A key that has not been fetched looks absent and the run goes on, so that one run finds all the keys it needs.
+    if (!isCleared && !writes.has(key)) this.#dependOn(key);
+    const found = visible.get(key);
+    return found && this.#entryOf(found);
+  }
+
+  *scan(range: Range): Generator<readonly [Key, Entry]> {
+    // No stored key is longer than this, so truncating a longer bound selects the same entries.
+    const start = range.start?.slice(0, encodedKeyBytesMax + 1) ?? "";
+    const end = range.end?.slice(0, encodedKeyBytesMax + 1) ?? afterAllKeys;
+    const reverse = range.reverse === true;
+    if (start >= end) return;
+    const { isCleared, visible } = this.#draft;
+    const journal = this.#journal();
+    const from = reverse ? end : start;
+    const known = isCleared ? { start, end } : this.fetched.known.around(from);
+    const ready = {
+      start: known === undefined ? from : compareKeys(known.start, start) > 0 ? known.start : start,
+      end: known === undefined ? from : compareKeys(known.end, end) < 0 ? known.end : end,
+    };
+    // Only the part of the range that the operation consumes can cause a conflict.
+    let taken: KeySpan = { start: from, end: from };
+    if (!isCleared) journal.reads.push(() => this.#read.add(taken));
+    for (const [key, found] of visible.scan({ ...ready, reverse })) {
+      taken = reverse ? { start: key, end } : { start, end: keyAfter(key) };
+      yield [key, this.#entryOf(found)];
+    }
+    taken = ready;
+    const rest = reverse ? { start, end: ready.start } : { start: ready.end, end };
+    if (rest.start >= rest.end) return;
+    journal.needs.push([this, { kind: "range", ...rest, reverse }]);
+    throw notFetched;
+  }
+
+  count(): number {
+    const draft = this.#draft;
+    if (draft.isCleared) return draft.visible.size;
+    const journal = this.#journal();
+    // Whether a write has changed the size depends on whether its key had an entry.
+    const { uncounted } = draft;
+    for (const key of uncounted) this.#dependOn(key);
+    draft.uncounted = [];
+    journal.undo.push(() => {
+      draft.uncounted = uncounted;
+    });
+    const { count, entries } = this.fetched;
+    if (count === undefined) {
+      journal.needs.push([this, { kind: "count" }]);
+      throw notFetched;
+    }
+    journal.reads.push(() => {
+      this.#hasReadCount = true;
+    });
+    return count - entries.size + draft.visible.size;
+  }
+
+  put(key: Key, value: Uint8Array, expiresAt = 0): void {
+    checkEntrySize(key, value);
+    const { now, expiries } = this.#snapshot;
+    if (expiresAt === 0) this.#write(key, { value });
+    else if (expiresAt <= now) this.#write(key, undefined);
+    else if (expiries.has(expiresAt)) this.#write(key, { value, expiresAt });
+    else this.#write(key, { value, ttlMs: expiresAt - now });
+  }
+
+  delete(key: Key): boolean {
+    const isPresent = this.get(key) !== undefined;
+    if (isPresent) this.#write(key, undefined);
+    return isPresent;
+  }
+
+  clear(): void {
+    const before = this.#draft;
+    this.#draft = newDraft(true);
+    this.#journal().undo.push(() => {
+      this.#draft = before;
+    });
+  }
+
+  /**
+   * Returns the call that refuses the commit if anything that was read has changed, or no call if
+   * nothing was read.
+   */
+  checks(): Call[] {
+    const { version } = this.#snapshot;
+    const { entries } = this.fetched;
+    const present: Key[] = [];
+    const absent: Key[] = [];
+    const ranges: ReadRange[] = [];
+    for (const { start, end } of this.#read) {
+      if (end === keyAfter(start)) (entries.has(start) ? present : absent).push(start);
+      else {
+        const { length } = [...entries.scan({ start, end })];
+        ranges.push([start, end === afterAllKeys ? null : end, length]);
+      }
+    }
+    const count = this.#hasReadCount ? this.fetched.count : undefined;
+    const hasRead = present.length + absent.length + ranges.length > 0 || count !== undefined;
+    if (version === undefined || !hasRead) return [];
+    // The limit is left out, because storing it takes the right to write.
+    const checked = { ...this.collection, limit: undefined };
+    return [call(checked, checkReads, { version, present, absent, ranges, count })];
+  }
+
+  /** The calls that carry out the buffered writes. */
+  writes(): Call[] {
+    const { collection } = this;
+    const calls: Call[] = this.#draft.isCleared ? [call(collection, clearEntries, null)] : [];
+    for (const [key, put] of this.#draft.writes) {
+      if (put === undefined) calls.push(call(collection, deleteEntry, key));
+      else calls.push(call(collection, putEntry, { key, ...put }));
+    }
+    return calls;
+  }
+
+  /** Notes that a result depends on the stored entry of a key. */
+  #dependOn(key: Key): void {
+    if (key.length > encodedKeyBytesMax) return; // it cannot have an entry
+    const journal = this.#journal();
+    if (this.fetched.known.has(key)) journal.reads.push(() => this.#read.add(spanOf(key)));
+    else journal.needs.push([this, { kind: "key", key }]);
+  }
+
+  #write(key: Key, put: Put | undefined): void {
+    const { writes, visible, uncounted } = this.#draft;
+    const wasWritten = writes.has(key);
+    const [written, seen] = [writes.get(key), visible.get(key)];
+    const show = (found: Entry | Put | undefined): unknown =>
+      found === undefined ? visible.delete(key) : visible.set(key, found);
+    writes.set(key, put);
+    show(put);
+    if (!wasWritten) uncounted.push(key);
+    this.#journal().undo.push(() => {
+      show(seen);
+      if (wasWritten) return void writes.set(key, written);
+      writes.delete(key);
+      uncounted.pop();
+    });
+  }
+
+  /** A buffered write has no version yet, and its new TTL has not begun to run. */
+  #entryOf(found: Entry | Put): Entry {
+    if ("version" in found) return found;
+    const { value, expiresAt = 0, ttlMs } = found;
+    const end = ttlMs === undefined ? expiresAt : this.#snapshot.now + ttlMs;
+    return { value, version: 0, expiresAt: end };
+  }
+}
+
+function newDraft(isCleared: boolean): Draft {
+  return { isCleared, writes: new Map(), visible: new SortedTree(compareKeys), uncounted: [] };
+}

@@ -1,0 +1,108 @@
+import { encodeHex, equalBytes, formatBytes, MosaikError } from "@mosaik/primitives";
+import { presenceLimits } from "../topics/config.ts";
+import { encodeTopicValue, type TopicFormat } from "../topics/define-topic.ts";
+import type { Exchange } from "../topics/exchange.ts";
+import type { EncodedMessage, Publisher } from "../topics/publisher/publisher.ts";
+import type { TopicIdentity } from "../topics/rights.ts";
+import {
+  type Announcement,
+  type EncodedEntry,
+  EntryTable,
+  encodeAnnouncement,
+  idBytes,
+} from "./entry-table.ts";
+import type { TrackedEntry } from "./presence.ts";
+import { entryId } from "./replica.ts";
+
+/** The entries that this node tracks for one definition. It sends them to the nodes that want them. */
+export class Tracker {
+  readonly entries: EntryTable<EncodedEntry> = new EntryTable();
+  readonly #publisher: Publisher;
+  readonly #tellOwnNode: (announcement: Announcement) => void;
+  #isClosed = false;
+
+  constructor(
+    exchange: Exchange,
+    definition: TopicIdentity,
+    tellOwnNode: (announcement: Announcement) => void,
+  ) {
+    this.#publisher = exchange.publisher(definition, (patterns) => this.#snapshot(patterns));
+    this.#tellOwnNode = tellOwnNode;
+  }
+
+  async track<Metadata>(
+    format: TopicFormat<Metadata>,
+    subject: string,
+    key: string,
+    metadata: Uint8Array,
+  ): Promise<TrackedEntry<unknown>> {
+    const { peer, random } = this.#publisher.environment.context;
+    const first = { id: encodeHex(random.bytes(idBytes)), subject, key, metadata };
+    await Promise.all([this.#set(first), this.#publisher.ready]);
+    this.#checkOpen();
+
+    const update = async (input: unknown): Promise<void> => {
+      this.#checkOpen();
+      const entry = this.entries.get(first.id);
+      if (entry === undefined) throw new MosaikError("CLOSED", "the presence entry is closed");
+      const changed = encodeMetadata(format, input);
+      if (!equalBytes(changed, entry.metadata)) await this.#set({ ...entry, metadata: changed });
+    };
+    const close = async (): Promise<void> => {
+      const entry = this.entries.get(first.id);
+      if (entry === undefined || this.#isClosed) return;
+      this.entries.delete(entry);
+      await this.#announce({ kind: "removed", entry });
+    };
+    return { id: entryId(peer, first), subject, key, update, close, [Symbol.asyncDispose]: close };
+  }
+
+  /** Other nodes need no message for each entry: they drop all entries of a node when its link ends. */
+  close(): void {
+    this.#isClosed = true;
+  }
+
+  #checkOpen(): void {
+    if (this.#isClosed) throw new MosaikError("CLOSED", "the presence service is closed");
+  }
+
+  #set(entry: EncodedEntry): Promise<void> | undefined {
+    // A snapshot of all entries must fit into the queue of a link, with room for the changes that follow it.
+    const bytesMax = this.#publisher.environment.tuning.queueBytes / 2;
+    if (this.entries.bytesWith(entry) > bytesMax) {
+      throw new MosaikError(
+        "TOO_LARGE",
+        `the entries that this node tracks for the presence "${this.#publisher.topic.name}" would exceed ${formatBytes(bytesMax)}: close the entries that you no longer need, use smaller metadata, or raise tuning.topics.queueBytes on all nodes`,
+      );
+    }
+    this.entries.set(entry);
+    return this.#announce({ kind: "set", entry });
+  }
+
+  #announce(announcement: Announcement): Promise<void> | undefined {
+    this.#tellOwnNode(announcement);
+    return this.#publisher.publish(announcement.entry.subject, encodeAnnouncement(announcement));
+  }
+
+  *#snapshot(patterns: readonly string[]): Iterable<EncodedMessage> {
+    for (const entry of new Set(patterns.flatMap((pattern) => this.entries.matching(pattern)))) {
+      yield { subject: entry.subject, bytes: encodeAnnouncement({ kind: "snapshot", entry }) };
+    }
+  }
+}
+
+/**
+ * Validates metadata, and encodes it into bytes of its own.
+ *
+ * @throws `INVALID_VALUE` or `TOO_LARGE`.
+ */
+export function encodeMetadata<Metadata>(
+  format: TopicFormat<Metadata>,
+  input: unknown,
+): Uint8Array {
+  const bytes = encodeTopicValue(format, input);
+  const { metadataBytesMax } = presenceLimits;
+  if (bytes.byteLength <= metadataBytesMax) return new Uint8Array(bytes);
+  const message = `the encoded metadata has ${bytes.byteLength} bytes; at most ${metadataBytesMax} are allowed`;
+  throw new MosaikError("TOO_LARGE", message, { data: { bytes: bytes.byteLength } });
+}

@@ -1,0 +1,284 @@
+import type { PeerInfo } from "@mosaik/discovery";
+import {
+  type Counter,
+  detached,
+  OncePerTurn,
+  type PeerId,
+  type Timer,
+  waitAtMost,
+} from "@mosaik/primitives";
+import type { CloseReason } from "@mosaik/transport";
+import { itemCost } from "../../credit.ts";
+import { backlogBytes, drainMs, registrarCount, turnBytes } from "../config.ts";
+import { type PublishedTopic, topicsMetrics } from "../diagnostics.ts";
+import type { TopicsEnvironment } from "../environment.ts";
+import { limitPeerWait } from "../peer-wait.ts";
+import { meetRegistrars, offerKinds } from "../registrars.ts";
+import { grantFor, type TopicIdentity } from "../rights.ts";
+import { PatternMap } from "../subjects.ts";
+import { Warnings } from "../warnings.ts";
+import type { TopicLink } from "../wire.ts";
+import { SubscriberLink } from "./subscriber-link.ts";
+
+/** An encoded message. */
+export interface EncodedMessage {
+  readonly subject: string;
+  readonly bytes: Uint8Array;
+}
+
+/** Returns the present state of the subjects that match any of the patterns, for a link that begins to follow them. */
+export type StateSnapshot = (patterns: readonly string[]) => Iterable<EncodedMessage>;
+
+/** The links that want a pattern. */
+interface Interest {
+  readonly pattern: string;
+  /** It is replaced and never changed, because a link can close while a message is being sent to these links. */
+  links: readonly SubscriberLink[];
+}
+
+/** The publishing side of one topic on a node. It sends each message once to every node that has a matching pattern. */
+export class Publisher {
+  readonly environment: TopicsEnvironment;
+  /** A hot reload replaces it. */
+  topic: TopicIdentity;
+  /** If it is set, the messages are changes of a state. A link that cannot take one is closed, and starts again. */
+  readonly snapshot: StateSnapshot | undefined;
+  /** Resolves when the subscribers that existed at the start have attached, or are no longer waited for. */
+  readonly ready: Promise<void>;
+  readonly #links = new Map<PeerId, SubscriberLink>();
+  readonly #interests = new PatternMap<Interest>();
+  readonly #offer: Disposable;
+  readonly #reviews: Disposable;
+  readonly #warnings: Warnings;
+  readonly #turnEnd: OncePerTurn;
+  readonly #counters: { readonly published: Counter; readonly dropped: Counter };
+  /** The first messages, until `ready`. */
+  #held: EncodedMessage[] | undefined;
+  #heldBytes = 0;
+  /** Until `ready`: the peers that have attached, or that refuse to. */
+  #answered: Set<PeerId> | undefined = new Set();
+  /** Called when a link has attached or ended, for whoever waits for that. */
+  #onLinksChange: (() => void) | undefined;
+  #published = 0;
+  #dropped = 0;
+  #bytesInTurn = 0;
+  #nextTurn: PromiseWithResolvers<void> | undefined;
+  /** The end of the last turn in which a message was published, in monotonic time. */
+  #publishedAt: number | undefined;
+  #isEnding = false;
+  /** True if this node knew no other when it stopped waiting for subscribers, and none has linked since. */
+  #isAlone = false;
+
+  constructor(environment: TopicsEnvironment, topic: TopicIdentity, snapshot?: StateSnapshot) {
+    const { context, discovery } = environment;
+    this.environment = environment;
+    this.topic = topic;
+    this.snapshot = snapshot;
+    this.#held = snapshot === undefined ? [] : undefined;
+    this.#offer = discovery.offer(offerKinds.publish, topic.id);
+    this.#warnings = new Warnings(context, topic);
+    this.#turnEnd = new OncePerTurn(context.clock, () => this.#endTurn());
+    this.#counters = {
+      published: context.meter.counter(topicsMetrics.published, topic.name),
+      dropped: context.meter.counter(topicsMetrics.dropped, topic.name),
+    };
+    this.#reviews = context.gate.onReview(() => {
+      for (const link of [...this.#links.values()]) link.review();
+    });
+    this.ready = detached(() => this.#awaitSubscribers());
+  }
+
+  /** Copies a message into the queue of each link that wants it. Returns a promise if the caller should wait. */
+  publish(subject: string, bytes: Uint8Array): Promise<void> | undefined {
+    const cost = itemCost(subject.length + bytes.byteLength);
+    this.#counters.published.add();
+    const wait = this.#held ? this.#hold(subject, bytes, cost) : this.#send(subject, bytes);
+    this.#turnEnd.schedule();
+    this.#bytesInTurn += cost;
+    if (wait !== undefined || this.#bytesInTurn < turnBytes) return wait;
+    this.#nextTurn ??= Promise.withResolvers();
+    return this.#nextTurn.promise;
+  }
+
+  /** Takes the link of a subscriber, in place of an earlier link of the same peer. */
+  accept(link: TopicLink, info: PeerInfo): SubscriberLink {
+    const earlier = this.#links.get(link.peer);
+    const accepted = new SubscriberLink(this, link, info);
+    this.#links.set(link.peer, accepted);
+    this.#isAlone = false;
+    earlier?.close("cancelled");
+    if (this.#isEnding) accepted.end();
+    return accepted;
+  }
+
+  /** Notes that a subscriber has told its patterns, or will not tell them. */
+  attached(peer: PeerId): void {
+    this.#answered?.add(peer);
+    this.#onLinksChange?.();
+  }
+
+  /** Forgets a link that has closed. */
+  detach(link: SubscriberLink, reason: CloseReason): void {
+    if (this.#links.get(link.peer) !== link) return;
+    this.#links.delete(link.peer);
+    if (reason.name === "not-allowed") this.warnRefused(link.peer, ">");
+    if (reason.by === "remote") this.#answered?.add(link.peer);
+    this.#onLinksChange?.();
+  }
+
+  addInterest(pattern: string, link: SubscriberLink): void {
+    const interest = this.#interests.get(pattern);
+    if (interest === undefined) this.#interests.set(pattern, { pattern, links: link.alone });
+    else interest.links = interest.links.concat(link);
+  }
+
+  removeInterest(pattern: string, link: SubscriberLink): void {
+    const interest = this.#interests.get(pattern);
+    if (interest === undefined) return;
+    interest.links = interest.links.filter((other) => other !== link);
+    if (interest.links.length === 0) this.#interests.delete(pattern);
+  }
+
+  /** How long ago a message was last sent. It is rounded down, so that a subscriber never overlooks a loss. */
+  idleTime(): { idleMs?: number } {
+    if (this.#published === 0) return {};
+    const now = this.environment.context.clock.monotonic();
+    const publishedAt = this.#turnEnd.isScheduled ? now : (this.#publishedAt ?? now);
+    return { idleMs: Math.floor(now - publishedAt) };
+  }
+
+  /** Logs that a subscriber does not accept this node's messages for a pattern. */
+  warnRefused(peer: PeerId, pattern: string): void {
+    this.#warnings.warn(
+      "a subscriber discards the messages of this node: it must match allow.publish, and have the grant if the network checks grants",
+      { peer, grant: grantFor(this.topic, "publish", pattern) },
+    );
+  }
+
+  /** Logs that mDNS has found nobody for the messages. No subscriber can notice that, because none knows this node. */
+  warnIfAlone(): void {
+    const { context, discovery } = this.environment;
+    const isStillAlone = this.#isAlone && discovery.catalog.value.peers.size === 0;
+    if (!context.isDiscovering || !isStillAlone) return;
+    this.#warnings.warn(
+      "this node closes without having found another by mDNS, so nobody has received its messages: check the network's name, or pass seeds",
+      { published: this.#published },
+    );
+  }
+
+  describe(): PublishedTopic {
+    const links = [...this.#links].map(([peer, link]) => [peer, link.describe()]);
+    return {
+      name: this.topic.name,
+      kind: this.topic.kind,
+      published: this.#published + (this.#held?.length ?? 0),
+      dropped: this.#dropped,
+      subscribers: Object.fromEntries(links),
+    };
+  }
+
+  /** Sends what is queued, and waits a limited time until the subscribers have confirmed it. */
+  async close(): Promise<void> {
+    const { context } = this.environment;
+    // Presence holds nothing back, and its entries must leave at once.
+    if (this.#held !== undefined) {
+      await waitAtMost(context.clock, context.lifecycle.limitMs(drainMs), this.ready);
+    }
+    this.#release();
+    this.#isEnding = true;
+    this.#offer[Symbol.dispose]();
+    for (const link of [...this.#links.values()]) link.end();
+    await this.#until(
+      () => this.#links.size === 0,
+      (giveUp) => context.clock.after(context.lifecycle.limitMs(drainMs), giveUp),
+    );
+    this.#reviews[Symbol.dispose]();
+    for (const link of [...this.#links.values()]) {
+      const message = "the node closes before a subscriber has confirmed its last messages";
+      this.#warnings.warn(message, { peer: link.peer, ...link.describe() });
+      link.close("going-away");
+    }
+  }
+
+  #send(subject: string, bytes: Uint8Array): Promise<void> | undefined {
+    const number = ++this.#published;
+    let wait: Promise<void> | undefined;
+    for (const { pattern, links } of this.#interests.match(subject)) {
+      for (const link of links) {
+        if (link.lastMessage !== number) {
+          link.lastMessage = number;
+          // Waiting for one link is enough: if another still has a backlog, the next message waits for that.
+          wait = link.send(subject, bytes) ?? wait;
+          if (link.isDropping) this.#drop(link);
+        }
+        if (link.isDropping) link.countDropped(pattern);
+      }
+    }
+    return wait;
+  }
+
+  #drop(link: SubscriberLink): void {
+    this.#dropped++;
+    this.#counters.dropped.add();
+    if (this.snapshot !== undefined) link.close("too-slow");
+  }
+
+  #hold(subject: string, bytes: Uint8Array, cost: number): Promise<void> | undefined {
+    this.#held?.push({ subject, bytes: new Uint8Array(bytes) });
+    this.#heldBytes += cost;
+    // A caller that does not wait must not fill the memory. The subscribers that attach later are told of their loss.
+    if (this.#heldBytes >= this.environment.tuning.queueBytes) this.#release();
+    return this.#held !== undefined && this.#heldBytes > backlogBytes ? this.ready : undefined;
+  }
+
+  #release(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const { subject, bytes } of held) void this.#send(subject, bytes);
+    if (held.length > 0) this.#turnEnd.schedule();
+  }
+
+  async #awaitSubscribers(): Promise<void> {
+    const { discovery } = this.environment;
+    const missing = (): PeerId[] =>
+      discovery.catalog.value
+        .offering(offerKinds.subscribe, this.topic.id)
+        .flatMap(({ peer }) => (this.#answered?.has(peer) ? [] : peer));
+    await meetRegistrars(this.environment, this.topic, offerKinds.subscribe);
+    if (!this.#isEnding) {
+      // Subscribers link when they see the offer. Gossip brings it to all, but a few are faster told directly.
+      for (const peer of missing().slice(0, registrarCount)) discovery.sync(peer).catch(() => {});
+      using _ = discovery.catalog.subscribe(() => this.#onLinksChange?.());
+      await this.#until(
+        () => missing().length === 0,
+        (giveUp) =>
+          limitPeerWait(
+            this.environment,
+            (mayAnswer) => !this.#isEnding && missing().some(mayAnswer),
+            giveUp,
+          ),
+      );
+    }
+    this.#isAlone = discovery.catalog.value.peers.size === 0;
+    this.#answered = undefined;
+    this.#release();
+  }
+
+  async #until(isDone: () => boolean, limit: (giveUp: () => void) => Timer): Promise<void> {
+    if (isDone()) return;
+    const done = Promise.withResolvers<void>();
+    const check = (): void => void (isDone() && done.resolve());
+    this.#onLinksChange = check;
+    const timer = limit(done.resolve);
+    await done.promise;
+    timer.cancel();
+    if (this.#onLinksChange === check) this.#onLinksChange = undefined;
+  }
+
+  #endTurn(): void {
+    this.#publishedAt = this.environment.context.clock.monotonic();
+    this.#bytesInTurn = 0;
+    this.#nextTurn?.resolve();
+    this.#nextTurn = undefined;
+  }
+}

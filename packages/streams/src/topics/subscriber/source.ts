@@ -1,0 +1,379 @@
+import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
+import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
+import { framesCost, ReceiveCredit } from "../../credit.ts";
+import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
+import type { SubscribedTopic } from "../diagnostics.ts";
+import { readMessageFrames } from "../frames.ts";
+import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
+import { grantFor, rightTo, rightToSome } from "../rights.ts";
+import {
+  inMessageParts,
+  type LinkMessage,
+  payloadBytesMax,
+  type TopicLink,
+  TopicProtocol,
+} from "../wire.ts";
+import type { Loss, Receiver } from "./incoming.ts";
+import type { Subscriber } from "./subscriber.ts";
+
+/** An `interest` message that the publisher has not answered yet. */
+interface Unanswered {
+  readonly add: readonly string[];
+  /** The change that is complete with this message, if it is the last message of the change. */
+  readonly completes: number | undefined;
+}
+
+/**
+ * One publishing node, as a subscribing node sees it. It keeps a link to the publisher for as long as that offers the
+ * topic, and tells the subscriptions whenever messages of the publisher may be missing.
+ */
+export class Source implements LinkListener<LinkMessage> {
+  readonly #subscriber: Subscriber;
+  readonly #peer: PeerId;
+  /** The publisher's last catalog entry. */
+  #info: PeerInfo | undefined;
+  #isOffering = true;
+  #link: TopicLink | undefined;
+  #opening: AbortController | undefined;
+  #retry: Timer | undefined;
+  /** Runs while the publisher has not answered on a link. */
+  #silence: Timer | undefined;
+  /** While that lasts: the subscriptions that had begun by this monotonic time have been told of it. */
+  #toldUntil = Number.NEGATIVE_INFINITY;
+  #failures = 0;
+  #credit = new ReceiveCredit(windowBytes, payloadBytesMax);
+  #unanswered: Unanswered[] = [];
+  /** The last change of the patterns that the publisher has applied on this link. */
+  #applied = 0;
+  /** The patterns that the publisher has refused on this link. */
+  readonly #refused = new Set<string>();
+  /** False while `subscribe()` does not wait for this publisher, because it has not answered in time. */
+  #isAwaited = true;
+  /** For presence: when the latest `transferBytes` were complete, in monotonic time, and the bytes since then. */
+  readonly #transfer = { at: Number.NEGATIVE_INFINITY, bytes: 0 };
+  /** `ended`: it has closed gracefully. `refused`: it has no right to publish. */
+  #standing: "publishing" | "ended" | "refused" = "publishing";
+  #mayPublishAll = false;
+  #hasDiscarded = false;
+  /** For presence: some of the subjects to which the publisher had no right on this link. */
+  readonly #denied = new Set<string>();
+  #isClosed = false;
+
+  constructor(subscriber: Subscriber, peer: PeerId) {
+    this.#subscriber = subscriber;
+    this.#peer = peer;
+  }
+
+  /** The changes of the patterns after this number wait for the publisher. */
+  get awaitedAfter(): number {
+    return this.#isAwaited ? this.#applied : Number.POSITIVE_INFINITY;
+  }
+
+  get state(): SubscribedTopic["publishers"][string] {
+    if (this.#standing === "refused") return "not-allowed";
+    if (this.#link === undefined) return "unlinked";
+    return this.#isAwaited ? "linked" : "lagging";
+  }
+
+  /** True while the first link to this run of the publisher is being set up, and is still worth waiting for. */
+  isConnecting(mayAnswer: MayAnswer): boolean {
+    return this.#isAwaited && this.#applied === 0 && mayAnswer(this.#peer);
+  }
+
+  /** True if presence entries keep arriving, and the answer to a change is queued behind them. */
+  isTransferring(change: number): boolean {
+    const { context, tuning } = this.#subscriber.environment;
+    const quietMs = context.clock.monotonic() - this.#transfer.at;
+    return this.awaitedAfter < change && quietMs < tuning.peerWaitMs;
+  }
+
+  /** Takes the publisher's catalog entry, which is `undefined` if it no longer offers the topic. */
+  follow(entry: PeerEntry | undefined): void {
+    const isNewRun = entry?.version.epoch !== this.#info?.version.epoch;
+    this.#isOffering = entry !== undefined;
+    if (entry !== undefined) this.#info = { ...entry, rttMs: this.#link?.rttMs };
+    // An open link ends by itself, after the messages that are still on their way.
+    if (this.#link !== undefined) return;
+    if (entry === undefined) return this.#leave();
+    if (!isNewRun) return;
+    this.#standing = "publishing";
+    this.#isAwaited = true;
+    void this.#open();
+  }
+
+  sendInterest(change: number, add: readonly string[], remove: readonly string[]): void {
+    const link = this.#link;
+    if (link === undefined) return;
+    for (const pattern of remove) this.#refused.delete(pattern);
+    const parts = [
+      ...inMessageParts(remove).map((part) => ({ add: [], remove: part })),
+      ...inMessageParts(add).map((part) => ({ add: part, remove: [] })),
+    ];
+    if (parts.length === 0) parts.push({ add: [], remove: [] });
+    for (const [at, part] of parts.entries()) {
+      const more = at < parts.length - 1;
+      this.#unanswered.push({ add: part.add, completes: more ? undefined : change });
+      link.send({ kind: "interest", ...part, more });
+    }
+  }
+
+  /** Lets `subscribe()` resolve without the publisher from now on, if that has not applied a change. */
+  stopWaitingFor(change: number): void {
+    if (this.#applied < change) this.#isAwaited = false;
+  }
+
+  /** Tells a receiver that joins a pattern what the others, which began at `settledAt`, know already. */
+  tellNewReceiver(pattern: string, receiver: Receiver, settledAt: number): void {
+    if (settledAt <= this.#toldUntil) receiver.miss(this.#unknownLoss("disconnected"));
+    if (this.#refused.has(pattern)) receiver.miss(this.#unknownLoss("not-allowed"));
+  }
+
+  mayPublish(subject: string): boolean {
+    const { topic, environment } = this.#subscriber;
+    if (this.#mayPublishAll) return true;
+    if (this.#info === undefined) return false;
+    if (environment.context.gate.stillAllows(this.#info, rightTo(topic, "publish", subject)))
+      return true;
+    if (topic.kind === "presence" && this.#denied.size < deniedSubjectsMax)
+      this.#denied.add(subject);
+    return false;
+  }
+
+  /** Ends the link of a publisher that has lost its right, and opens one to a publisher that has gained it. */
+  review(): void {
+    const { topic, environment } = this.#subscriber;
+    const { gate } = environment.context;
+    const info = this.#info;
+    if (info === undefined) return;
+    this.#mayPublishAll = gate.stillAllows(info, rightTo(topic, "publish", ">"));
+    if (this.#standing === "refused") {
+      if (!gate.allows(info, rightToSome(topic, "publish"))) return;
+      this.#standing = "publishing";
+      void this.#open();
+    } else if (this.#link && !gate.stillAllows(info, rightToSome(topic, "publish"))) {
+      this.#refuse(this.#link);
+    } else if ([...this.#denied].some((subject) => this.mayPublish(subject))) {
+      // Entries that were discarded are allowed now, and only a new link brings them again.
+      this.#link?.close("cancelled", "a right has changed");
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#endSilence();
+    this.#retry?.cancel();
+    this.#opening?.abort();
+    this.#link?.close("going-away");
+  }
+
+  data(frames: Uint8Array, count: number): void {
+    const link = this.#link;
+    const cost = framesCost(frames, count);
+    this.#subscriber.countReceived(count);
+    if (!this.#credit.receive(cost) || !readMessageFrames(frames, this.#receive)) {
+      return link?.close("protocol-violation");
+    }
+    if (this.#subscriber.topic.kind === "presence") this.#countTransfer(frames.byteLength);
+    // The credit returns once the messages are dispatched, so that no subscription can hold up the others.
+    const bytes = this.#credit.take(cost);
+    if (bytes > 0) link?.send({ kind: "credit", bytes });
+  }
+
+  message(message: LinkMessage): void {
+    const subscriber = this.#subscriber;
+    const publisher = this.#peer;
+    switch (message.kind) {
+      case "applied":
+        return this.#answered(message.idleMs);
+      case "dropped":
+        for (const [pattern, count] of message.counts) {
+          if (count > 0) subscriber.tell(pattern, { count, reason: "slow-node", publisher });
+        }
+        return;
+      case "refused":
+        for (const pattern of message.patterns) this.#wasRefused(pattern);
+        return;
+      case "granted":
+        for (const pattern of message.patterns) this.#refused.delete(pattern);
+        return;
+      case "end":
+        for (const { add } of this.#unanswered.splice(0)) this.#tellLate(add, message.idleMs);
+        this.#standing = "ended";
+        this.#endSilence();
+        return this.#link?.close("done");
+      default:
+        return this.#link?.close("protocol-violation");
+    }
+  }
+
+  closed(reason: CloseReason): void {
+    const subscriber = this.#subscriber;
+    const hadAnswered = this.#applied > 0;
+    this.#link = undefined;
+    this.#applied = 0;
+    this.#isAwaited = false;
+    this.#unanswered = [];
+    this.#refused.clear();
+    this.#denied.clear();
+    if (this.#isClosed) return;
+    subscriber.listener?.detached(this.#peer, reason);
+    if (reason.name === "incompatible") {
+      const message =
+        "a publisher uses another codec for this topic, so its messages do not arrive";
+      subscriber.warnings.warn(message, { peer: this.#peer, codec: reason.text });
+    }
+    if (reason.name === "no-capacity") {
+      const message = "a publisher has no room for so many patterns: use fewer, with wildcards";
+      subscriber.warnings.warn(message, { peer: this.#peer });
+    }
+    if (!this.#isOffering) return this.#leave();
+    if (this.#standing === "publishing" && hadAnswered) subscriber.tellDisconnected(this.#peer);
+    subscriber.settle();
+    // A publisher that has ended may still be draining for others. A second link would report its messages as missed.
+    if (this.#standing === "publishing") this.#openLater();
+  }
+
+  readonly #receive = (subject: string, bytes: Uint8Array): void => {
+    if (this.mayPublish(subject)) return this.#subscriber.dispatch(this.#peer, subject, bytes);
+    if (!this.#hasDiscarded) this.#link?.send({ kind: "discarded", subject });
+    this.#hasDiscarded = true;
+  };
+
+  #countTransfer(bytes: number): void {
+    this.#transfer.bytes += bytes;
+    if (this.#transfer.bytes < transferBytes) return;
+    this.#transfer.bytes = 0;
+    this.#transfer.at = this.#subscriber.environment.context.clock.monotonic();
+    if (this.#link !== undefined) this.#isAwaited = true;
+  }
+
+  async #open(): Promise<void> {
+    const { topic, environment } = this.#subscriber;
+    const { context } = environment;
+    this.#retry?.cancel();
+    this.#opening?.abort();
+    if (this.#silence === undefined) this.#watchSilence();
+    const opening = new AbortController();
+    this.#opening = opening;
+    let link: TopicLink;
+    try {
+      link = await context.open(TopicProtocol, this.#peer, { signal: opening.signal });
+    } catch (error) {
+      if (opening.signal.aborted) return;
+      context.log.debug("cannot reach a publisher", { topic: topic.name, peer: this.#peer, error });
+      this.#opening = undefined;
+      return this.#openLater();
+    }
+    // Only now is the publisher connected, and has shown its tickets.
+    const info = this.#info;
+    const isAllowed = info && (await context.gate.decide(info, rightToSome(topic, "publish")));
+    if (opening.signal.aborted) {
+      link.listen({ message() {}, closed() {} });
+      return link.close("cancelled");
+    }
+    this.#opening = undefined;
+    this.#begin(link, isAllowed === true);
+  }
+
+  #begin(link: TopicLink, isAllowed: boolean): void {
+    const { topic, environment } = this.#subscriber;
+    const { patterns, change } = this.#subscriber.currentPatterns();
+    const entry = environment.discovery.signedEntry;
+    this.#link = link;
+    this.#credit = new ReceiveCredit(windowBytes, payloadBytesMax);
+    this.#hasDiscarded = false;
+    link.send({ kind: "open", topic: encodeId(topic.id), codec: topic.codec.id, entry });
+    link.listen(this);
+    // Patterns can name users and rooms, so a node that may not publish does not get them.
+    if (!isAllowed) return this.#refuse(link);
+    this.review();
+    this.sendInterest(change, patterns, []);
+  }
+
+  #refuse(link: TopicLink): void {
+    const { topic, warnings } = this.#subscriber;
+    this.#standing = "refused";
+    this.#endSilence();
+    warnings.warn(
+      "a node publishes without the right to, so its messages are not accepted: it must match allow.publish, and have the grant if the network checks grants",
+      { peer: this.#peer, grant: grantFor(topic, "publish", ">") },
+    );
+    link.close("not-allowed");
+  }
+
+  /**
+   * Only the publisher's answer can say whether messages were missed, but that may come late or never. So each
+   * subscription that has begun without the publisher is told once in the meantime. A publisher that is still
+   * connecting gets more time, because it holds its first messages back.
+   */
+  #watchSilence(): void {
+    const { environment } = this.#subscriber;
+    const { context } = environment;
+    const isConnecting = (mayAnswer: MayAnswer): boolean =>
+      this.#toldUntil === Number.NEGATIVE_INFINITY && this.isConnecting(mayAnswer);
+    this.#silence = limitPeerWait(environment, isConnecting, () => {
+      this.#watchSilence();
+      const after = this.#toldUntil;
+      // A subscription may still begin in this same millisecond. It belongs to the next round.
+      this.#toldUntil = context.clock.monotonic() - 1;
+      this.#subscriber.tellDisconnected(this.#peer, after, this.#toldUntil);
+    });
+  }
+
+  #endSilence(): void {
+    this.#silence?.cancel();
+    this.#silence = undefined;
+    this.#toldUntil = Number.NEGATIVE_INFINITY;
+  }
+
+  #openLater(): void {
+    const { clock, random } = this.#subscriber.environment.context;
+    const delayMs = backoffMs(relinkBackoff, ++this.#failures, random);
+    this.#retry = clock.after(delayMs, () => void this.#open());
+  }
+
+  #answered(idleMs: number | undefined): void {
+    const subscriber = this.#subscriber;
+    const answered = this.#unanswered.shift();
+    if (answered === undefined) return this.#link?.close("protocol-violation");
+    this.#failures = 0;
+    this.#endSilence();
+    this.#standing = "publishing";
+    this.#applied = answered.completes ?? this.#applied;
+    // Later changes may still be unanswered. On a node that subscribes all the time, some always are.
+    if (answered.completes !== undefined) this.#isAwaited = true;
+    this.#tellLate(answered.add, idleMs);
+    subscriber.listener?.synced(this.#peer, answered.add);
+    subscriber.settle();
+  }
+
+  /** Tells the subscriptions that had begun before the publisher learned of them, if it has published since then. */
+  #tellLate(patterns: readonly string[], idleMs: number | undefined): void {
+    if (idleMs === undefined) return;
+    // The answer took time to arrive, so the last message was published at this time or earlier.
+    const publishedAt = this.#subscriber.environment.context.clock.monotonic() - idleMs;
+    const loss = this.#unknownLoss("disconnected");
+    for (const pattern of patterns) this.#subscriber.tell(pattern, loss, publishedAt);
+  }
+
+  #wasRefused(pattern: string): void {
+    const subscriber = this.#subscriber;
+    // Even if the pattern was removed meanwhile, its answer follows, and must not pass for an empty snapshot.
+    subscriber.listener?.refused(this.#peer, pattern);
+    if (!subscriber.has(pattern)) return;
+    this.#refused.add(pattern);
+    subscriber.tell(pattern, this.#unknownLoss("not-allowed"));
+  }
+
+  #leave(): void {
+    this.close();
+    // It went without a goodbye, so nobody can say what it published last.
+    if (this.#standing === "publishing") this.#subscriber.tellDisconnected(this.#peer);
+    this.#subscriber.forget(this.#peer);
+  }
+
+  #unknownLoss(reason: Loss["reason"]): Loss {
+    return { count: undefined, reason, publisher: this.#peer };
+  }
+}

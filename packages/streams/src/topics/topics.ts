@@ -1,0 +1,192 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  abortable,
+  checkDefinition,
+  checkInteger,
+  checkOptions,
+  checkType,
+  MosaikError,
+  type OptionNames,
+  readTuning,
+} from "@mosaik/primitives";
+import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { version } from "../version.ts";
+import { type TopicsOptions, topicsDefaults } from "./config.ts";
+import { encodeTopicValue, type TopicDefinition } from "./define-topic.ts";
+import type { TopicsEnvironment } from "./environment.ts";
+import { Exchange, exchange } from "./exchange.ts";
+import { checkPattern, checkSubject } from "./subjects.ts";
+import { BufferedSubscription } from "./subscriber/buffered-subscription.ts";
+import { Buffers } from "./subscriber/buffers.ts";
+import {
+  BaseSubscription,
+  HandledSubscription,
+  type TopicSubscribeOptions,
+  type TopicSubscription,
+} from "./subscriber/subscription.ts";
+
+const subscribeOptions: OptionNames<TopicSubscribeOptions<never>> = {
+  onMessage: true,
+  onMissed: true,
+  bufferBytes: true,
+  own: "boolean",
+  signal: true,
+};
+
+const queued = Promise.resolve();
+
+/**
+ * Creates the topics service for `composeNode`: pub/sub on subjects whose names appear at run time. Every node of
+ * `createNode` has it already.
+ *
+ * @throws `RangeError` if a value of `tuning` is not a number above 0.
+ * @example
+ * ```ts
+ * import { discovery } from "@mosaik/discovery";
+ * import { topics } from "@mosaik/streams/topics";
+ *
+ * export const services = { discovery: discovery(), topics: topics() };
+ * ```
+ */
+export function topics(
+  options: TopicsOptions = {},
+): ServiceFactory<Topics, { discovery: Discovery }> {
+  checkOptions("topics()", options, { tuning: true });
+  const tuning = readTuning("the tuning of topics", options.tuning, topicsDefaults);
+  return {
+    package: { name: "@mosaik/streams/topics", version },
+    dependencies: ["discovery"],
+    create: (context, { discovery }) => new Topics(context, discovery, tuning),
+  };
+}
+
+/** Publishes messages to topics and subscribes to them (pub/sub). It is `node.topics`. */
+export class Topics implements Service {
+  /** For the presence service. */
+  readonly [exchange]: Exchange;
+  /** The clock, the log and the other ports of the node, for adapters that build on topics. */
+  readonly context: ServiceContext;
+  readonly #buffers: Buffers;
+  #closing: Promise<void> | undefined;
+
+  constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
+    this.context = context;
+    this[exchange] = new Exchange(context, discovery, tuning);
+    this.#buffers = new Buffers(context.clock, tuning.totalBufferBytes);
+  }
+
+  /**
+   * Publishes a value to the current subscribers of a subject, on this node and on other nodes.
+   * Messages are not stored. The messages that one node publishes to one topic arrive in order, and
+   * at most once.
+   *
+   * Resolves when the message is queued, not when it has arrived. Await it in a loop for
+   * backpressure: it then waits for busy nodes, so that they miss nothing. It never waits for a
+   * slow subscription, and waits only about a second for a stalled node. Close the node before the
+   * process exits, or the queued messages are lost.
+   *
+   * @param subject - Tokens separated by dots, such as `room.42`, without wildcards or whitespace.
+   * @throws `RangeError` if the subject is invalid, `INVALID_VALUE` if the value does not match the
+   * schema, `TOO_LARGE` if it exceeds 4 MiB, and `CLOSED` if the node is closed. In each case
+   * nothing was published.
+   * @example
+   * ```ts
+   * await node.topics.publish(Chat, "room.42", { text: "hello" });
+   * ```
+   */
+  publish<Value, Input = Value>(
+    definition: TopicDefinition<Value, Input>,
+    subject: string,
+    value: NoInfer<Input>,
+  ): Promise<void> {
+    // Not an async function, which would allocate a promise for every message.
+    try {
+      checkTopic(definition);
+      checkSubject(subject);
+      const bytes = encodeTopicValue(definition, value);
+      const wait = this[exchange].publisher(definition).publish(subject, bytes);
+      this[exchange].subscribers.get(definition.id)?.dispatchOwn(subject, bytes);
+      return wait ?? queued;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  /**
+   * Subscribes to the subjects that match a pattern. Once this has resolved, the subscription
+   * receives everything that a connected node publishes, or is told that it has missed messages.
+   * The call waits 2 seconds for a publisher that does not answer, or up to 15 seconds while the
+   * first link to that publisher is being set up.
+   *
+   * @param pattern - A subject in which `*` matches one token, and a final `>` matches one or more
+   * tokens.
+   * @throws `RangeError` if the pattern is invalid, `CLOSED` if the node is closed, and the reason
+   * of `signal` if it aborts first.
+   * @example
+   * ```ts
+   * const rooms = await node.topics.subscribe(Chat, "room.*");
+   * await node.topics.publish(Chat, "room.42", { text: "hello" });
+   * for await (const { subject, value } of rooms) {
+   *   console.log(subject, value.text); // room.42 hello
+   *   break; // leaving the loop closes the subscription
+   * }
+   * ```
+   */
+  async subscribe<Value, Input = Value>(
+    definition: TopicDefinition<Value, Input>,
+    pattern: string,
+    options: TopicSubscribeOptions<Value> = {},
+  ): Promise<TopicSubscription<Value>> {
+    checkTopic(definition);
+    checkPattern(pattern);
+    checkSubscribeOptions(options);
+    const { onMessage, signal } = options;
+    signal?.throwIfAborted();
+    const subscriber = this[exchange].subscriber(definition);
+    const subscription =
+      onMessage === undefined
+        ? new BufferedSubscription(subscriber, definition, pattern, options, this.#buffers)
+        : new HandledSubscription(subscriber, definition, pattern, options, onMessage);
+    const applied = subscriber.add(pattern, subscription);
+    await (signal === undefined ? applied : abortable(applied, signal));
+    if (this.#closing === undefined) return subscription;
+    throw new MosaikError("CLOSED", "the topics service was closed before the subscription began");
+  }
+
+  /**
+   * Ends all subscriptions, whose waiting messages can still be read. Then waits up to 5 seconds until other nodes have
+   * received what this node published. Idempotent.
+   */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  #close(): Promise<void> {
+    const closing = this[exchange].close();
+    for (const subscriber of this[exchange].subscribers.values()) {
+      for (const receiver of subscriber.receivers()) {
+        if (receiver instanceof BaseSubscription) receiver.end();
+      }
+    }
+    return closing;
+  }
+}
+
+function checkTopic(definition: { readonly kind: string }): void {
+  if (definition?.kind === "topic") return;
+  checkDefinition(definition, "defineTopic");
+  checkType("the first argument", "a definition made by defineTopic()", definition, false);
+}
+
+function checkSubscribeOptions<Value>(options: TopicSubscribeOptions<Value>): void {
+  checkOptions("subscribe()", options, subscribeOptions);
+  for (const name of ["onMessage", "onMissed"] as const) {
+    const handler = options[name];
+    checkType(name, "a function", handler, handler === undefined || typeof handler === "function");
+  }
+  if (options.bufferBytes === undefined) return;
+  checkInteger("bufferBytes", options.bufferBytes, 1);
+  if (options.onMessage === undefined) return;
+  throw new TypeError("bufferBytes has no effect with onMessage, which gets each message at once");
+}

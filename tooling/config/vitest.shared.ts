@@ -1,0 +1,48 @@
+import { join } from "node:path";
+import { defaultClientConditions, defaultServerConditions } from "vite";
+import { configDefaults, defineConfig } from "vitest/config";
+import { processEnv } from "../scripts/processes/env.ts";
+
+declare module "vitest" {
+  interface ProvidedContext {
+    /** How many hostile inputs are tried on each decoder. */
+    fuzzCases: number;
+    /** How many seeds, or similar cases, a slow test tries: its first two, or all of them. */
+    casesMax: number;
+    /** The seed for the cases of property tests, the same in each run. */
+    fuzzSeed: number;
+  }
+}
+
+/** Set for a run with all seeds and cases of every test. */
+const { MOSAIK_COMPLETE } = process.env;
+
+/** The common vitest config of all packages. Packages are tested from their sources. */
+export default defineConfig({
+  resolve: { conditions: ["mosaik-source", ...defaultClientConditions] },
+  test: {
+    maxWorkers: "100%", // of the processors: the default leaves one out
+    isolate: false, // files share a worker's modules: no test may rest on which ran before it
+    // Node loads the sources itself. With Vite, each project would transform them again, and calls
+    // between modules would be slower. The Node loader is only needed for module mocks, which we do
+    // not use.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    env: processEnv,
+    // These only stop tests that hang. A slow test is not a failure, since machines differ and are busy.
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
+    expect: { poll: { timeout: 30_000 } },
+    exclude: [
+      ...configDefaults.exclude,
+      "test/browser/**", // see vitest.browser.config.ts
+      "**/generated/**", // written by a test that was stopped
+    ],
+    setupFiles: join(import.meta.dirname, "..", "scripts", "properties.ts"),
+    provide: {
+      casesMax: MOSAIK_COMPLETE ? 1_000 : 2,
+      fuzzCases: Number(process.env["FUZZ_CASES"] ?? (MOSAIK_COMPLETE ? 5_000 : 1_000)),
+      fuzzSeed: Number(process.env["FUZZ_SEED"] ?? 1),
+    },
+  },
+  ssr: { resolve: { conditions: ["mosaik-source", ...defaultServerConditions] } },
+});

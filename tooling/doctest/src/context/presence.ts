@@ -1,0 +1,2 @@
+// The examples of presence start from the same names as those of topics.
+export { context } from "./topics.ts";

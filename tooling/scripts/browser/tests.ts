@@ -1,0 +1,58 @@
+/** Set for a complete run, which also runs the `unchanged` tests in a browser. */
+const { MOSAIK_COMPLETE } = process.env;
+
+/**
+ * Tests of what differs in a browser, such as cryptography, text encoding and storage. For each
+ * package, one test with whole nodes also shows that the package runs there.
+ */
+const ofBrowsers = [
+  "packages/*/test/browser/**/*.test.ts",
+  "packages/{primitives,storage}/src/**/*.test.ts",
+  "packages/transport/test/{link,loopback,memory-network}.test.ts",
+  "packages/discovery/test/service.test.ts",
+  "packages/streams/test/basics.test.ts",
+  "packages/functions/test/calls.test.ts",
+  "packages/mosaik/src/zones/test/zones.test.ts",
+  "packages/groups/test/basics.test.ts",
+  "packages/store/src/client/test/client.test.ts",
+  "packages/store/src/map/test/map.test.ts",
+  "packages/store/src/history/test/replay/replay.test.ts",
+];
+
+/**
+ * Tests that pass unchanged in a browser. Node has the same JavaScript engine, so only complete
+ * runs include them. Searches through many seeds, and tests that need files or processes, run only
+ * in Node.
+ */
+const unchanged = [
+  "packages/{transport,discovery,streams,topics,functions,zones,groups,keyspace,collections,store}/src/**/*.test.ts",
+  "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
+  "packages/discovery/test/simulation/{hostile,scenarios}.test.ts",
+  "packages/streams/test/*.test.ts",
+  "packages/streams/src/topics/test/{delivery,losses}.test.ts",
+  "packages/functions/test/streaming.test.ts",
+  "packages/streams/test/simulation/partition.test.ts",
+  "packages/groups/test/{diagnostics,faults,hostile,scenarios-*,snapshots}.test.ts",
+  "packages/groups/test/raft/{checkpoint,election,log-fetch}.test.ts",
+  "packages/store/src/collection/test/watch.test.ts",
+  "packages/store/src/history/test/replay/hostile.test.ts",
+];
+
+/** The test files that run in a browser, relative to the root. */
+export const browserTests: string[] = [...ofBrowsers, ...(MOSAIK_COMPLETE ? unchanged : [])];
+
+/** The test files that drive pages from Node. */
+export const pageTests: string[] = ["apps/*/test/browser/**/*.test.ts"];
+
+/** The files that match `browserTests` but need Node. */
+export const nodeTests: string[] = [
+  "**/node_modules/**",
+  "**/{node,libp2p}/**", // what only a process has
+  "packages/primitives/src/system/*.test.ts", // both platforms side by side
+  "packages/primitives/src/codec/superjson-buffer.test.ts", // Buffer
+  "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
+  "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
+  "packages/primitives/src/watch.test.ts", // uncaught errors of the process
+  "packages/groups/src/storage/browser/indexed-db-storage.test.ts", // where there is none
+  "packages/groups/src/group-key.test.ts", // how the console of Node shows it
+];
