@@ -32,6 +32,7 @@ export type {
   PeerEntry,
   PeerInfo,
 } from "./discovery.ts";
+export { LinkSupervisor, type LinkSupervisorInit } from "./link-supervisor.ts";
 export {
   allRules,
   checkPolicy,
