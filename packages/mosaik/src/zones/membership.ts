@@ -1,5 +1,5 @@
-import type { Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
-import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
+import { type Discovery, LinkSupervisor, type PeerEntry, type PeerInfo } from "@mosaik/discovery";
+import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
 import type { Right, ServiceContext } from "@mosaik/transport";
 import { reconnectBackoff, switchMs, takeoverMs } from "./config.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
@@ -34,8 +34,8 @@ export class ZoneMembership {
   /** The links of the members that this node gives keys to, as their coordinator. */
   readonly #followers = new Map<PeerId, ZoneLink>();
   #coordinator: PeerId | undefined;
-  /** Ends the link to the coordinator, if that is another node. */
-  #unfollow: (() => void) | undefined;
+  /** Keeps the link to the coordinator, if that is another node. */
+  #supervisor: LinkSupervisor<ZoneMessage> | undefined;
   /** Runs from the creation of the next key until its first use. */
   #switching: Timer | undefined;
   /** True if a member has left since the next key was made. */
@@ -107,7 +107,7 @@ export class ZoneMembership {
     this.#isClosed = true;
     for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
     this.#switching?.cancel();
-    this.#unfollow?.();
+    this.#supervisor?.close();
     this.#dismissFollowers();
   }
 
@@ -135,13 +135,12 @@ export class ZoneMembership {
     if (oldest === undefined) return this.#logRefusal();
     if (oldest.peer === this.#coordinator) return;
     this.#coordinator = oldest.peer;
-    this.#unfollow?.();
-    this.#unfollow = undefined;
+    this.#supervisor?.close();
     this.#switching?.cancel();
     this.#switching = undefined;
     if (!this.#isCoordinator) {
       this.#dismissFollowers();
-      this.#unfollow = this.#follow(oldest.peer);
+      this.#follow(oldest.peer);
     } else if (this.keys.current !== undefined) this.#renewKey();
     else if (members.length === 1) this.#begin(this.keys.create().id);
     else {
@@ -161,8 +160,7 @@ export class ZoneMembership {
     if (this.#coordinator === undefined || this.#isCoordinator) return;
     if (this.#isMember(this.#coordinator)) return;
     this.#coordinator = undefined;
-    this.#unfollow?.();
-    this.#unfollow = undefined;
+    this.#supervisor?.close();
   }
 
   /** Uses the first key, as the coordinator. */
@@ -232,51 +230,37 @@ export class ZoneMembership {
     for (const link of links) link.send({ kind: "keys", current: current.id, keys });
   }
 
-  /** Keeps a link to the coordinator, until the returned function is called. */
-  #follow(coordinator: PeerId): () => void {
-    const stop = new AbortController();
-    const { signal } = stop;
-    let link: ZoneLink | undefined;
-    let timer: Timer | undefined;
-    let failures = 0;
-    const retry = (reason: string): void => {
-      if (signal.aborted) return;
-      if (reason === "not-allowed") this.#logRefusal();
-      const { clock, random } = this.#context;
-      timer = clock.after(backoffMs(reconnectBackoff, ++failures, random), () => void connect());
-    };
-    const connect = async (): Promise<void> => {
-      try {
-        const opened = await this.#context.open(ZoneProtocol, coordinator, { signal });
-        if (signal.aborted) return opened.close();
-        link = opened;
-        opened.listen({
-          message: (message) => {
-            if (message.kind !== "keys") return opened.close("protocol-violation");
-            failures = 0;
-            this.#takeKeys(message);
-          },
-          closed: ({ name }) => retry(name),
-        });
-        const { current, keys } = this.keys;
-        opened.send({
-          kind: "join",
-          zone: encodeId(this.#definition.id),
-          entry: this.#discovery.signedEntry,
-          ...(current && { current: current.id }),
-          keys,
-        });
-      } catch (error) {
-        this.#context.log.debug("the coordinator of a zone cannot be reached", { error });
-        retry("unreachable");
-      }
-    };
-    void connect();
-    return () => {
-      stop.abort();
-      timer?.cancel();
-      link?.close();
-    };
+  #follow(coordinator: PeerId): void {
+    this.#supervisor = new LinkSupervisor(this.#context, {
+      protocol: ZoneProtocol,
+      peer: coordinator,
+      backoff: reconnectBackoff,
+      opened: (link) => this.#join(link),
+    });
+    this.#supervisor.dial();
+  }
+
+  /** Asks the coordinator for the keys, over a new link. */
+  #join(link: ZoneLink): void {
+    link.listen({
+      message: (message) => {
+        if (message.kind !== "keys") return link.close("protocol-violation");
+        this.#supervisor?.answered();
+        this.#takeKeys(message);
+      },
+      closed: ({ name }) => {
+        if (name === "not-allowed") this.#logRefusal();
+        this.#supervisor?.lost(link);
+      },
+    });
+    const { current, keys } = this.keys;
+    link.send({
+      kind: "join",
+      zone: encodeId(this.#definition.id),
+      entry: this.#discovery.signedEntry,
+      ...(current && { current: current.id }),
+      keys,
+    });
   }
 
   #takeKeys({ current, keys }: Extract<ZoneMessage, { kind: "keys" }>): void {
