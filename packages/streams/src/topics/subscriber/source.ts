@@ -1,5 +1,5 @@
-import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
-import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
+import { LinkSupervisor, type PeerEntry, type PeerInfo } from "@mosaik/discovery";
+import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { framesCost, ReceiveCredit } from "../../credit.ts";
 import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
@@ -31,17 +31,16 @@ interface Unanswered {
 export class Source implements LinkListener<LinkMessage> {
   readonly #subscriber: Subscriber;
   readonly #peer: PeerId;
+  readonly #supervisor: LinkSupervisor<LinkMessage>;
   /** The publisher's last catalog entry. */
   #info: PeerInfo | undefined;
   #isOffering = true;
+  /** The link, once the publisher's right has been decided. */
   #link: TopicLink | undefined;
-  #opening: AbortController | undefined;
-  #retry: Timer | undefined;
   /** Runs while the publisher has not answered on a link. */
   #silence: Timer | undefined;
   /** While that lasts: the subscriptions that had begun by this monotonic time have been told of it. */
   #toldUntil = Number.NEGATIVE_INFINITY;
-  #failures = 0;
   #credit = new ReceiveCredit(windowBytes, payloadBytesMax);
   #unanswered: Unanswered[] = [];
   /** The last change of the patterns that the publisher has applied on this link. */
@@ -58,11 +57,17 @@ export class Source implements LinkListener<LinkMessage> {
   #hasDiscarded = false;
   /** For presence: some of the subjects to which the publisher had no right on this link. */
   readonly #denied = new Set<string>();
-  #isClosed = false;
 
   constructor(subscriber: Subscriber, peer: PeerId) {
     this.#subscriber = subscriber;
     this.#peer = peer;
+    this.#supervisor = new LinkSupervisor(subscriber.environment.context, {
+      protocol: TopicProtocol,
+      peer,
+      backoff: relinkBackoff,
+      opened: (link) => void this.#opened(link),
+      due: () => this.#dial(),
+    });
   }
 
   /** The changes of the patterns after this number wait for the publisher. */
@@ -99,7 +104,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (!isNewRun) return;
     this.#standing = "publishing";
     this.#isAwaited = true;
-    void this.#open();
+    this.#dial();
   }
 
   sendInterest(change: number, add: readonly string[], remove: readonly string[]): void {
@@ -150,7 +155,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (this.#standing === "refused") {
       if (!gate.allows(info, rightToSome(topic, "publish"))) return;
       this.#standing = "publishing";
-      void this.#open();
+      this.#dial();
     } else if (this.#link && !gate.stillAllows(info, rightToSome(topic, "publish"))) {
       this.#refuse(this.#link);
     } else if ([...this.#denied].some((subject) => this.mayPublish(subject))) {
@@ -160,11 +165,8 @@ export class Source implements LinkListener<LinkMessage> {
   }
 
   close(): void {
-    this.#isClosed = true;
     this.#endSilence();
-    this.#retry?.cancel();
-    this.#opening?.abort();
-    this.#link?.close("going-away");
+    this.#supervisor.close("going-away");
   }
 
   data(frames: Uint8Array, count: number): void {
@@ -209,6 +211,7 @@ export class Source implements LinkListener<LinkMessage> {
 
   closed(reason: CloseReason): void {
     const subscriber = this.#subscriber;
+    const link = this.#link;
     const hadAnswered = this.#applied > 0;
     this.#link = undefined;
     this.#applied = 0;
@@ -216,7 +219,7 @@ export class Source implements LinkListener<LinkMessage> {
     this.#unanswered = [];
     this.#refused.clear();
     this.#denied.clear();
-    if (this.#isClosed) return;
+    if (this.#supervisor.state === "closed") return;
     subscriber.listener?.detached(this.#peer, reason);
     if (reason.name === "incompatible") {
       const message =
@@ -231,7 +234,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (this.#standing === "publishing" && hadAnswered) subscriber.tellDisconnected(this.#peer);
     subscriber.settle();
     // A publisher that has ended may still be draining for others. A second link would report its messages as missed.
-    if (this.#standing === "publishing") this.#openLater();
+    if (this.#standing === "publishing" && link !== undefined) this.#supervisor.lost(link);
   }
 
   readonly #receive = (subject: string, bytes: Uint8Array): void => {
@@ -248,32 +251,19 @@ export class Source implements LinkListener<LinkMessage> {
     if (this.#link !== undefined) this.#isAwaited = true;
   }
 
-  async #open(): Promise<void> {
-    const { topic, environment } = this.#subscriber;
-    const { context } = environment;
-    this.#retry?.cancel();
-    this.#opening?.abort();
+  #dial(): void {
     if (this.#silence === undefined) this.#watchSilence();
-    const opening = new AbortController();
-    this.#opening = opening;
-    let link: TopicLink;
-    try {
-      link = await context.open(TopicProtocol, this.#peer, { signal: opening.signal });
-    } catch (error) {
-      if (opening.signal.aborted) return;
-      context.log.debug("cannot reach a publisher", { topic: topic.name, peer: this.#peer, error });
-      this.#opening = undefined;
-      return this.#openLater();
-    }
+    this.#supervisor.dial();
+  }
+
+  async #opened(link: TopicLink): Promise<void> {
+    const { topic, environment } = this.#subscriber;
+    const { gate } = environment.context;
     // Only now is the publisher connected, and has shown its tickets.
     const info = this.#info;
-    const isAllowed = info && (await context.gate.decide(info, rightToSome(topic, "publish")));
-    if (opening.signal.aborted) {
-      link.listen({ message() {}, closed() {} });
-      return link.close("cancelled");
-    }
-    this.#opening = undefined;
-    this.#begin(link, isAllowed === true);
+    const isAllowed = info && (await gate.decide(info, rightToSome(topic, "publish")));
+    // If the publisher has restarted or gone meanwhile, the supervisor has closed this link.
+    if (this.#supervisor.link === link) this.#begin(link, isAllowed === true);
   }
 
   #begin(link: TopicLink, isAllowed: boolean): void {
@@ -327,17 +317,11 @@ export class Source implements LinkListener<LinkMessage> {
     this.#toldUntil = Number.NEGATIVE_INFINITY;
   }
 
-  #openLater(): void {
-    const { clock, random } = this.#subscriber.environment.context;
-    const delayMs = backoffMs(relinkBackoff, ++this.#failures, random);
-    this.#retry = clock.after(delayMs, () => void this.#open());
-  }
-
   #answered(idleMs: number | undefined): void {
     const subscriber = this.#subscriber;
     const answered = this.#unanswered.shift();
     if (answered === undefined) return this.#link?.close("protocol-violation");
-    this.#failures = 0;
+    this.#supervisor.answered();
     this.#endSilence();
     this.#standing = "publishing";
     this.#applied = answered.completes ?? this.#applied;
