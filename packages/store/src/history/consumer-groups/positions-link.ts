@@ -1,12 +1,5 @@
-import {
-  backoffMs,
-  decodeHex,
-  decodeId,
-  encodeHex,
-  encodeId,
-  type PeerId,
-  type Timer,
-} from "@mosaik/primitives";
+import { LinkSupervisor } from "@mosaik/discovery";
+import { decodeHex, decodeId, encodeHex, encodeId, type PeerId } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import { isDefinition } from "@mosaik/streams/advanced";
 import { fetchBackoff, fetchWindowBytes, type HistoryEnvironment } from "../config.ts";
@@ -74,49 +67,36 @@ export class PositionsFollower {
   readonly answered: Promise<void>;
   readonly #init: PositionsFollowerInit;
   readonly #answer: () => void;
-  readonly #stop = new AbortController();
-  #link: HistoryLink | undefined;
-  #retry: Timer | undefined;
-  #failures = 0;
+  readonly #supervisor: LinkSupervisor<HistoryMessage>;
 
   constructor(init: PositionsFollowerInit) {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.answered = promise;
     this.#answer = resolve;
     this.#init = init;
-    this.#connect();
+    this.#supervisor = new LinkSupervisor(init.environment.context, {
+      protocol: HistoryProtocol,
+      peer: init.keeper,
+      backoff: fetchBackoff,
+      opened: (link) => this.#follow(link),
+      unreachable: () => this.#answer(),
+    });
+    this.#supervisor.dial();
   }
 
   close(): void {
-    this.#stop.abort();
-    this.#retry?.cancel();
-    this.#link?.close();
+    this.#supervisor.close();
     this.#answer();
-  }
-
-  #connect(): void {
-    const { environment, keeper } = this.#init;
-    environment.context.open(HistoryProtocol, keeper, { signal: this.#stop.signal }).then(
-      (link) => this.#follow(link),
-      () => this.#connectLater(),
-    );
-  }
-
-  #connectLater(): void {
-    this.#answer();
-    if (this.#stop.signal.aborted) return;
-    const { clock, random } = this.#init.environment.context;
-    const waitMs = backoffMs(fetchBackoff, ++this.#failures, random);
-    this.#retry = clock.after(waitMs, () => this.#connect());
   }
 
   #follow(link: HistoryLink): void {
-    if (this.#stop.signal.aborted) return link.close("cancelled");
     const { definition, environment } = this.#init;
-    this.#link = link;
     link.listen({
       message: (message) => this.#take(message) || link.close("protocol-violation"),
-      closed: () => this.#connectLater(),
+      closed: () => {
+        this.#answer();
+        this.#supervisor.lost(link);
+      },
     });
     if (link.closed) return;
     link.send({
@@ -134,7 +114,7 @@ export class PositionsFollower {
   /** Handles a message. Returns false if it is not a valid answer. */
   #take(message: HistoryMessage): boolean {
     if (message.kind === "end") {
-      this.#failures = 0;
+      this.#supervisor.answered();
       this.#answer();
       return true;
     }
