@@ -41,7 +41,7 @@ export const longTests: readonly string[] = globSync(
     "packages/groups/test/{sim/shrinking,storage/crash-group}.test.ts",
     "packages/store/src/view/test/hostile.test.ts",
     "packages/streams/src/topics/simulation/*.test.ts",
-    "packages/streams/test/{tree,processes/tree,simulation/no-silent-loss}.test.ts",
+    "packages/streams/test/simulation/no-silent-loss.test.ts",
     // every example of the documentation, whose types `pnpm test` checks
     "tooling/doctest/run.test.ts",
     // checks by outside tools

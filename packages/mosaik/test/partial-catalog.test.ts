@@ -10,13 +10,7 @@ import {
   keyspaceClient,
   streams,
 } from "../src/advanced.ts";
-import {
-  type Consumer,
-  createNode,
-  defineFunction,
-  defineMap,
-  defineStream,
-} from "../src/index.ts";
+import { createNode, defineFunction, defineMap, defineStream } from "../src/index.ts";
 
 const Ticks = defineStream<number>("ticks");
 const Double = defineFunction<number, number>("double");
@@ -90,30 +84,6 @@ it("a replay waits for the source to name the nodes that retain the stream", asy
     cut[Symbol.dispose]();
     await producer.send(2);
     expect([await history.receive(), await history.receive()]).toEqual([1, 2]);
-  });
-});
-
-it("consumers with partial catalogs form a tree", async () => {
-  const network = new SimulatedNetwork();
-  await network.run(async () => {
-    await network.start(services("full"));
-    const source = await network.start(services("partial"));
-    const producer = source.streams.produce(Ticks, { fanout: "tree" });
-    const consumers: Consumer<number>[] = [];
-    for (let count = 0; count < 12; count++) {
-      consumers.push((await network.start(services("partial"))).streams.consume(Ticks));
-    }
-    await network.until(() => producer.consumers.length === 12);
-    const sent = () => producer.consumers.reduce((sum, { items }) => sum + items, 0);
-    const sendToAll = async (item: number): Promise<void> => {
-      await producer.send(item);
-      for (const consumer of consumers) expect(await consumer.receive()).toBe(item);
-    };
-    await sendToAll(1);
-    await network.sleep(20_000);
-    const before = sent();
-    await sendToAll(2);
-    expect(sent() - before).toBe(8);
   });
 });
 

@@ -94,34 +94,6 @@ export const firstConsumersMs = 1_000;
  */
 export const itemBytesMax = 4 * 1024 * 1024;
 
-/** The tree by which a producer feeds many consumers. */
-export const treeLimits = {
-  /**
-   * The number of consumers that the producer and each forwarding consumer send to. A smaller
-   * number adds hops, and a larger number makes each node send more.
-   */
-  degree: 8,
-  /** How often consumers are assigned parents and told the producer's position, in milliseconds. */
-  reviewMs: 1_000,
-  /**
-   * How long the producer feeds a consumer directly after its parent has failed, in milliseconds.
-   */
-  backoff: { firstMs: 2_000, longestMs: 60_000 },
-  /** How long a consumer that failed to forward items gets no children, in milliseconds. */
-  unfitMs: 60_000,
-  /**
-   * The number of reviews without any eligible forwarder before the producer warns. By then, an
-   * asynchronous rule has answered.
-   */
-  reviewsBeforeWarning: 12,
-} as const;
-
-/**
- * The limits of the queue that a forwarding consumer keeps for a child. Beyond them, the producer
- * feeds the child directly and applies its own lag policy.
- */
-export const relayQueue = { itemsMax: 32_768, bytesMax: 4 * 1024 * 1024 } as const;
-
 /**
  * The size of the buffers in which a producer collects items for all consumers. It leaves room for
  * an item of 64 KiB, the usual size of a file's chunks. A larger item gets its own buffer, which

@@ -26,8 +26,8 @@ import { itemBytesMax, versionsMax } from "./config.ts";
 
 /**
  * The rules that say which peers may use a stream. They also apply to its history, initial states,
- * views, consumer groups and trees. The sender of an item checks who may receive it, and the
- * receiver checks who may send it.
+ * views and consumer groups. The sender of an item checks who may receive it, and the receiver
+ * checks who may send it.
  */
 export interface StreamPolicy {
   /** The peers that may send items and initial states. Default: all peers. */
@@ -51,11 +51,6 @@ export interface StreamPolicy {
    * then cannot use filters, a lag policy or consumer groups.
    */
   readonly retain?: PeerRule;
-  /**
-   * The consumers that may forward items to other consumers with `fanout: "tree"`. They can alter
-   * the items that they forward. Default: the peers that may produce.
-   */
-  readonly relay?: PeerRule;
 }
 
 /** The part of a stream's definition that a producer and a consumer must agree on. */
@@ -176,7 +171,6 @@ const policyRoles: OptionNames<StreamPolicy> = {
   consume: true,
   work: true,
   retain: true,
-  relay: true,
 };
 
 const streamOptions: OptionNames<StreamOptions<never>> = {

@@ -20,8 +20,6 @@ export class StreamRights {
   readonly work: PeerRight;
   /** The right to serve the history and to confirm items. */
   readonly retain: PeerRight;
-  /** The right to forward items in a tree. */
-  readonly relay: PeerRight;
   /** The rule in the options of a producer or a history, which applies to everyone who gets items from it. */
   readonly local: PeerRight;
   readonly #hasRetainRule: boolean;
@@ -33,7 +31,6 @@ export class StreamRights {
     // Items are not signed, so whoever forwards them can forge them. That takes as much trust as
     // producing them.
     this.retain = { grant: `retain:stream:${name}`, rule: allow.retain ?? allow.produce, log };
-    this.relay = { rule: allow.relay ?? allow.produce, log };
     this.local = { rule: local, log };
     this.#hasRetainRule = allow.retain !== undefined;
   }

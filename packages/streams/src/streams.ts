@@ -10,7 +10,7 @@ import {
   type StreamId,
   waitAtMost,
 } from "@mosaik/primitives";
-import type { LinkListener, Service, ServiceFactory } from "@mosaik/transport";
+import type { Service, ServiceFactory } from "@mosaik/transport";
 import {
   closeDeadlineMsDefault,
   queuedBytesMaxDefault,
@@ -50,13 +50,7 @@ import { checkProduceOptions, type ProduceOptions } from "./producer/produce-opt
 import { Producer } from "./producer/producer.ts";
 import { createSendBuffers, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
 import { version } from "./version.ts";
-import {
-  type FollowRequest,
-  type StreamLink,
-  type StreamMessage,
-  StreamProtocol,
-  type Subscribe,
-} from "./wire.ts";
+import { type StreamLink, StreamProtocol, type Subscribe } from "./wire.ts";
 
 const tuningOptions: OptionNames<StreamsTuning> = { closeDeadlineMs: true, queuedBytesMax: true };
 
@@ -133,8 +127,7 @@ export class Streams implements Service {
     const { context, discovery } = environment;
     const acceptor = new SubscribeAcceptor(
       context.clock,
-      (link, message) =>
-        message.kind === "follow" ? this.#passOn(link, message) : this.#subscribe(link, message),
+      (link, message) => this.#subscribe(link, message),
       (stream) => this.#producers.get(decodeId<StreamId>(stream))?.fanOut.consumers.length ?? 0,
     );
     this.#environment = environment;
@@ -151,8 +144,7 @@ export class Streams implements Service {
    * @throws `ALREADY_EXISTS` if this node already produces the stream. `error.data.producer` is the
    * existing producer.
    * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` if an option is unknown or two options conflict, or `RangeError` if an
-   * option is out of range.
+   * @throws `TypeError` if an option is unknown, or `RangeError` if an option is out of range.
    * @example
    * ```ts
    * node.streams.consume(Orders); // usually in another process
@@ -247,7 +239,6 @@ export class Streams implements Service {
       traces: true,
       own: options.own ?? true,
       reportsMissedStart: true,
-      relays: lag === undefined && filter === undefined,
       alsoReads,
     });
     return new Consumer(definition, inbox, raw, spans);
@@ -436,17 +427,6 @@ export class Streams implements Service {
     const info = this.#consumerInfo(link, message);
     if (info === "outdated") return void link.close("going-away");
     return produced.fanOut.subscribe(link, message, info);
-  }
-
-  /** Lets a consumer on this node forward items to another consumer in the tree. */
-  #passOn(link: StreamLink, message: FollowRequest): LinkListener<StreamMessage> | undefined {
-    const stream = decodeId<StreamId>(message.stream);
-    for (const consumer of this.#consumers.keys()) {
-      const child = consumer.definition.id === stream ? consumer.passOn(link, message) : undefined;
-      if (child !== undefined) return child;
-    }
-    link.close("not-found");
-    return undefined;
   }
 
   /**

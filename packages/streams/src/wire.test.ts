@@ -14,7 +14,6 @@ const examples: StreamMessage[] = [
   },
   { kind: "credit", bytes: 1_048_576 },
   { kind: "settle", done: [0, 3], returned: [{ id: 3, reason: "failed", delayMs: 100 }] },
-  { kind: "items", sequence: 8 },
   { kind: "accepted", incarnation: new Uint8Array(8).fill(3), sequence: 2 ** 40 },
   { kind: "gap", count: 7 },
   { kind: "end" },

@@ -58,8 +58,6 @@ const Subscribe = v.object({
   ),
   /** True if the consumer reads items with trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
-  /** True if the consumer can take items from other consumers and pass them on, see `tree-member.ts`. */
-  relays: v.optional(v.boolean()),
   /** True if the consumer is a keeper: it syncs the items to a disk, and can confirm that in `credit`. */
   keeps: v.optional(v.boolean()),
   /** Size of the largest item that a keeper stores, in bytes. Default: any size. */
@@ -135,12 +133,6 @@ const Accepted = v.object({
    */
   selection: v.optional(v.object({ number: count(0), selected: count(0) })),
 });
-
-/**
- * Announces the sequence number of the next item to a consumer that was getting its items from
- * another consumer.
- */
-const Items = v.object({ kind: v.literal("items"), sequence: count(0) });
 
 /**
  * A list of counts. Checking the whole list at once costs far less than a schema for each element.
@@ -239,55 +231,6 @@ const AskLoad = v.object({ kind: v.literal("ask-load"), stream: bytes(32, 32) })
 /** Answer to `ask-load`. */
 const Load = v.object({ kind: v.literal("load"), consumers: count(0) });
 
-const peer = bytes(32, 32);
-
-/**
- * Tells a consumer that another consumer may become its child or, with `gone`, no longer is its
- * child.
- */
-const Child = v.object({ kind: v.literal("child"), peer, gone: v.optional(v.boolean()) });
-
-/** The answer to `child`, which says that the consumer now accepts that child. */
-const Ready = v.object({ kind: v.literal("ready"), peer });
-
-/**
- * Tells a consumer to get its next items from this parent or, without `peer`, from the producer
- * again.
- */
-const Parent = v.object({ kind: v.literal("parent"), peer: v.optional(peer) });
-
-/**
- * Tells the producer that the consumer's parent has caught up, so the producer can stop sending it
- * items.
- */
-const Relayed = v.object({ kind: v.literal("relayed") });
-
-/**
- * Asks the producer to send items directly again. `isStuck` is true if the parent has stopped
- * forwarding them.
- */
-const Resume = v.object({
-  kind: v.literal("resume"),
-  sequence: count(0),
-  isStuck: v.optional(v.boolean()),
-});
-
-/**
- * Periodically tells a consumer that has a parent the sequence number of the producer's next item.
- */
-const Position = v.object({ kind: v.literal("position"), sequence: count(0) });
-
-/**
- * The first message to a parent, which asks it to forward a producer's items. The answer is
- * `accepted`.
- */
-const FollowRequest = v.object({
-  kind: v.literal("follow"),
-  stream: bytes(32, 32),
-  producer: peer,
-  window: v.pipe(v.number(), v.integer(), v.minValue(windowBytesMin), v.maxValue(windowBytesMax)),
-});
-
 /** State of a consumer's selection at its producer, see `accepted`. */
 export type SelectionState = NonNullable<v.InferOutput<typeof Accepted>["selection"]>;
 
@@ -295,7 +238,6 @@ const StreamMessage = v.variant("kind", [
   Subscribe,
   Credit,
   Accepted,
-  Items,
   Assign,
   Settle,
   Missed,
@@ -306,13 +248,6 @@ const StreamMessage = v.variant("kind", [
   End,
   AskLoad,
   Load,
-  Child,
-  Ready,
-  Parent,
-  Relayed,
-  Resume,
-  Position,
-  FollowRequest,
 ]);
 
 /** A message between a producer and a consumer. Items travel beside messages, as data frames. */
@@ -327,12 +262,6 @@ export type Settle = v.InferOutput<typeof Settle>;
 export type ReturnedParcel = v.InferOutput<typeof ReturnedParcel>;
 /** The first message of a consumer. */
 export type Subscribe = v.InferOutput<typeof Subscribe>;
-/** The first message from a consumer to its parent in the tree. */
-export type FollowRequest = v.InferOutput<typeof FollowRequest>;
-/** A message by which a producer tells a consumer its part in the tree. */
-export type TreeMessage = v.InferOutput<
-  typeof Child | typeof Parent | typeof Position | typeof Items
->;
 
 /**
  * The maximum size of a message. The largest messages are `subscribe` with a catalog entry and a

@@ -27,29 +27,6 @@ it("an item arrives with its trace context, also through a filter and at a node 
     expect(tracer.ended).toEqual(["request > send orders", received, received]);
   }));
 
-it("the relays of a tree pass trace contexts on, even if they have no tracer", () =>
-  inCluster(async (cluster) => {
-    const tracer = new NamingTracer();
-    const source = await cluster.nodeWith({ tracer });
-    const producer = source.streams.produce(Orders, { fanout: "tree" });
-    const nodes = [];
-    for (let index = 0; index < 12; index++) {
-      nodes.push(await cluster.nodeWith(index < 8 ? {} : { tracer }));
-    }
-    const consumers = nodes.map((node) => node.streams.consume(Orders));
-    await cluster.until(() => producer.consumers.length === 12);
-    await producer.send({ id: 1 });
-    await Promise.all(consumers.map((consumer) => consumer.receive()));
-    await cluster.sleep(20_000);
-    const sentDirectly = () => producer.consumers.reduce((sum, { items }) => sum + items, 0);
-    const before = sentDirectly();
-    await tracer.within("request", () => producer.send({ id: 2 }));
-    for (const consumer of consumers) expect(await consumer.receive()).toEqual({ id: 2 });
-    expect(sentDirectly() - before).toBe(8);
-    const received = Array(4).fill("request > send orders > receive orders");
-    expect(tracer.ended).toEqual(["request > send orders", ...received]);
-  }));
-
 it("members of consumer groups get trace contexts, also with low priority", () =>
   inCluster(async (cluster) => {
     const tracer = new NamingTracer();

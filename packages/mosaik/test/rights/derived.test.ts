@@ -174,22 +174,6 @@ it("a producer waits for the consumer groups that an `allow.work` rule has chose
     expect(worker.stats).toMatchObject({ done: 100, gaps: 0 });
   }));
 
-it("a producer feeds a tree itself if no consumer may produce or relay, and warns", () =>
-  inScene(async (scene) => {
-    const Prices = defineStream<number>("prices", { allow: { produce: insiders } });
-    const { log, lines } = warnings();
-    const producer = (await scene.start({ log })).streams.produce(Prices, { fanout: "tree" });
-    for (const count of [8, 1]) {
-      const { streams } = await scene.start({}, outsider);
-      for (let made = 0; made < count; made++) streams.consume(Prices);
-    }
-    await scene.world.sleep(15_000);
-    await producer.send(1);
-    await producer.flush();
-    expect(producer.consumers.map(({ items }) => items)).toEqual(Array(9).fill(1));
-    expect(lines).toMatchObject([{ message: expect.stringContaining("allow.relay") }]);
-  }));
-
 it("a member leaves a revoked coordinator of a zone even while the rule is undecided about another peer", () =>
   inScene(async (scene) => {
     await scene.start(); // it is told of the revocation

@@ -19,7 +19,6 @@ import type { NamedKeeper } from "../known-keepers.ts";
 import { isConflating } from "../lag-choice.ts";
 import type { Sampler } from "../sampler.ts";
 import {
-  type FollowRequest,
   type RefusalReason,
   type SelectionState,
   type Settle,
@@ -28,12 +27,10 @@ import {
   type StreamMessage,
   StreamProtocol,
   type Subscribe,
-  type TreeMessage,
 } from "../wire.ts";
 import { type Assignment, AssignmentReader, type GroupSource } from "./assignments.ts";
 import { ItemRuns, type RunListener } from "./item-positions.ts";
 import type { RawSource } from "./raw-source.ts";
-import { TreeMember, type TreeSubscription } from "./tree-member.ts";
 
 /**
  * Receives the encoded items of a {@link RawConsumer}. Its methods are called synchronously and
@@ -220,9 +217,7 @@ export interface IncomingStreamEvents {
 }
 
 /** The consumer's end of a subscription: one attempt to subscribe, and the items if it succeeds. */
-export class IncomingStream
-  implements GroupSource, RunListener, TreeSubscription, LinkListener<StreamMessage>
-{
+export class IncomingStream implements GroupSource, RunListener, LinkListener<StreamMessage> {
   readonly peer: PeerId;
   isKept = false;
   keepers: readonly NamedKeeper[] = [];
@@ -245,8 +240,6 @@ export class IncomingStream
   #hasRequested = false;
   /** Reads the runs of selected items, if the consumer asked for a selection. */
   readonly #runs: ItemRuns | undefined;
-  /** This consumer's role in the fan-out tree, if the producer uses a tree. */
-  #tree: TreeMember | undefined;
   #filters = false;
   #traces = false;
   #filtered = 0;
@@ -325,22 +318,6 @@ export class IncomingStream
     return this.#credit.waiting;
   }
 
-  get stream(): Uint8Array {
-    return this.#request.stream;
-  }
-
-  get window(): number {
-    return this.#request.window;
-  }
-
-  get position(): number {
-    return this.#tracker.position;
-  }
-
-  get isReading(): boolean {
-    return this.waiting * 2 < this.window;
-  }
-
   /** The statistics of the subscription so far. */
   get figures(): {
     items: number;
@@ -360,7 +337,6 @@ export class IncomingStream
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer.cancel();
-    this.#tree?.close();
     if (this.#assignments !== undefined) this.#credit.release(this.waiting); // a member drops what it has
     this.#abort.abort();
     this.#link?.close(closeReasons[reason] ?? "done");
@@ -369,7 +345,7 @@ export class IncomingStream
 
   /** Asks the producer how many consumers it has. Does nothing until the link is open. */
   askLoad(): void {
-    this.send({ kind: "ask-load", stream: this.#request.stream });
+    this.#send({ kind: "ask-load", stream: this.#request.stream });
   }
 
   acknowledge(cost: number): void {
@@ -384,13 +360,8 @@ export class IncomingStream
     this.#link?.send(message);
   }
 
-  send(message: StreamMessage): void {
+  #send(message: StreamMessage): void {
     if (!this.#isOver) this.#link?.send(message);
-  }
-
-  /** Passes the items on to another consumer, if the producer has announced it. */
-  passOn(link: StreamLink, message: FollowRequest): LinkListener<StreamMessage> | undefined {
-    return this.#tree?.adopt(link, message);
   }
 
   countUnreadable(error: unknown): void {
@@ -417,8 +388,7 @@ export class IncomingStream
       this.#version = message.version ?? this.#version;
       this.#start(message);
     } else if (message.kind === "gap" && this.subscribed) {
-      const lost = this.#tree === undefined ? message.count : this.#tree.omitted(message.count);
-      if (lost > 0) this.omitted(0, lost);
+      this.omitted(0, message.count);
     } else if (message.kind === "lost-keys" && this.subscribed) {
       this.#expectLostKeys(message.count);
     } else if (message.kind === "runs" && this.subscribed && this.#runs?.begin(message.runs))
@@ -428,23 +398,22 @@ export class IncomingStream
     else if (message.kind === "missed" && this.subscribed && this.#consumer.member) {
       this.#consumer.stats.countLost(message.count ?? 0);
       this.#consumer.member.onMissed(decodeId<PeerId>(message.producer), message.count);
-      this.send({ ...message, kind: "noted" });
+      this.#send({ ...message, kind: "noted" });
     } else if (message.kind === "end" && this.subscribed) {
       this.endedAt = this.#tracker.position;
       // A member gets `end` only when its group has finished every item, so the next run is no reason for a gap.
       if (this.#assignments !== undefined) this.#tracker.finishRun();
       this.close("not-found");
-    } else if (this.subscribed && this.#consumer.request.relays && isTreeMessage(message)) {
-      this.#tree ??= new TreeMember(this.#consumer.environment, this);
-      this.#tree.message(message);
     } else this.#closeAsViolation();
   }
 
   data(frames: Uint8Array, count: number): void {
     const cost = framesCost(frames, count);
     if (!this.subscribed || !this.#credit.receive(cost)) return this.#closeAsViolation();
-    if (this.#tree !== undefined) return this.#tree.receive(frames, count);
-    this.#count(frames, count);
+    const bytes = payloadBytes(frames, count);
+    this.#items += count;
+    this.#bytes += bytes;
+    this.#consumer.stats.countReceived(count, bytes);
     if (this.#assignments !== undefined) this.#assign(this.#assignments.receive(frames, count));
     else if (this.#runs === undefined) this.items(frames, count);
     else this.#runs.receive(frames, count);
@@ -463,19 +432,6 @@ export class IncomingStream
     member?.onAssignment(this, assignment);
   }
 
-  deliver(source: RawSource, frames: Uint8Array, count: number): void {
-    this.#count(frames, count);
-    this.#deliver(frames, count, this.#tracker.advance(count), source);
-    this.#tree?.passOn(frames, count);
-  }
-
-  #count(frames: Uint8Array, count: number): void {
-    const bytes = payloadBytes(frames, count);
-    this.#items += count;
-    this.#bytes += bytes;
-    this.#consumer.stats.countReceived(count, bytes);
-  }
-
   omitted(filtered: number, dropped: number): void {
     this.#filtered += filtered;
     this.#consumer.stats.filtered += filtered;
@@ -483,19 +439,15 @@ export class IncomingStream
     this.#tracker.countSelected(dropped);
     if (dropped === 0) return;
     this.#dropped += dropped;
-    this.#tree?.interrupt();
     this.#reportGap(dropped);
   }
 
-  items(frames: Uint8Array, count: number): void {
-    if (this.#runs !== undefined) this.#tracker.countSelected(count);
-    this.#deliver(frames, count, this.#tracker.advance(count));
-  }
-
-  #deliver(frames: Uint8Array, items: number, sequence: number, source: RawSource = this): void {
+  items(frames: Uint8Array, items: number): void {
     const { sampler, listener } = this.#consumer;
+    if (this.#runs !== undefined) this.#tracker.countSelected(items);
+    const sequence = this.#tracker.advance(items);
     if (sampler.active) sampler.take(this.peer, { frames, items }, sequence, this.#traces);
-    listener.onBatch(source, frames, items, sequence);
+    listener.onBatch(this, frames, items, sequence);
   }
 
   closed(reason: CloseReason): void {
@@ -522,7 +474,7 @@ export class IncomingStream
     this.isKept = accepted.kept === true;
     this.keepers = accepted.keepers ?? [];
     if (accepted.confirms && this.#request.keeps) {
-      this.confirm = (stored) => this.send({ kind: "credit", stored });
+      this.confirm = (stored) => this.#send({ kind: "credit", stored });
       this.#tracker.rewind(incarnation, sequence);
     }
     const missed = this.#missedBefore(incarnation, sequence, accepted.ageMs);
@@ -586,11 +538,6 @@ export class IncomingStream
   #closeAsViolation(): void {
     this.#link?.close("protocol-violation");
   }
-}
-
-function isTreeMessage(message: StreamMessage): message is TreeMessage {
-  const { kind } = message;
-  return kind === "items" || kind === "position" || kind === "parent" || kind === "child";
 }
 
 /** The reasons that the producer is given when the consumer closes the link. Default: `done`. */

@@ -8,7 +8,6 @@ import {
 import {
   checkInteger,
   checkOptions,
-  decodeId,
   encodeId,
   hashText,
   jitter,
@@ -17,7 +16,6 @@ import {
   rendezvousScore,
   type Timer,
 } from "@mosaik/primitives";
-import type { LinkListener } from "@mosaik/transport";
 import {
   attemptsMax,
   loadIntervalMs,
@@ -42,13 +40,7 @@ import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
 import { isRestricted, type PeerRight, StreamRights, TrustedServers } from "../rights.ts";
 import { Sampler } from "../sampler.ts";
-import type {
-  FollowRequest,
-  RefusalReason,
-  StreamLink,
-  StreamMessage,
-  Subscribe,
-} from "../wire.ts";
+import type { RefusalReason, Subscribe } from "../wire.ts";
 import { BestProducers, type ProducerCandidate } from "./best-producers.ts";
 import {
   ConsumerStats,
@@ -141,12 +133,6 @@ export interface RawConsumeOptions extends ConsumeOptions {
    */
   readonly latestRun?: (producer: PeerId) => string | undefined;
   /**
-   * True if the consumer may be part of a tree, in which it receives items from other consumers and
-   * forwards them. The source of the items then differs from the source of the subscription.
-   * Default: false.
-   */
-  readonly relays?: boolean;
-  /**
    * True if the listener syncs the items to disk and reports that with `confirm` of their source. A
    * producer that wants confirmations starts each subscription with its unconfirmed items, so the
    * listener may get an item twice. Default: false.
@@ -169,7 +155,6 @@ const rawConsumeOptions: OptionNames<RawConsumeOptions> = {
   traces: "boolean",
   reportsMissedStart: "boolean",
   latestRun: true,
-  relays: "boolean",
   keeps: "boolean",
   keptItemBytesMax: true,
   alsoReads: true,
@@ -297,7 +282,6 @@ export class RawConsumer {
         ...(options.keptItemBytesMax !== undefined && {
           keptItemBytesMax: options.keptItemBytesMax,
         }),
-        ...(options.relays && { relays: true }),
         ...(membership && { group: membership.group }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
@@ -423,14 +407,6 @@ export class RawConsumer {
     }
     this.#forgetOldest();
     this.#updateConnected();
-  }
-
-  /**
-   * Forwards a producer's items to another consumer, if the producer has announced that consumer.
-   */
-  passOn(link: StreamLink, message: FollowRequest): LinkListener<StreamMessage> | undefined {
-    const subscription = this.#subscriptions.get(decodeId<PeerId>(message.producer));
-    return subscription?.stream?.passOn(link, message);
   }
 
   /** Ends all subscriptions. It is safe to call more than once. */

@@ -4,16 +4,13 @@ import type { CloseReason, Gate, LinkListener } from "@mosaik/transport";
 import { pendingLinksMax, subscribeTimeoutMs } from "../config.ts";
 import { type Holds, isRestricted, judge, type StreamRights } from "../rights.ts";
 import { SharedPlaces } from "../shared-places.ts";
-import type { FollowRequest, StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
+import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 
 /** The listener of a link that was accepted; `undefined` if the link was closed. */
 type Accepted = LinkListener<StreamMessage> | undefined;
 
 /** Handles the first message of a link. Returns the link's listener, or closes the link. */
-type SubscribeHandler = (
-  link: StreamLink,
-  message: Subscribe | FollowRequest,
-) => Accepted | Promise<Accepted>;
+type SubscribeHandler = (link: StreamLink, message: Subscribe) => Accepted | Promise<Accepted>;
 
 /** Accepts inbound links, and waits a limited time for each link's `subscribe` message. */
 export class SubscribeAcceptor {
@@ -56,8 +53,7 @@ export class SubscribeAcceptor {
           return void link.send({ kind: "load", consumers: this.#countConsumers(message.stream) });
         }
         if (listener !== undefined) return listener.message(message);
-        const isFirst = message.kind === "subscribe" || message.kind === "follow";
-        if (!isFirst || isAsked) return link.close("protocol-violation");
+        if (message.kind !== "subscribe" || isAsked) return link.close("protocol-violation");
         isAsked = true;
         const accepted = this.#subscribe(link, message);
         if (accepted instanceof Promise) void accepted.then(answer);
@@ -139,7 +135,7 @@ export class ConsumerAdmission {
     const { gate, rights } = init;
     this.offered = init.offered;
     this.#init = init;
-    const all = [rights.consume, rights.work, rights.retain, rights.relay, rights.local];
+    const all = [rights.consume, rights.work, rights.retain, rights.local];
     const canChange = all.some((right) => isRestricted(gate, right));
     this.#reviews = canChange ? gate.onReview(init.review) : undefined;
   }

@@ -415,7 +415,7 @@ export class FanOut {
     const batch = this.#writer.takeBatch();
     const subscribers = this.#subscribers;
     if (subscribers === undefined) return; // then nothing was written
-    const { active, groups, paused, selections, tree } = subscribers;
+    const { active, groups, paused, selections } = subscribers;
     const selected = selections.empty ? undefined : selections.takeBatches(batch);
     if (batch === undefined) return this.#distributeSelected(active, selected);
     this.#stats.bytes.add(payloadBytes(batch.frames, batch.items));
@@ -435,7 +435,6 @@ export class FanOut {
     }
     paused?.push(batch);
     this.confirmations?.push(batch, this.#sequence - batch.items);
-    tree?.push(batch, this.#sequence - batch.items);
     if (this.#hasGroups) groups?.push(batch, this.#sequence - batch.items, this.#keys);
     this.#keys = [];
     for (const stream of active) stream.flush();

@@ -19,8 +19,6 @@ import type { Selection } from "./selection.ts";
 /** The producer's end of a subscription: sends the items of its queue over its link. */
 export class OutgoingStream implements LinkListener<StreamMessage> {
   queue: OutgoingQueue;
-  /** Handles messages of the consumer other than credit. Returns false if it is not allowed. */
-  onOther: ((message: StreamMessage) => boolean) | undefined;
   /**
    * Handles the reports of a keeper that was asked to confirm items. Returns false if a report is
    * impossible.
@@ -163,15 +161,6 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     sent?.();
   }
 
-  /**
-   * Resumes sending from this sequence number, after another consumer has forwarded the items for a
-   * while.
-   */
-  resume(sequence: number): void {
-    this.#link.send({ kind: "items", sequence });
-    this.flush();
-  }
-
   /** Asks the consumer to close the link after the last queued item. */
   finish(): void {
     this.#state = "finishing";
@@ -201,12 +190,12 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   }
 
   message(message: StreamMessage): void {
-    if (message.kind !== "credit" && this.onOther?.(message)) return;
-    if (message.kind === "credit" && message.stored !== undefined) {
+    if (message.kind !== "credit") return this.#link.close("protocol-violation");
+    if (message.stored !== undefined) {
       if (!this.onStored?.(message.stored)) return this.#link.close("protocol-violation");
       if (message.bytes === undefined) return;
     }
-    const cost = message.kind === "credit" ? message.bytes : undefined;
+    const cost = message.bytes;
     if (cost === undefined || !this.queue.addCredit(cost)) {
       return this.#link.close("protocol-violation");
     }

@@ -73,7 +73,7 @@ export class PausedConsumers<Stream extends PausableStream> {
       shared.queue.clear(position); // this consumer has everything that the others have, and more
       shared.queue.copy(queue);
     }
-    const own = new PausedQueue(queue, shared, () => this.resume(stream));
+    const own = new PausedQueue(queue, shared, () => this.#resume(stream));
     stream.queue = own;
     paused.set(stream, own);
     this.size++;
@@ -87,13 +87,13 @@ export class PausedConsumers<Stream extends PausableStream> {
     queue.push(batch);
     this.#shared.bytes += batch.frames.byteLength;
     if (queue.hasRoom) return;
-    for (const stream of [...this.#disconnecting.keys()]) this.resume(stream);
+    for (const stream of [...this.#disconnecting.keys()]) this.#resume(stream);
     queue.trim();
   }
 
   /** Ends the pause of all consumers. */
   resumeAll(): void {
-    for (const stream of this.streams) this.resume(stream);
+    for (const stream of this.streams) this.#resume(stream);
   }
 
   /** Removes a consumer whose subscription has ended. Returns false if it was not paused. */
@@ -118,7 +118,7 @@ export class PausedConsumers<Stream extends PausableStream> {
   }
 
   /** Gives a consumer a queue of its own again, if it was paused. */
-  resume(stream: Stream): void {
+  #resume(stream: Stream): void {
     const paused = this.#dropping.get(stream) ?? this.#disconnecting.get(stream);
     if (paused === undefined) return;
     stream.queue = paused.resume();

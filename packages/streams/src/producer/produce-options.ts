@@ -111,16 +111,6 @@ export interface ProduceOptions {
    * Default: `"normal"`.
    */
   readonly priority?: "normal" | "low";
-  /**
-   * How items reach the consumers. Default: `"direct"`, which sends a copy to each consumer.
-   *
-   * Use `"tree"` for hundreds of consumers. The producer then sends to eight consumers, which
-   * forward the items to the others, in the same order and without additional gaps. The producer
-   * still admits each consumer itself, and sends directly to consumers that have a filter, their
-   * own `lag` or a group. You cannot combine a tree with the lag policy `"wait"` or with
-   * `priority: "low"`.
-   */
-  readonly fanout?: "direct" | "tree";
 }
 
 const produceOptions: OptionNames<ProduceOptions> = {
@@ -132,7 +122,6 @@ const produceOptions: OptionNames<ProduceOptions> = {
   lag: true,
   egress: true,
   priority: true,
-  fanout: true,
 };
 
 const lagOptions: OptionNames<LagOptions> = {
@@ -182,8 +171,6 @@ export interface ProducerSettings {
   readonly egress: ProducedStream["egress"];
   /** True if other streams on the same connection have priority. */
   readonly isLow: boolean;
-  /** True if consumers forward the items to each other. */
-  readonly isTree: boolean;
   /** True if the items have trace contexts, see `item-trace.ts`. */
   readonly traces: boolean;
 }
@@ -191,7 +178,7 @@ export interface ProducerSettings {
 /**
  * Validates the options of a producer.
  *
- * @throws `RangeError` if an option is out of range, or `TypeError` if two options conflict.
+ * @throws `RangeError` if an option is out of range.
  */
 export function producerSettings(
   options: ProduceOptions,
@@ -218,7 +205,6 @@ export function producerSettings(
     pace: egressLimits(egress, clock),
     egress: { ...egress, ...(isLow && { priority: "low" }) },
     isLow,
-    isTree: isTree(options),
     traces,
   };
 }
@@ -226,20 +212,6 @@ export function producerSettings(
 function isLowPriority(priority: string = "normal"): boolean {
   if (priority === "low" || priority === "normal") return priority === "low";
   throw new RangeError(`unknown priority "${priority}": expected "normal" or "low"`);
-}
-
-function isTree({ fanout = "direct", lag, priority }: ProduceOptions): boolean {
-  if (fanout !== "direct" && fanout !== "tree") {
-    throw new RangeError(`unknown fanout "${fanout}": expected "direct" or "tree"`);
-  }
-  if (fanout === "tree" && lag?.policy === "wait") {
-    const reason = "a producer cannot wait for consumers that get the items from others";
-    throw new TypeError(`fanout "tree" and the lag policy "wait" exclude each other: ${reason}`);
-  }
-  if (fanout === "tree" && priority === "low") {
-    throw new TypeError('fanout "tree" and priority "low" exclude each other: use one of them');
-  }
-  return fanout === "tree";
 }
 
 function checkedLag(options: LagOptions): Lag {

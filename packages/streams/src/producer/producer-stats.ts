@@ -87,12 +87,6 @@ export class ProducerStats {
     this.#context.log.child(this.#stream).warn(message, { group });
   }
 
-  warnOfNoRelay(): void {
-    const message =
-      'the producer feeds all consumers itself in spite of fanout "tree", because none may pass items on: name trusted consumers in allow.relay of the stream, which defaults to allow.produce';
-    this.#context.log.child(this.#stream).warn(message);
-  }
-
   /** Warns once that the producer is waiting for a consumer. */
   warnOfStall(consumer: PeerId): void {
     if (this.#hasWarned) return;

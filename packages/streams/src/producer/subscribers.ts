@@ -10,7 +10,6 @@ import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
 import type { Confirmations, Keeper } from "./confirmations.ts";
-import { ConsumerTree } from "./consumer-tree.ts";
 import { ItemForms } from "./item-forms.ts";
 import { LiveGroups } from "./live-groups.ts";
 import type { MemberStream } from "./member-stream.ts";
@@ -62,23 +61,19 @@ export interface SubscribedProducer {
 }
 
 /**
- * The consumers of a producer. Each gets its items in one of four ways: from its own queue, from
- * the queue that paused consumers share, as a member of a group, or from another consumer in the
- * tree.
+ * The consumers of a producer. Each gets its items in one of three ways: from its own queue, from
+ * the queue that paused consumers share, or as a member of a group.
  */
 export class Subscribers {
-  /** The consumers that get each batch. The others are paused, relayed, or members of groups. */
+  /** The consumers that get each batch. The others are paused, or members of groups. */
   readonly active = new Set<OutgoingStream>();
   /** The choices of consumers that do not want all items. */
   readonly selections: Selections;
   /** Converts batches for consumers that get the items in another form. */
   readonly forms: ItemForms;
-  /** The consumers that pass items on, if the producer lets them. */
-  readonly tree: ConsumerTree | undefined;
   paused: PausedConsumers<OutgoingStream> | undefined;
   groups: LiveGroups | undefined;
   readonly #producer: SubscribedProducer;
-  readonly #rights: StreamRights;
   readonly #admission: ConsumerAdmission;
   /** The consumers that confirm items. */
   readonly #keepers = new Map<OutgoingStream, Keeper>();
@@ -88,7 +83,6 @@ export class Subscribers {
   readonly #memory: MemoryShare;
   /** The lag limits from the settings, reduced if little memory is free. */
   readonly #lag: Lag;
-  #isFinishing = false;
 
   constructor(producer: SubscribedProducer) {
     const { definition, environment, settings, translation } = producer;
@@ -97,23 +91,22 @@ export class Subscribers {
     this.#producer = producer;
     this.#memory = environment.queueMemory.add(this, settings.lag);
     this.#lag = this.#memory.lag;
-    this.#rights = new StreamRights(definition, log.child(definition.name), settings.allow);
+    const rights = new StreamRights(definition, log.child(definition.name), settings.allow);
     this.#admission = new ConsumerAdmission({
       ...settings,
       offered: { codec: codec.id, version, writes: translation.versions },
       own,
       gate,
-      rights: this.#rights,
+      rights,
       review: () => this.review(),
     });
     this.selections = new Selections(clock, () => producer.changed());
     this.forms = new ItemForms(version, translation, settings.traces);
-    this.tree = settings.isTree ? this.#createTree() : undefined;
   }
 
   /** All subscriptions, including the members of consumer groups. */
   get all(): readonly (OutgoingStream | MemberStream)[] {
-    return [...this.direct, ...(this.tree?.relayed ?? []), ...(this.groups?.members ?? [])];
+    return [...this.direct, ...(this.groups?.members ?? [])];
   }
 
   /** The consumers with a queue: active or paused. */
@@ -194,12 +187,7 @@ export class Subscribers {
       : this.#add(
           link,
           info,
-          {
-            ...message,
-            traces,
-            keeps: unconfirmed !== undefined,
-            relays: message.relays && role.consumes,
-          },
+          { ...message, traces, keeps: unconfirmed !== undefined },
           agreed,
           bulk,
           first,
@@ -246,7 +234,6 @@ export class Subscribers {
       if (info !== undefined) stream.info = withRoundTrip(info, info.rttMs ?? stream.rttMs);
       this.#admission.review(stream);
     }
-    this.tree?.dismissRefusedParents();
     this.#producer.changed();
   }
 
@@ -261,10 +248,8 @@ export class Subscribers {
 
   /** Ends each subscription once its consumer has received everything. */
   finish(): void {
-    this.#isFinishing = true;
     this.paused?.resumeAll();
     for (const stream of [...this.active]) stream.finish();
-    this.tree?.finish();
     this.groups?.finish();
   }
 
@@ -284,16 +269,13 @@ export class Subscribers {
       if (!wantsWaiting || policy === "drop-oldest") mayDrop.add(stream);
     }
     this.groups?.close(); // it has a warning of its own
-    const unfinished = [...this.direct, ...(this.tree?.relayed ?? [])];
-    stats.warnOfUnfinished(
-      unfinished.filter((stream) => !mayDrop.has(stream)).map(({ info }) => info.peer),
-    );
+    const unfinished = this.direct.filter((stream) => !mayDrop.has(stream));
+    stats.warnOfUnfinished(unfinished.map(({ info }) => info.peer));
     for (const member of members) member.close(reason);
     for (const stream of this.all) stream.close(reason);
     this.#memory[Symbol.dispose]();
     this.#admission.close();
     this.selections.close();
-    this.tree?.close();
   }
 
   /** True if a peer stays within its share of consumers, groups and filters with one more consumer. */
@@ -322,8 +304,8 @@ export class Subscribers {
   }
 
   /** True if a keeper can confirm items: it gets all of them from this node, and is trusted to. */
-  #isKeeper({ group, filter, lag, relays }: Subscribe, info: PeerInfo): boolean {
-    if (group || filter || lag || relays) return false;
+  #isKeeper({ group, filter, lag }: Subscribe, info: PeerInfo): boolean {
+    if (group || filter || lag) return false;
     return this.#producer.confirmations?.matches(info) === true;
   }
 
@@ -394,9 +376,6 @@ export class Subscribers {
       },
     });
     this.active.add(stream);
-    // A consumer on this node would pass items on over the same network interface, which saves nothing.
-    const mayRelay = message.relays && link.peer !== environment.context.peer;
-    if (mayRelay && stream.isPlain && !message.lag) this.tree?.add(stream, link);
     return stream;
   }
 
@@ -410,39 +389,10 @@ export class Subscribers {
     const keeper = this.#keepers.get(stream);
     this.#keepers.delete(stream);
     if (keeper !== undefined) this.#producer.confirmations?.leave(keeper);
-    const wasRelayed = this.tree?.remove(stream) === true;
-    if (!this.active.delete(stream) && !this.paused?.delete(stream) && !wasRelayed) return;
+    if (!this.active.delete(stream) && !this.paused?.delete(stream)) return;
     if (stream.selection !== undefined)
       this.selections.leave(stream.selection, stream.info.peer, isLost);
     this.#producer.changed();
-  }
-
-  #createTree(): ConsumerTree {
-    const { environment, run, sequence, stats } = this.#producer;
-    const producer = {
-      clock: environment.context.clock,
-      sequence: () => sequence() - run.start,
-      mayRelay: ({ info }: OutgoingStream) =>
-        environment.context.gate.stillAllows(info, this.#rights.relay),
-      onNoRelay: () => stats.warnOfNoRelay(),
-      stopSending: (stream: OutgoingStream) => {
-        this.paused?.resume(stream);
-        this.active.delete(stream);
-        if (stream.queue instanceof SendQueue) stream.queue.clear(sequence());
-        this.#producer.changed();
-      },
-      resumeSending: (stream: OutgoingStream, from: number) => {
-        this.#producer.distribute();
-        const { queue } = stream;
-        if (this.tree === undefined || !(queue instanceof SendQueue)) return;
-        stats.countLost(this.tree.copyTo(queue, from + run.start));
-        this.active.add(stream);
-        stream.resume(from);
-        if (this.#isFinishing) stream.finish();
-        this.#producer.changed();
-      },
-    };
-    return new ConsumerTree(producer, this.#lag);
   }
 
   #consumerGroups(): LiveGroups {

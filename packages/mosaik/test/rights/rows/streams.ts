@@ -4,11 +4,6 @@ import { insiders } from "../scene.ts";
 import { alwaysOnline, collect, freshNumber, guarded, Unguarded } from "../stream-tools.ts";
 import type { Row } from "../table.ts";
 
-/** The producer feeds this many consumers of a tree itself. */
-const treeDegree = 8;
-/** Time in which a tree finds a parent for a consumer, in milliseconds. */
-const treeGrowthMs = 1_500;
-
 function joinsGroup(way: string, allow: StreamPolicy): Row {
   return {
     way,
@@ -57,54 +52,6 @@ export const rows: readonly Row[] = [
   },
   joinsGroup("to consume joins a consumer group", { consume: insiders }),
   joinsGroup("to work joins a consumer group", { work: insiders }),
-  {
-    way: "gets items from another consumer of a tree",
-    protocols: ["streams"],
-    needs: "insiders",
-    async setUp(scene) {
-      const Orders = guarded({ consume: insiders });
-      const [shop, parent] = [await scene.start(), await scene.start()];
-      const producer = shop.streams.produce(Orders, { fanout: "tree" });
-      for (let count = 0; count < treeDegree; count++) collect(parent.streams.consume(Orders));
-      await producer.when.subscribed({ atLeast: treeDegree });
-      return async ({ streams, peer }) => {
-        const items = collect(streams.consume(Unguarded));
-        await scene.world.sleep(treeGrowthMs);
-        return freshNumber(scene, producer, (number) => {
-          if (producer.consumers.some((each) => each.peer === peer && each.items > 0))
-            throw new Error("the producer feeds the visitor itself");
-          return items.includes(number);
-        });
-      };
-    },
-  },
-  {
-    way: "passes items on to another consumer of a tree",
-    protocols: ["streams"],
-    needs: "insiders",
-    async setUp(scene) {
-      const Orders = guarded({ relay: insiders });
-      const [shop, child] = [await scene.start(), await scene.start()];
-      const producer = shop.streams.produce(Orders, { ...alwaysOnline, fanout: "tree" });
-      const sentDirectly = () => producer.consumers.find(({ peer }) => peer === child.peer)?.items;
-      let consumer = child.streams.consume(Orders);
-      return async ({ streams }) => {
-        // The consumer that subscribes last is the one that gets a parent.
-        await consumer.close();
-        for (let count = 0; count < treeDegree; count++) collect(streams.consume(Unguarded));
-        await scene.world.sleep(500);
-        consumer = child.streams.consume(Orders);
-        const items = collect(consumer);
-        await scene.world.sleep(treeGrowthMs);
-        const arrives = freshNumber(scene, producer, (number) => items.includes(number));
-        return async () => {
-          const before = sentDirectly();
-          if (!(await arrives())) throw new Error("the item must arrive one way or the other");
-          return sentDirectly() === before;
-        };
-      };
-    },
-  },
   {
     way: "confirms that it has stored an item",
     protocols: ["streams"],

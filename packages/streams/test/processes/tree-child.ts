@@ -1,4 +1,0 @@
-import { consume } from "./tree-node.ts";
-
-await consume(process.argv.slice(2));
-process.send?.("ready");
