@@ -75,6 +75,8 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/producer/work-queue.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/lag-policies.ts": [],
   "packages/streams/src/producer/member-pace.ts": [],
+  "packages/streams/src/producer/batch-writer.ts": ["@mosaik/transport/advanced"],
+  "packages/streams/src/producer/send-budget.ts": [],
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport/advanced"],
   "packages/streams/src/producer/outgoing-queue.ts": [],
 };

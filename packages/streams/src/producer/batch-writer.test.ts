@@ -2,8 +2,9 @@ import { BufferPool, concatBytes } from "@mosaik/primitives";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { BatchWriter } from "./batch-writer.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
-import { BatchWriter, SendQueue } from "./send-queue.ts";
+import { SendQueue } from "./send-queue.ts";
 
 /** Writes items, cutting where the writer asks for it and after those whose number is in `cuts`. */
 function write(

@@ -17,6 +17,7 @@ import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
+import { BatchWriter } from "./batch-writer.ts";
 import { Confirmations } from "./confirmations.ts";
 import { FirstConsumers } from "./first-consumers.ts";
 import { hasSpace, holdsUp, least, spaceLeft } from "./lag-policies.ts";
@@ -26,7 +27,7 @@ import { type ProduceOptions, type ProducerSettings, producerSettings } from "./
 import { ProducerRun } from "./producer-run.ts";
 import { describeSubscriptions, figuresOf, ProducerStats } from "./producer-stats.ts";
 import type { Selection } from "./selection.ts";
-import { BatchWriter, SendBudget } from "./send-queue.ts";
+import { SendBudget } from "./send-budget.ts";
 import { type Subscribed, Subscribers } from "./subscribers.ts";
 
 /**
