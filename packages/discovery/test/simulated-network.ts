@@ -48,6 +48,12 @@ export interface NodeInit {
 /** A node of a simulated network. */
 export type SimulatedNode<Services> = NodeWith<Services> & { readonly clock: VirtualClock };
 
+/** The parts of a simulated node that are needed to pause or kill it. */
+interface NodeProcess {
+  readonly peer: PeerId;
+  readonly clock: VirtualClock;
+}
+
 /** A node whose only service beside discovery is the test. */
 export interface ManualNode {
   readonly peer: PeerId;
@@ -133,10 +139,29 @@ export class SimulatedNetwork {
   }
 
   /** Ends a node as when its process dies. */
-  kill({ peer, clock }: { readonly peer: PeerId; readonly clock: VirtualClock }): void {
+  kill({ peer, clock }: NodeProcess): void {
     this.memory.kill(peer);
     clock.pause();
     this.#nodes.delete(peer);
+  }
+
+  /** Stops the process of a node: it runs no timers and reads nothing, while its connections stay open. */
+  pause({ peer, clock }: NodeProcess): void {
+    this.memory.freeze(peer);
+    clock.pause();
+  }
+
+  /** Lets a paused node continue. */
+  resume({ peer, clock }: NodeProcess): void {
+    clock.resume();
+    this.memory.thaw(peer);
+  }
+
+  /** Blocks the event loop of a node for a while, as {@link pause} does. */
+  async block(node: NodeProcess, ms: number): Promise<void> {
+    this.pause(node);
+    await this.sleep(ms);
+    this.resume(node);
   }
 
   /** Lets virtual time pass. */
@@ -161,6 +186,19 @@ export class SimulatedNetwork {
     };
     await this.world.settle(test().finally(end), { withinMs: 600_000 });
   }
+}
+
+/** Returns a function that runs a test in a new network of this class, with {@link SimulatedNetwork.run}. */
+export function runnerFor<Network extends SimulatedNetwork>(
+  Network: new (init?: SimulationInit) => Network,
+) {
+  return async (
+    test: (network: Network) => Promise<void>,
+    init?: SimulationInit,
+  ): Promise<void> => {
+    const network = new Network(init);
+    await network.run(() => test(network));
+  };
 }
 
 function withoutAddresses(create: TransportFactory): TransportFactory {

@@ -202,8 +202,7 @@ describe("while a call waits for a silent handler", () => {
   it("the death of its process is noticed at once", () =>
     inCluster(async (cluster) => {
       const { server, call } = await startCall(cluster);
-      cluster.memory.freeze(server.peer);
-      server.clock.pause();
+      cluster.pause(server);
       await cluster.sleep(20_000);
       cluster.kill(server);
       expect(await cluster.within(10, call)).toMatchObject({ data: { reason: "lost" } });

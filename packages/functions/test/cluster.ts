@@ -1,9 +1,9 @@
 import { discovery } from "@mosaik/discovery";
 import {
   type NodeInit,
+  runnerFor,
   SimulatedNetwork,
   type SimulatedNode,
-  type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
 import { type FunctionsOptions, functions } from "../src/index.ts";
 
@@ -24,22 +24,7 @@ export class Cluster extends SimulatedNetwork {
     const uptimeMs = Math.floor(this.world.random("uptimes").next() * 86_400_000);
     return this.start(services(init.options), { uptimeMs, ...init });
   }
-
-  /** Blocks the event loop of a node: it runs no timers and reads nothing, while its connections stay open. */
-  async block({ peer, clock }: Node, ms: number): Promise<void> {
-    this.memory.freeze(peer);
-    clock.pause();
-    await this.sleep(ms);
-    clock.resume();
-    this.memory.thaw(peer);
-  }
 }
 
 /** Runs a test in a simulated network; up to ten virtual minutes. */
-export async function inCluster(
-  test: (cluster: Cluster) => Promise<void>,
-  init?: SimulationInit,
-): Promise<void> {
-  const cluster = new Cluster(init);
-  await cluster.run(() => test(cluster));
-}
+export const inCluster = runnerFor(Cluster);

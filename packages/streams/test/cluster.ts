@@ -1,9 +1,9 @@
 import { discovery } from "@mosaik/discovery";
 import {
   type NodeInit,
+  runnerFor,
   SimulatedNetwork,
   type SimulatedNode,
-  type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
 import { type StreamsOptions, streams } from "../src/index.ts";
 
@@ -31,10 +31,4 @@ export class Cluster extends SimulatedNetwork {
 }
 
 /** Runs a test in a simulated network; up to ten virtual minutes. */
-export async function inCluster(
-  test: (cluster: Cluster) => Promise<void>,
-  init?: SimulationInit,
-): Promise<void> {
-  const cluster = new Cluster(init);
-  await cluster.run(() => test(cluster));
-}
+export const inCluster = runnerFor(Cluster);

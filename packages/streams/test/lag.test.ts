@@ -258,15 +258,13 @@ describe("a consumer that does not read", () => {
         const [got, account] = [readAll(reading), new Account(stuck)];
         await producer.send(numbered(0));
         await cluster.until(() => account.book.next === 1);
-        cluster.memory.freeze(n2.peer);
-        n2.clock.pause();
+        cluster.pause(n2);
         for (let number = 1; number < 400; number++) await producer.send(numbered(number));
         await cluster.until(() => got.length === 400, 100);
         await cluster.sleep(pauseMs);
         expect(producer.consumers).toHaveLength(1);
 
-        n2.clock.resume();
-        cluster.memory.thaw(n2.peer);
+        cluster.resume(n2);
         await cluster.until(() => producer.consumers.length === 2, 30_000);
         await producer.send(numbered(400));
         await cluster.until(() => account.book.next === 401);

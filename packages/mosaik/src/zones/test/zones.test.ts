@@ -5,6 +5,7 @@ import { defineStream, streams } from "@mosaik/streams";
 import { describe, expect, it } from "vitest";
 import {
   type NodeInit,
+  runnerFor,
   SimulatedNetwork,
   type SimulatedNode,
 } from "../../../../discovery/test/simulated-network.ts";
@@ -38,10 +39,7 @@ class Cluster extends SimulatedNetwork {
   }
 }
 
-async function inCluster(test: (cluster: Cluster) => Promise<void>): Promise<void> {
-  const cluster = new Cluster();
-  await cluster.run(() => test(cluster));
-}
+const inCluster = runnerFor(Cluster);
 
 const has =
   (tag: string) =>

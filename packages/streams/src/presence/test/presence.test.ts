@@ -132,15 +132,13 @@ for (const idleMs of [100, 1_100, 2_100, 2_900]) {
     const watch = await b.presence.watch(Online, "room.1");
     const lines = record(watch);
     await network.sleep(idleMs);
-    network.memory.freeze(a.peer);
-    a.clock.pause();
+    network.pause(a);
     await network.sleep(5_000);
     expect(lines).toEqual(["join ann idle"]);
     await network.sleep(3_000);
     expect(lines).toEqual(["join ann idle", "leave ann idle"]);
 
-    a.clock.resume();
-    network.memory.thaw(a.peer);
+    network.resume(a);
     await network.until(() => lines.length === 3, 20_000);
     expect(watch.entries()).toMatchObject([{ id: ann.id }]);
   });
@@ -296,11 +294,7 @@ test("a pause of the listing node does not count as silence of the others", asyn
 
   const listing = b.presence.list(Online, "room.1");
   await network.sleep(1);
-  network.memory.freeze(b.peer);
-  b.clock.pause();
-  await network.sleep(2_500);
-  b.clock.resume();
-  network.memory.thaw(b.peer);
+  await network.block(b, 2_500);
   expect(await listing).toHaveLength(1);
   expect(network.warnings).toEqual([]);
 });

@@ -3,9 +3,9 @@ import { type Logger, silentLogger } from "@mosaik/primitives";
 import { z } from "zod";
 import {
   type NodeInit,
+  runnerFor,
   SimulatedNetwork,
   type SimulatedNode,
-  type SimulationInit,
 } from "../../../../discovery/test/simulated-network.ts";
 import {
   defineTopic,
@@ -49,26 +49,10 @@ export class Cluster extends SimulatedNetwork {
     await this.sleep(1_000);
     return nodes;
   }
-
-  /** Stops the process of a node, until the returned function is called. */
-  pause(node: Node): () => void {
-    this.memory.freeze(node.peer);
-    node.clock.pause();
-    return () => {
-      node.clock.resume();
-      this.memory.thaw(node.peer);
-    };
-  }
 }
 
 /** Runs a test in a simulated network, in virtual time. */
-export async function inCluster(
-  test: (cluster: Cluster) => Promise<void>,
-  init?: SimulationInit,
-): Promise<void> {
-  const cluster = new Cluster(init);
-  await cluster.run(() => test(cluster));
-}
+export const inCluster = runnerFor(Cluster);
 
 export const Numbers = defineTopic("numbers", { schema: z.number() });
 

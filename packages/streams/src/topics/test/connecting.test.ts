@@ -44,6 +44,6 @@ it("waits only two seconds for a paused registrar if most of the others have ans
   inCluster(async (cluster) => {
     const [node, paused] = [await cluster.node(), await cluster.node()];
     await cluster.nodes(3);
-    const resume = cluster.pause(paused);
-    await cluster.within(2_100, collect(node, "a")).finally(resume);
+    cluster.pause(paused);
+    await cluster.within(2_100, collect(node, "a")).finally(() => cluster.resume(paused));
   }));

@@ -80,12 +80,12 @@ it("waits a second for a paused node, and tells it exactly what each pattern mis
     await publisher.topics.publish(Blocks, "warm-up", block);
     await cluster.until(() => all.received === 1);
 
-    const resume = cluster.pause(paused);
+    cluster.pause(paused);
     const startMs = publisher.clock.monotonic();
     for (const at of range(200)) await publisher.topics.publish(Blocks, `n.${at % 2}`, block);
     expect(publisher.clock.monotonic() - startMs).toBeLessThan(1_300);
     await cluster.until(() => all.received === 201, 100);
-    resume();
+    cluster.resume(paused);
     await cluster.sleep(500);
     expect(both.missed).toBeGreaterThan(100);
     expect([even.received + even.missed, both.received + both.missed]).toEqual([100, 200]);
@@ -97,11 +97,11 @@ it("waits for a paused publisher only once, and tells what that has cost", () =>
     await publisher.topics.publish(Numbers, "other", 0);
     await collect(subscriber, "first");
     await cluster.sleep(500);
-    const resume = cluster.pause(publisher);
+    cluster.pause(publisher);
     const late = await cluster.within(2_100, collect(subscriber, "a"));
     await cluster.within(10, collect(subscriber, "b"));
     void publisher.topics.publish(Numbers, "a", 1);
-    resume();
+    cluster.resume(publisher);
     await cluster.sleep(100);
     await publisher.topics.publish(Numbers, "a", 2);
     await cluster.sleep(100);
