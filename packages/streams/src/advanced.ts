@@ -1,6 +1,6 @@
 /**
  * Building blocks for services that store or forward the items of a stream, such as the history in
- * `@mosaik/store/history`. They cover encoded items, flow control, rights, and reading from a custom inbox.
+ * `@mosaik/store/history`. They cover encoded items, rights, and reading from a custom inbox.
  * Applications do not need this entry point.
  *
  * @module
@@ -11,7 +11,6 @@ export { InboxReader, type ReadableInbox } from "./consumer/inbox.ts";
 export type { RawListener } from "./consumer/incoming-stream.ts";
 export type { RawConsumeOptions, RawConsumer } from "./consumer/raw-consumer.ts";
 export type { RawSource } from "./consumer/raw-source.ts";
-export { framesCost, itemCost, ReceiveCredit, SendCredit } from "./credit.ts";
 export {
   decodeItem,
   encodeItem,

@@ -310,12 +310,6 @@ export const windowBytesMin = 1_024;
 export const windowBytesMax = 1024 * 1024 * 1024;
 
 /**
- * The part of the window that an item uses in addition to its own bytes, for its frame header and
- * bookkeeping.
- */
-export const itemOverheadBytes = 32;
-
-/**
  * Limits how often a producer starts a new run because a consumer knows a later run than the
  * current run. Each new run makes all consumers resubscribe, so a hostile consumer could otherwise
  * keep them from getting items.

@@ -33,7 +33,7 @@ const Subscribe = v.object({
   version,
   /** Further versions that the consumer reads. */
   alsoReads: v.optional(v.pipe(v.array(version), v.maxLength(versionsMax))),
-  /** Cost of the items that may be in flight or wait at the consumer, see `credit.ts`. */
+  /** Cost of the items that may be in flight or wait at the consumer, see `itemCost`. */
   window: v.pipe(v.number(), v.integer(), v.minValue(windowBytesMin), v.maxValue(windowBytesMax)),
   /** The consumer's signed catalog entry, which the producer needs to decide. */
   entry: bytes(1, 32 * 1024),

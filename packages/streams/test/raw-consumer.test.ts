@@ -1,7 +1,7 @@
 import { rawCodec } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, frameLength, framesCost } from "@mosaik/transport/advanced";
 import { describe, expect, it } from "vitest";
-import { framesCost, type RawListener, type RawSource } from "../src/advanced.ts";
+import type { RawListener, RawSource } from "../src/advanced.ts";
 import { defineStream } from "../src/index.ts";
 import { numbered, numberOf } from "./account.ts";
 import { inCluster } from "./cluster.ts";

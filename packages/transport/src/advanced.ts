@@ -1,6 +1,7 @@
 /**
  * The building blocks that other mosaik packages and tools need from the transport: access control, diagnostics
- * sections and clients, framing, and the interface that a custom transport implements. Applications rarely need them.
+ * sections and clients, framing, flow control, and the interface that a custom transport implements. Applications
+ * rarely need them.
  *
  * @module
  */
@@ -20,6 +21,8 @@ export {
 } from "./connections/coordinates.ts";
 export { dialFailure } from "./connections/joining.ts";
 export { replyOf } from "./connections/reply.ts";
+// For services that limit the data in flight on a link.
+export { framesCost, itemCost, payloadBytes, ReceiveCredit, SendCredit } from "./credit.ts";
 // For services that report their state, and for tools that read it.
 export type { DiagnosticsClient, ReadSectionOptions } from "./diagnostics/client.ts";
 export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";

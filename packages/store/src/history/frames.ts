@@ -1,5 +1,9 @@
-import { itemCost, type SendCredit } from "@mosaik/streams/advanced";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import {
+  frameHeaderBytes,
+  frameLength,
+  itemCost,
+  type SendCredit,
+} from "@mosaik/transport/advanced";
 
 /** Encoded items in one buffer, each with a 4-byte header. */
 export interface Frames {

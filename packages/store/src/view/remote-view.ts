@@ -8,8 +8,9 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import { framesCost, itemBytesMax, ReceiveCredit, TrustedServers } from "@mosaik/streams/advanced";
+import { itemBytesMax, TrustedServers } from "@mosaik/streams/advanced";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
+import { framesCost, ReceiveCredit } from "@mosaik/transport/advanced";
 import {
   type NodeEnvironment,
   producerRunsMax,

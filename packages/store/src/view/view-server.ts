@@ -8,8 +8,9 @@ import {
   OncePerTurn,
   type PeerId,
 } from "@mosaik/primitives";
-import { framesCost, judge, type PeerRight, SendCredit } from "@mosaik/streams/advanced";
+import { judge, type PeerRight } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
+import { framesCost, SendCredit } from "@mosaik/transport/advanced";
 import { type NodeEnvironment, viewChunkBytes, viewWindowBytes } from "../history/config.ts";
 import type { Position, RunOffset } from "../history/position.ts";
 import { ReaderAcceptor } from "../history/reader-acceptor.ts";

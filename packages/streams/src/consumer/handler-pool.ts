@@ -17,8 +17,8 @@ import {
   waitAtMost,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
+import { itemCost } from "@mosaik/transport/advanced";
 import { prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
-import { itemCost } from "../credit.ts";
 import { decodeItem, type StreamDefinition, versionsRead } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import type { ReturnedParcel } from "../wire.ts";

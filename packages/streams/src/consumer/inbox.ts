@@ -1,6 +1,5 @@
 import { microtasks, OncePerTurn, type PeerId, type TraceContext } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
-import { itemCost } from "../credit.ts";
+import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/advanced";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";

@@ -11,9 +11,14 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { CloseReason, CommonReason, LinkListener } from "@mosaik/transport";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import {
+  frame,
+  frameKinds,
+  framesCost,
+  payloadBytes,
+  ReceiveCredit,
+} from "@mosaik/transport/advanced";
 import { type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
-import { framesCost, payloadBytes, ReceiveCredit } from "../credit.ts";
 import { streamsMetrics } from "../diagnostics.ts";
 import type { NamedKeeper } from "../known-keepers.ts";
 import { isConflating } from "../lag-choice.ts";
@@ -251,7 +256,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   #bytes = 0;
   #dropped = 0;
 
-  /** @param window - The credit to grant the producer. See `credit.ts`. */
+  /** @param window - The credit to grant the producer. See `itemCost`. */
   constructor(
     consumer: ConsumerContext,
     peer: PeerId,

@@ -2,7 +2,6 @@ import type { PeerEntry, PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import type { PeerId, Timer } from "@mosaik/primitives";
 import { retryTimings } from "../config.ts";
 import { hasSameContent, withRoundTrip } from "../connected-peers.ts";
-import { remainingWindow } from "../credit.ts";
 import type { RefusalReason } from "../wire.ts";
 import {
   type ConsumerContext,
@@ -10,6 +9,7 @@ import {
   type IncomingStreamEvents,
   SequenceTracker,
 } from "./incoming-stream.ts";
+import { remainingWindow } from "./remaining-window.ts";
 import { SubscribeRetry } from "./subscribe-retry.ts";
 
 /** The consumer that a {@link Subscription} belongs to. */

@@ -1,6 +1,6 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import { encodeHex, keepBorrowed, type Timer, waitAtMost } from "@mosaik/primitives";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/advanced";
 import {
   flushesBeforePause,
   lowPriority,
@@ -11,7 +11,6 @@ import {
   turnItemsMax,
 } from "../config.ts";
 import { ConnectedPeers, type SubscriptionInfo } from "../connected-peers.ts";
-import { payloadBytes } from "../credit.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";

@@ -1,9 +1,8 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import { type Clock, decodeHex, decodeId, encodeId, type PeerId } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, itemCost } from "@mosaik/transport/advanced";
 import { assignedItemsMax } from "../config.ts";
-import { itemCost } from "../credit.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";

@@ -1,9 +1,8 @@
 import { concatBytes } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { frame, frameKinds, itemCost } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { itemCost } from "../credit.ts";
 import { NewestQueue } from "./newest-queue.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
 import { readSelectionRequest, Selections } from "./selection.ts";

@@ -1,5 +1,4 @@
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { itemCost, payloadBytes, SendCredit } from "../credit.ts";
+import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/transport/advanced";
 import type {
   EncodedBatch,
   Lag,

@@ -1,8 +1,7 @@
 import { concatBytes, SharedBuffer } from "@mosaik/primitives";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { frame, frameKinds, itemCost } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { itemCost } from "../credit.ts";
 import type { Lag, OutgoingQueue } from "./outgoing-queue.ts";
 import { type PausableStream, PausedConsumers } from "./paused-consumers.ts";
 import { SendQueue } from "./send-queue.ts";

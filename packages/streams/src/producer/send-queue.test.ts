@@ -1,8 +1,13 @@
 import { concatBytes } from "@mosaik/primitives";
-import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
+import {
+  frame,
+  frameHeaderBytes,
+  frameKinds,
+  frameLength,
+  itemCost,
+} from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { itemCost } from "../credit.ts";
 import type { Lag } from "./outgoing-queue.ts";
 import { SendQueue } from "./send-queue.ts";
 

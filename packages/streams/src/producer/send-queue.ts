@@ -1,5 +1,11 @@
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
-import { framesCost, itemCost, payloadBytes, SendCredit } from "../credit.ts";
+import {
+  frameHeaderBytes,
+  frameLength,
+  framesCost,
+  itemCost,
+  payloadBytes,
+  SendCredit,
+} from "@mosaik/transport/advanced";
 import type {
   EncodedBatch,
   Lag,

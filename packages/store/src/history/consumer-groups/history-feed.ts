@@ -1,7 +1,8 @@
 import type { PeerPredicate } from "@mosaik/discovery";
 import type { Timer } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
-import { framesCost, type GroupFeed, isDefinition, type KeptGroup } from "@mosaik/streams/advanced";
+import { type GroupFeed, isDefinition, type KeptGroup } from "@mosaik/streams/advanced";
+import { framesCost } from "@mosaik/transport/advanced";
 import { groupLimits, type HistoryEnvironment } from "../config.ts";
 import { firstRunOf, type Position, type RunOffset, reaches } from "../position.ts";
 import { ReplayReader } from "../replay/replay-reader.ts";

@@ -11,17 +11,16 @@ import {
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import {
-  framesCost,
   isRestricted,
   itemBytesMax,
   KnownKeepers,
   type NamedKeeper,
   type PeerRight,
-  ReceiveCredit,
   StreamRights,
   TrustedServers,
 } from "@mosaik/streams/advanced";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
+import { framesCost, ReceiveCredit } from "@mosaik/transport/advanced";
 import {
   fetchBackoff,
   fetchBytesPerMsMin,

@@ -1,6 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
-import { emptyInbox, itemCost } from "@mosaik/streams/advanced";
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { emptyInbox } from "@mosaik/streams/advanced";
+import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/advanced";
 import type { Frames } from "../frames.ts";
 import type { Offset, Position } from "../position.ts";
 import type { Gap } from "./producer-cursor.ts";

@@ -1,13 +1,8 @@
 import type { PeerPredicate } from "@mosaik/discovery";
 import { backoffMs, OncePerTurn, type PeerId, type Timer } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
-import {
-  framesCost,
-  type KnownKeepers,
-  type RawConsumer,
-  type RawListener,
-  type RawSource,
-} from "@mosaik/streams/advanced";
+import type { KnownKeepers, RawConsumer, RawListener, RawSource } from "@mosaik/streams/advanced";
+import { framesCost } from "@mosaik/transport/advanced";
 import { type HistoryEnvironment, keeperCatchUpMs, producersPollMs } from "../config.ts";
 import { type Frames, withoutFirst } from "../frames.ts";
 import type { Offset, Position } from "../position.ts";

@@ -16,14 +16,18 @@ import {
   isDefinition,
   judge,
   type NamedKeeper,
-  SendCredit,
   StreamRights,
   type Translation,
   translateFrames,
   translationOf,
 } from "@mosaik/streams/advanced";
 import type { LinkListener } from "@mosaik/transport";
-import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
+import {
+  frameHeaderBytes,
+  frameKinds,
+  SendCredit,
+  writeFrameHeader,
+} from "@mosaik/transport/advanced";
 import { blockBytesMax, fetchBytesMax, fetchesMax, type HistoryEnvironment } from "../config.ts";
 import type { GroupPositions } from "../consumer-groups/group-positions.ts";
 import { PositionsSender } from "../consumer-groups/positions-link.ts";

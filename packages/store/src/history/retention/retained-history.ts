@@ -14,13 +14,12 @@ import {
 } from "@mosaik/primitives";
 import type { StreamIdentity } from "@mosaik/streams";
 import {
-  framesCost,
   isDefinition,
   type NamedKeeper,
   namedKeepersMax,
   type RawSource,
 } from "@mosaik/streams/advanced";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, framesCost } from "@mosaik/transport/advanced";
 import {
   groupLimits,
   type HistoryEnvironment,

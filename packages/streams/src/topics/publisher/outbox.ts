@@ -1,6 +1,5 @@
 import { BufferPool, type Clock, OncePerTurn, type SharedBuffer } from "@mosaik/primitives";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { itemCost, SendCredit } from "../../credit.ts";
+import { frameHeaderBytes, itemCost, SendCredit } from "@mosaik/transport/advanced";
 import { batchSizes, bufferedOverheadBytes, windowBytes } from "../config.ts";
 import { messageFrameBytesMax, writeMessageFrame } from "../frames.ts";
 import { type LinkMessage, type TopicLink, TopicProtocol } from "../wire.ts";

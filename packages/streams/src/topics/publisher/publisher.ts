@@ -8,7 +8,7 @@ import {
   waitAtMost,
 } from "@mosaik/primitives";
 import type { CloseReason } from "@mosaik/transport";
-import { itemCost } from "../../credit.ts";
+import { itemCost } from "@mosaik/transport/advanced";
 import { backlogBytes, drainMs, registrarCount, turnBytes } from "../config.ts";
 import { type PublishedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";

@@ -1,7 +1,7 @@
 import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
 import { backoffMs, encodeId, type PeerId, type Timer } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
-import { framesCost, ReceiveCredit } from "../../credit.ts";
+import { framesCost, ReceiveCredit } from "@mosaik/transport/advanced";
 import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
 import { readMessageFrames } from "../frames.ts";

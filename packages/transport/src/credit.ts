@@ -1,5 +1,10 @@
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { itemOverheadBytes, windowBytesMin } from "./config.ts";
+import { frameHeaderBytes } from "./framing.ts";
+
+/**
+ * The part of the window that an item uses in addition to its own bytes, for its frame header and
+ * bookkeeping.
+ */
+const itemOverheadBytes = 32;
 
 /**
  * Returns the cost of an item in credit-based flow control (after Kung and Chapman, 1993), which is
@@ -27,15 +32,6 @@ export function framesCost(frames: Uint8Array, items: number): number {
 /** Bytes of a batch of framed items without the frame headers. */
 export function payloadBytes(frames: Uint8Array, items: number): number {
   return frames.byteLength - items * frameHeaderBytes;
-}
-
-/**
- * Returns the window for a new subscription while unread items from earlier subscriptions still use
- * part of it. Returns `undefined` if they use more than half, so that an application that does not
- * read cannot fill its memory by resubscribing.
- */
-export function remainingWindow(window: number, held: number): number | undefined {
-  return held * 2 > window ? undefined : Math.max(windowBytesMin, window - held);
 }
 
 /** How much credit a consumer collects before it returns it. */

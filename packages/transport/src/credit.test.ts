@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { itemCost, ReceiveCredit, remainingWindow, SendCredit } from "./credit.ts";
+import { itemCost, ReceiveCredit, SendCredit } from "./credit.ts";
 
 describe("a window", () => {
   it("lets items of any size pass, and is exceeded by at most one item", () => {
@@ -61,12 +61,5 @@ describe("a window", () => {
     expect(receiver.waiting).toBe(2400);
     receiver.take(600);
     expect(receiver.waiting).toBe(1800);
-  });
-
-  it("is not granted again while earlier items hold more than half of it", () => {
-    expect(remainingWindow(10_000, 0)).toBe(10_000);
-    expect(remainingWindow(10_000, 5_000)).toBe(5_000);
-    expect(remainingWindow(10_000, 5_001)).toBeUndefined();
-    expect(remainingWindow(1_024, 500)).toBe(1_024);
   });
 });
