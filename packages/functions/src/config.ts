@@ -153,8 +153,6 @@ export const smallItemsWindowBytes = 32 * 1024;
  * item beyond its window. A call whose item does not fit even into this excess is ended.
  */
 export const inputExcessBytesMax = 64 * 1024 * 1024;
-/** How much of the window an item uses in addition to its own bytes. */
-export const streamedItemOverheadBytes = 32;
 
 /**
  * With this many pending calls a link counts as busy, and sends the frames of one turn of the event

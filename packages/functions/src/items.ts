@@ -1,5 +1,6 @@
 import { BoundedQueue, type Schema, type SchemaOption } from "@mosaik/primitives";
-import { itemsWindowBytes, streamedItemOverheadBytes, valueBytesMax } from "./config.ts";
+import { itemCost, ReceiveCredit, SendCredit } from "@mosaik/transport/advanced";
+import { itemsWindowBytes, valueBytesMax } from "./config.ts";
 
 const brand = Symbol.for("mosaik.items");
 
@@ -73,7 +74,7 @@ export class ItemSender {
   readonly #source: AsyncIterable<unknown>;
   #iterator: AsyncIterator<unknown> | undefined;
   readonly #send: (item: unknown) => number;
-  #credit: number;
+  readonly #credit = new SendCredit(itemsWindowBytes);
   #isStopped = false;
   #onCredit: (() => void) | undefined;
   readonly #stopped = Promise.withResolvers<void>();
@@ -92,7 +93,8 @@ export class ItemSender {
     end: (failure?: { readonly error: unknown }) => void,
   ) {
     this.#source = source;
-    this.#credit = Math.min(credit, itemsWindowBytes);
+    // The part of the window that the other end has not granted yet counts as outstanding.
+    this.#credit.spend(itemsWindowBytes - credit);
     this.#send = send;
     this.#sendAll().then(
       () => end(),
@@ -108,7 +110,7 @@ export class ItemSender {
    * end's memory.
    */
   addCredit(bytes: number): void {
-    this.#credit = Math.min(this.#credit + bytes, itemsWindowBytes);
+    this.#credit.restore(Math.min(bytes, this.#credit.outstanding));
     this.#onCredit?.();
   }
 
@@ -133,7 +135,8 @@ export class ItemSender {
 
   async #sendAll(): Promise<void> {
     while (!this.#isStopped) {
-      if (this.#credit <= 0) {
+      // The size of an item is unknown until it has been read, so any credit is enough for one.
+      if (!this.#credit.allows(1)) {
         await new Promise<void>((resolve) => {
           this.#onCredit = resolve;
         });
@@ -142,7 +145,7 @@ export class ItemSender {
       this.#iterator ??= this.#source[Symbol.asyncIterator]();
       const next = await this.#iterator.next();
       if (next.done || this.#isStopped) return;
-      this.#credit -= this.#send(next.value) + streamedItemOverheadBytes;
+      this.#credit.spend(itemCost(this.#send(next.value)));
     }
   }
 }
@@ -165,14 +168,9 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
   readonly #returnCredit: (bytes: number) => void;
   readonly #stop: () => void;
   readonly #window: SharedWindow;
-  readonly #waiting = new BoundedQueue<Uint8Array>(
-    itemsWindowBytes / streamedItemOverheadBytes + 1,
-  );
+  readonly #credit: ReceiveCredit;
+  readonly #waiting = new BoundedQueue<Uint8Array>(itemsWindowBytes / itemCost(0) + 1);
   readonly #readers: Reader[] = [];
-  /** The cost of the items for which no credit has been returned yet. */
-  #held = 0;
-  /** The part of `#held` that the application has read. */
-  #taken = 0;
   #end: { readonly error?: unknown } | undefined;
 
   /** `stop` is called if the application stops reading before the end. */
@@ -183,6 +181,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
     window: SharedWindow = { bytes: itemsWindowBytes },
   ) {
     this.#window = window;
+    this.#credit = new ReceiveCredit(window.bytes, valueBytesMax);
     this.#decode = decode;
     this.#returnCredit = returnCredit;
     this.#stop = stop;
@@ -191,8 +190,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
   /** Adds an item that arrived. Returns false if the other end had no credit for it. */
   push(bytes: Uint8Array): boolean {
     if (this.#end !== undefined) return true;
-    this.#held += bytes.byteLength + streamedItemOverheadBytes;
-    if (this.#held > this.#window.bytes + valueBytesMax + streamedItemOverheadBytes) return false;
+    if (!this.#credit.receive(itemCost(bytes.byteLength))) return false;
     if (!this.#waiting.push(bytes)) return false;
     this.#serve();
     return true;
@@ -207,7 +205,7 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
   /** Frees the buffered items. */
   discard(): void {
     this.#waiting.clear();
-    this.#taken = this.#held;
+    this.#credit.release(this.#credit.waiting);
   }
 
   next(): Promise<IteratorResult<unknown>> {
@@ -241,16 +239,12 @@ export class ItemReceiver implements AsyncIterableIterator<unknown> {
         this.#end = {}; // an iterator throws once
       } else reader?.resolve({ done: true, value: undefined });
     }
-    this.#window.onUnread?.(this.#held - this.#taken);
+    this.#window.onUnread?.(this.#credit.waiting);
   }
 
   #deliver(bytes: Uint8Array, reader: Reader | undefined): void {
-    this.#taken += bytes.byteLength + streamedItemOverheadBytes;
-    if (this.#taken >= this.#window.bytes / 4 && this.#end === undefined) {
-      this.#returnCredit(this.#taken);
-      this.#held -= this.#taken;
-      this.#taken = 0;
-    }
+    const due = this.#credit.take(itemCost(bytes.byteLength));
+    if (due > 0 && this.#end === undefined) this.#returnCredit(due);
     try {
       reader?.resolve({ done: false, value: this.#decode(bytes) });
     } catch (error) {

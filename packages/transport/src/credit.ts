@@ -1,4 +1,4 @@
-import { frameHeaderBytes } from "./framing.ts";
+import { frameHeaderBytes, frameLength } from "./framing.ts";
 
 /**
  * The part of the window that an item uses in addition to its own bytes, for its frame header and
@@ -69,6 +69,27 @@ export class SendCredit {
   /** True if a single item with this cost may be sent, which may be larger than the window. */
   allowsOne(cost: number): boolean {
     return this.allows(cost) || this.#outstanding < creditBatch(this.#window);
+  }
+
+  /**
+   * Measures the first frames for which there is credit. They take at most `bytesMax` bytes, unless
+   * there is only one frame.
+   */
+  affordablePart(
+    frames: Uint8Array,
+    bytesMax: number = Number.POSITIVE_INFINITY,
+  ): { readonly bytes: number; readonly items: number; readonly cost: number } {
+    const part = { bytes: 0, items: 0, cost: 0 };
+    while (part.bytes < frames.byteLength) {
+      const length = frameLength(frames, part.bytes);
+      const cost = part.cost + itemCost(length);
+      if (!(part.items === 0 ? this.allowsOne(cost) : this.allows(cost))) break;
+      if (part.items > 0 && part.bytes + frameHeaderBytes + length > bytesMax) break;
+      part.bytes += frameHeaderBytes + length;
+      part.items++;
+      part.cost = cost;
+    }
+    return part;
   }
 
   /**

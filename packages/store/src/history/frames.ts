@@ -1,7 +1,7 @@
 import {
   frameHeaderBytes,
   frameLength,
-  itemCost,
+  framesCost,
   type SendCredit,
 } from "@mosaik/transport/advanced";
 
@@ -55,16 +55,9 @@ export function withinCredit(
   batch: Frames,
   credit: SendCredit,
 ): (Frames & { readonly cost: number }) | undefined {
-  const whole = batch.frames.byteLength + batch.items * (itemCost(0) - frameHeaderBytes);
+  const whole = framesCost(batch.frames, batch.items);
   if (credit.allows(whole)) return { ...batch, cost: whole };
-  let cost = 0;
-  let items = 0;
-  for (let at = 0; items < batch.items; items++) {
-    const length = frameLength(batch.frames, at);
-    const next = cost + itemCost(length);
-    if (!(items === 0 ? credit.allowsOne(next) : credit.allows(next))) break;
-    cost = next;
-    at += frameHeaderBytes + length;
-  }
-  return items === 0 ? undefined : { ...firstOf(batch, items, batch.frames.byteLength), cost };
+  const { bytes, items, cost } = credit.affordablePart(batch.frames);
+  if (items === 0) return undefined;
+  return { ...batch, frames: batch.frames.subarray(0, bytes), items, cost };
 }

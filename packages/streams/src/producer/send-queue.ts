@@ -144,7 +144,7 @@ export class SendQueue implements OutgoingQueue {
     const cost = framesCost(frames, items);
     const isAllowed = frames.byteLength <= bytesMax && this.#credit.allows(cost);
     if (isAllowed) return this.#takeHead(frames, items, cost);
-    const part = this.#affordablePart(frames, bytesMax);
+    const part = this.#credit.affordablePart(frames, bytesMax);
     if (part.items === 0) return undefined;
     return this.#takeHead(frames.subarray(0, part.bytes), part.items, part.cost);
   }
@@ -267,27 +267,6 @@ export class SendQueue implements OutgoingQueue {
     if (runs.length === 0 && run.filtered === 0) return undefined;
     runs.push(run.filtered, run.dropped, run.taken);
     return runs;
-  }
-
-  /**
-   * Returns the first frames for which there is credit. They take at most `bytesMax` bytes, unless
-   * there is only one frame.
-   */
-  #affordablePart(
-    frames: Uint8Array,
-    bytesMax: number,
-  ): { bytes: number; items: number; cost: number } {
-    const part = { bytes: 0, items: 0, cost: 0 };
-    while (part.bytes < frames.byteLength) {
-      const length = frameLength(frames, part.bytes);
-      const cost = part.cost + itemCost(length);
-      if (!(part.items === 0 ? this.#credit.allowsOne(cost) : this.#credit.allows(cost))) break;
-      if (part.items > 0 && part.bytes + frameHeaderBytes + length > bytesMax) break;
-      part.bytes += frameHeaderBytes + length;
-      part.items++;
-      part.cost = cost;
-    }
-    return part;
   }
 
   /** Moves the head past items that were sent or dropped. */
