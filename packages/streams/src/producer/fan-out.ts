@@ -1,6 +1,6 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import { encodeHex, keepBorrowed, type Timer, waitAtMost } from "@mosaik/primitives";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
+import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/advanced";
 import {
   flushesBeforePause,
   lowPriority,
@@ -11,12 +11,12 @@ import {
   turnItemsMax,
 } from "../config.ts";
 import { ConnectedPeers, type SubscriptionInfo } from "../connected-peers.ts";
-import { payloadBytes } from "../credit.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
+import { BatchWriter } from "./batch-writer.ts";
 import { Confirmations } from "./confirmations.ts";
 import { FirstConsumers } from "./first-consumers.ts";
 import { hasSpace, holdsUp, least, spaceLeft } from "./lag-policies.ts";
@@ -26,7 +26,7 @@ import { type ProduceOptions, type ProducerSettings, producerSettings } from "./
 import { ProducerRun } from "./producer-run.ts";
 import { describeSubscriptions, figuresOf, ProducerStats } from "./producer-stats.ts";
 import type { Selection } from "./selection.ts";
-import { BatchWriter, SendBudget } from "./send-queue.ts";
+import { SendBudget } from "./send-budget.ts";
 import { type Subscribed, Subscribers } from "./subscribers.ts";
 
 /**
@@ -415,7 +415,7 @@ export class FanOut {
     const batch = this.#writer.takeBatch();
     const subscribers = this.#subscribers;
     if (subscribers === undefined) return; // then nothing was written
-    const { active, groups, paused, selections, tree } = subscribers;
+    const { active, groups, paused, selections } = subscribers;
     const selected = selections.empty ? undefined : selections.takeBatches(batch);
     if (batch === undefined) return this.#distributeSelected(active, selected);
     this.#stats.bytes.add(payloadBytes(batch.frames, batch.items));
@@ -435,7 +435,6 @@ export class FanOut {
     }
     paused?.push(batch);
     this.confirmations?.push(batch, this.#sequence - batch.items);
-    tree?.push(batch, this.#sequence - batch.items);
     if (this.#hasGroups) groups?.push(batch, this.#sequence - batch.items, this.#keys);
     this.#keys = [];
     for (const stream of active) stream.flush();

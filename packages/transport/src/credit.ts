@@ -1,5 +1,10 @@
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { itemOverheadBytes, windowBytesMin } from "./config.ts";
+import { frameHeaderBytes, frameLength } from "./framing.ts";
+
+/**
+ * The part of the window that an item uses in addition to its own bytes, for its frame header and
+ * bookkeeping.
+ */
+const itemOverheadBytes = 32;
 
 /**
  * Returns the cost of an item in credit-based flow control (after Kung and Chapman, 1993), which is
@@ -27,15 +32,6 @@ export function framesCost(frames: Uint8Array, items: number): number {
 /** Bytes of a batch of framed items without the frame headers. */
 export function payloadBytes(frames: Uint8Array, items: number): number {
   return frames.byteLength - items * frameHeaderBytes;
-}
-
-/**
- * Returns the window for a new subscription while unread items from earlier subscriptions still use
- * part of it. Returns `undefined` if they use more than half, so that an application that does not
- * read cannot fill its memory by resubscribing.
- */
-export function remainingWindow(window: number, held: number): number | undefined {
-  return held * 2 > window ? undefined : Math.max(windowBytesMin, window - held);
 }
 
 /** How much credit a consumer collects before it returns it. */
@@ -73,6 +69,27 @@ export class SendCredit {
   /** True if a single item with this cost may be sent, which may be larger than the window. */
   allowsOne(cost: number): boolean {
     return this.allows(cost) || this.#outstanding < creditBatch(this.#window);
+  }
+
+  /**
+   * Measures the first frames for which there is credit. They take at most `bytesMax` bytes, unless
+   * there is only one frame.
+   */
+  affordablePart(
+    frames: Uint8Array,
+    bytesMax: number = Number.POSITIVE_INFINITY,
+  ): { readonly bytes: number; readonly items: number; readonly cost: number } {
+    const part = { bytes: 0, items: 0, cost: 0 };
+    while (part.bytes < frames.byteLength) {
+      const length = frameLength(frames, part.bytes);
+      const cost = part.cost + itemCost(length);
+      if (!(part.items === 0 ? this.allowsOne(cost) : this.allows(cost))) break;
+      if (part.items > 0 && part.bytes + frameHeaderBytes + length > bytesMax) break;
+      part.bytes += frameHeaderBytes + length;
+      part.items++;
+      part.cost = cost;
+    }
+    return part;
   }
 
   /**
