@@ -2,7 +2,6 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { readRepository } from "./src/repository.ts";
 import { rules } from "./src/rules.ts";
-import { errorPage, inspectorPage } from "./src/user-texts.ts";
 import { formatViolation } from "./src/violation.ts";
 
 const repository = await readRepository(join(import.meta.dirname, "..", ".."));
@@ -18,13 +17,4 @@ describe("in this repository", () => {
   it.each(Object.entries(rules))("%s", (_demand, rule) => {
     expect(rule(repository).map(formatViolation)).toEqual([]);
   });
-});
-
-describe("texts that users read are those of docs/texts (vitest -u writes them):", () => {
-  it.each(Object.entries({ errors: errorPage, inspector: inspectorPage }))(
-    "%s",
-    async (name, page) => {
-      await expect(page(repository)).toMatchFileSnapshot(`../../docs/texts/${name}.txt`);
-    },
-  );
 });

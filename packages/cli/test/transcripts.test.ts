@@ -1,15 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createCommand } from "@commander-js/extra-typings";
 import { describe, expect, test } from "vitest";
-import {
-  acting,
-  inspecting,
-  joining,
-  listing,
-  printing,
-  withSubcommands,
-} from "../src/config/options.ts";
+import { withSubcommands } from "../src/config/options.ts";
 import { processEnvironment } from "../src/environment.ts";
 import { createProgram } from "../src/program.ts";
 import { emptyFolder, invoke } from "./invoke.ts";
@@ -136,36 +128,6 @@ const program = createProgram(processEnvironment(new AbortController().signal));
 const commands = withSubcommands(program);
 const pathOf = (command: (typeof commands)[number]): string =>
   command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
-
-test("the help of all commands matches docs/texts", async () => {
-  // each group has the options of one of the groups after it
-  const shared = Object.entries({ acting, listing, inspecting, joining, printing }).map(
-    ([name, add]) => ({ name, options: add(createCommand()).options }),
-  );
-  const optionLines = (options: (typeof commands)[number]["options"], groups: typeof shared) => {
-    const has = new Set(options.map(({ long }) => long));
-    const group = groups.find((one) => one.options.every(({ long }) => has.has(long)));
-    const grouped = new Set(group?.options.map(({ long }) => long));
-    const own = options.filter(({ long }) => !grouped.has(long));
-    const lines = own.map(({ flags, description }) => `  ${flags}  ${description}`);
-    return group ? [...lines, `  and the options for ${group.name}`] : lines;
-  };
-  const sections = [
-    ...shared.map(({ name, options }, at) => [
-      `Options for ${name}`,
-      ...optionLines(options, shared.slice(at + 1)),
-    ]),
-    ...commands.map((command) => [
-      `${pathOf(command)} ${command.usage()}`,
-      `  ${command.description()}`,
-      ...command.registeredArguments.map((each) => `  ${each.name()}  ${each.description}`),
-      ...optionLines(command.options, shared),
-    ]),
-    [(await out("--help")).split("\n\n").at(-1)],
-  ];
-  const page = sections.map((lines) => `${lines.join("\n")}\n`).join("\n");
-  await expect(page).toMatchFileSnapshot("../../../docs/texts/command-line.txt");
-});
 
 describe("every command has transcripts of a success, of a failure, and as JSON:", () => {
   const folder = join(import.meta.dirname, "golden");

@@ -32,7 +32,7 @@ export default defineConfig({
   description:
     "Job queues, pub/sub, locks and shared state for TypeScript backends, without a server to run",
   srcDir: "../../docs",
-  srcExclude: ["texts/**", "reference/generated/parts/**"],
+  srcExclude: ["reference/generated/parts/**"],
   rewrites: (file) => pageOf(`docs/${file}`) ?? file,
   base,
   cleanUrls: false,
