@@ -4,7 +4,6 @@ import {
   createCommand,
   Help,
 } from "@commander-js/extra-typings";
-import { benchCommand } from "./commands/bench.ts";
 import { collectionsCommand } from "./commands/collections.ts";
 import { dataCommand, lockCommand } from "./commands/data.ts";
 import {
@@ -63,7 +62,6 @@ export function createProgram(environment: Environment): AnyCommand {
     collectionsCommand,
     queueCommand,
     lockCommand,
-    benchCommand,
     statusCommand,
     topCommand,
     eventsCommand,

@@ -208,19 +208,3 @@ describe("lock", () => {
     expect(readFileSync(file, "utf8")).toBe("stopped\n");
   });
 });
-
-describe("bench", () => {
-  test("measures a stream", async () => {
-    const args = ["bench", "stream", "--duration", "300ms", "--consumers", "1", "--json"];
-    const { exitCode, out } = await invoke([...args, ...cluster.join]);
-    expect({ exitCode, ...JSON.parse(out) }).toMatchObject({ exitCode: 0, consumers: 1 });
-    expect(JSON.parse(out).items).toBeGreaterThan(0);
-  });
-
-  test("measures a group", async () => {
-    const args = ["bench", "group", "--duration", "300ms", "--json"];
-    const { exitCode, out } = await invoke([...args, ...cluster.join]);
-    expect(exitCode).toBe(0);
-    expect(JSON.parse(out).commands).toBeGreaterThan(0);
-  });
-});

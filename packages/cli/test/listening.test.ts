@@ -53,7 +53,7 @@ async function joined(command: string, { hasSecret = false } = {}) {
 
 const isLoopback = (address: string): boolean => address.startsWith("/ip4/127.0.0.1/");
 
-test.each(["node", "relay", "functions serve echo -- cat", "streams pub notes", "bench stream"])(
+test.each(["node", "relay", "functions serve echo -- cat", "streams pub notes"])(
   "without a secret, `%s` listens on this machine only, and says so",
   async (command) => {
     const { addresses, stderr } = await joined(command);

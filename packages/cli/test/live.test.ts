@@ -46,12 +46,6 @@ describe("before other commands are in the network, which these would show:", ()
       "watch",
       ...elsewhere("other"),
     ]));
-  test("bench discovery", () =>
-    golden(
-      "bench-discovery",
-      ["bench", "discovery", "--nodes", "4"],
-      ["bench", "discovery", "--nodes", "0"],
-    ));
 });
 
 // before others subscribe, which it would show
@@ -269,13 +263,6 @@ describe("groups", () => {
     expect(head).toMatchObject({ machine: "counter", position: 4 });
     expect(machine.query("total")).toBe(3);
   });
-});
-
-describe("bench", () => {
-  const bench = (name: string, ...options: readonly string[]) =>
-    golden(`bench-${name}`, ["bench", name, ...options], ["bench", name, options[0] ?? "", "0"]);
-  test("stream", () => bench("stream", "--consumers", "1", "--duration", "300ms"));
-  test("group", () => bench("group", "--members", "1", "--duration", "300ms"));
 });
 
 describe("diagnostics", () => {

@@ -1,6 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import { isMosaikError } from "@mosaik/primitives";
-import { percentile } from "../bench.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { withCustomNode } from "../network/join.ts";
@@ -87,6 +86,11 @@ export async function benchFunction(
       ...(failed.length === 0 ? [] : [[{ text: `failed: ${failed.join(", ")}` }]]),
     ]);
   });
+}
+
+/** The percentile of sorted values, with `share` from 0 to 1. 0 without values. */
+function percentile(sorted: readonly number[], share: number): number {
+  return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? 0;
 }
 
 function codeOf(error: unknown): string {

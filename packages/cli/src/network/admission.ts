@@ -31,7 +31,7 @@ export async function admissionOf(
 ): Promise<Admission> {
   const { admit: issuer, authority: authorities = [] } = options;
   const { secretKey, tickets } = await credentialsOf(environment, options, network);
-  // Without a given key, a node takes the key in its folder, and each node of a benchmark makes its own.
+  // Without a given key, a node takes the key in its folder.
   const isKeyFixed = options.keyFile !== undefined || options.authorityKey !== undefined;
   return {
     ...(isKeyFixed && { secretKey }),

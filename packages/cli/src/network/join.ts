@@ -36,7 +36,7 @@ export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
  * Commands name a purpose instead of addresses. The transport would treat addresses as the user's
  * explicit choice, and would expose a node without a secret to other machines.
  */
-type Listening = "nowhere" | "for-peers" | "for-peers-and-pages" | "for-this-machine";
+type Listening = "nowhere" | "for-peers" | "for-peers-and-pages";
 
 /** Defaults of a command for its node. */
 export interface NodeDefaults {
@@ -45,7 +45,6 @@ export interface NodeDefaults {
    *
    * - `"for-peers"`: on all interfaces if the network has a secret or asks for tickets, otherwise on this machine only.
    * - `"for-peers-and-pages"`: the same, and for the WebSockets of browsers too.
-   * - `"for-this-machine"`: on the loopback interface.
    */
   readonly listen?: Listening;
   /** Options of the relay, if the node is one. Default: it is not. */
@@ -111,8 +110,6 @@ function transportFor(listening: Listening, options: Libp2pTransportOptions): Tr
   switch (listening) {
     case "nowhere":
       return on();
-    case "for-this-machine":
-      return on(localTcp);
     case "for-peers":
       return libp2pTransport(options); // its default depends on the secret
     case "for-peers-and-pages": {

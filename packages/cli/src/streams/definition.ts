@@ -10,7 +10,7 @@ import type { BaseInit, CliNode, NodeSession } from "../network/join.ts";
 import { readStreams } from "./list.ts";
 
 /** A node that can also produce and consume streams. */
-export type StreamNode = CliNode & { readonly streams: Streams };
+type StreamNode = CliNode & { readonly streams: Streams };
 
 /** Starts a node with streams. */
 export function startStreamNode(init: BaseInit): Promise<StreamNode> {

@@ -73,11 +73,8 @@ export function accessAfter(code: string): "refused" | "silent" {
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
 export type DisappearedNode = Readonly<{ peer: string } & Reported<"disappeared">[string]>;
 
-/**
- * The tags of tools that only observe or benchmark. They come and go, so they do not count as part
- * of the network.
- */
-const observerTags: readonly string[] = ["inspector", "cli", "bench"];
+/** The tags of tools that only observe. They come and go, so they do not count as part of the network. */
+const observerTags: readonly string[] = ["inspector", "cli"];
 
 /**
  * A network as the checks see it. Observers are left out, but what they report about other nodes is
@@ -139,10 +136,7 @@ export function roleFrom(tags: Iterable<string>): string {
   return [...tags].find((tag) => tag !== "" && !tag.includes("="))?.slice(0, 24) ?? "node";
 }
 
-/**
- * Returns true for a tool that only observes or benchmarks: a node tagged `inspector`, `cli` or
- * `bench`.
- */
+/** Returns true for a tool that only observes: a node tagged `inspector` or `cli`. */
 export function isObserver({ tags }: { readonly tags: Iterable<string> }): boolean {
   return [...tags].some((tag) => observerTags.includes(tag));
 }
