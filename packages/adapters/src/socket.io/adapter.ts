@@ -62,10 +62,8 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     const joined = this.#whenKnown(rooms);
     // A socket that joins in a middleware is not listed yet. It is held when it joins the room of its id.
     const connection = sockets.get(id)?.conn;
-    if (connection !== undefined && !this.#bypassesEngine()) {
-      // In this order, because a hold restores the `flush` that it has found.
-      this.#cluster.writes.manage(connection as object);
-      if (joined !== undefined) this.#cluster.holds.holdUntil(connection as object, joined);
+    if (joined !== undefined && connection !== undefined && !this.#bypassesEngine()) {
+      this.#cluster.holds.holdUntil(connection as object, joined);
     }
     void super.addAll(id, rooms);
     return joined;
@@ -79,7 +77,6 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
   override broadcast(packet: Packet, options: BroadcastOptions): void {
     const event = EncodedEvent.encode(this.#namespace.server, this.#namespace.name, packet.data);
     this.#notify({ kind: "broadcast", target: this.#target(options), parts: event.parts });
-    this.#cluster.writes.countBroadcast();
     super.broadcast(event, options);
   }
 
@@ -169,7 +166,6 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     const options = optionsOf(notice.target);
     switch (notice.kind) {
       case "broadcast":
-        this.#cluster.writes.countBroadcast();
         super.broadcast(new EncodedEvent(this.#namespace.server, notice.parts), options);
         break;
       case "leave":

@@ -15,7 +15,6 @@ import {
 } from "@mosaik/primitives";
 import { defineTopic, type Loss, type Topics } from "@mosaik/streams/topics";
 import { ClientHolds } from "./client-hold.ts";
-import { ClientWrites } from "./client-writes.ts";
 import { answerPartBytes, askAgainBackoff, introductionMsMax, joinHoldMsMax } from "./config.ts";
 import { Outbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
@@ -92,7 +91,6 @@ export class Cluster {
   readonly requestTimeoutMs: number;
   /** They are shared by the namespaces, because a client has one connection for all of them. */
   readonly holds: ClientHolds;
-  readonly writes: ClientWrites;
   isClosed = false;
   readonly #init: ClusterInit;
   readonly #servers: Servers;
@@ -122,7 +120,6 @@ export class Cluster {
     this.#init = init;
     this.clock = clock;
     this.holds = new ClientHolds(clock);
-    this.writes = new ClientWrites(clock);
     this.log = log.child("socket.io");
     this.requestTimeoutMs = init.requestTimeoutMs;
     this.#logBudget = new TokenBucket({ perSecond: 0.2, burst: 5, nowMs: clock.monotonic() });
@@ -176,7 +173,6 @@ export class Cluster {
     if (this.#namespaces.size > 0) return;
     this.isClosed = true;
     this.#closed.abort();
-    this.writes.flush();
     this.holds.releaseAll();
     this.#servers.close();
     this.#outbox.flush();

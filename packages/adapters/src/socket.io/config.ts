@@ -24,9 +24,6 @@ export const delayedBytesMax = 4 * 2 ** 20;
 /** When `fetchSockets()` asks a silent server again. A healthy server has answered long before, and a slow one is spared. */
 export const askAgainBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 8_000 };
 
-/** So many broadcasts in one turn of the event loop are written to their clients at once. Further ones are batched. */
-export const unbatchedBroadcastsMax = 16;
-
 /** How long the joins on a new server wait for a server that does not take note of it, in milliseconds. */
 export const introductionMsMax = 2_000;
 
