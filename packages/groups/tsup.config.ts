@@ -5,5 +5,4 @@ export default library({
   memory: "src/storage/memory/index.ts",
   node: "src/storage/node/file-storage.ts",
   browser: "src/storage/browser/index.ts",
-  conformance: "src/conformance/index.ts",
 });

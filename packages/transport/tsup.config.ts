@@ -10,7 +10,6 @@ const entries = {
   browser: "src/libp2p/browser-identity.ts",
   webrtc: "src/libp2p/webrtc.ts",
   memory: "src/memory/index.ts",
-  conformance: "src/conformance/index.ts",
 };
 
 export default defineConfig({

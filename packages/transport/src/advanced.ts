@@ -64,7 +64,7 @@ export { transportMetrics } from "./metrics.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 // For a public rendezvous, whose records are derived from the secret.
 export { checkSecrets } from "./secrets.ts";
-// For authors of transports: the port that they implement. `@mosaik/transport/conformance` tests it.
+// For authors of transports: the port that they implement.
 export type {
   Channel,
   ChannelListener,

@@ -13,8 +13,7 @@ import type { ServiceContext } from "./service.ts";
 
 /**
  * The interface that a transport implements: authenticated, encrypted connections that each carry
- * many channels. `@mosaik/transport/libp2p` and `@mosaik/transport/memory` implement it. Test your
- * own implementation with `@mosaik/transport/conformance`.
+ * many channels. `@mosaik/transport/libp2p` and `@mosaik/transport/memory` implement it.
  */
 export interface Transport {
   /** True if it looks for peers by itself (mDNS), and reports them to {@link TransportListener.discovered}. */

@@ -1,6 +1,6 @@
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { transportSuite } from "../src/conformance/index.ts";
 import { libp2pTransport } from "../src/libp2p/index.ts";
+import { transportSuite } from "./conformance/suite.ts";
 
 transportSuite({
   name: "libp2p over TCP",

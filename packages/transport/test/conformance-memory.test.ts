@@ -1,7 +1,7 @@
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
-import { transportSuite } from "@mosaik/transport/conformance";
 import { createMemoryNetwork, type MemoryNetworkOptions } from "@mosaik/transport/memory";
+import { transportSuite } from "./conformance/suite.ts";
 
 let seed = 0;
 

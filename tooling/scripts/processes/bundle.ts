@@ -31,7 +31,7 @@ for (const file of globSync("packages/*/package.json", { cwd: root })) {
   if (placed.includes(name)) continue;
   const { exports }: Manifest = JSON.parse(readFileSync(join(root, file), "utf8"));
   for (const [entry, target] of Object.entries(exports)) {
-    if (typeof target === "string" || entry === "./conformance") continue; // the latter is for Vitest
+    if (typeof target === "string") continue;
     const source = target["mosaik-source"];
     const path = typeof source === "string" ? source : source.default;
     input[`${name}${entry.slice(1)}`] = join(root, "packages", name, path);

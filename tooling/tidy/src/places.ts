@@ -97,7 +97,6 @@ export const adapters: readonly string[] = [
   "packages/adapters/src/express-session/",
   "packages/cli/", // a program
   "packages/discovery/src/tickets/", // JWTs, by `jose`
-  "packages/groups/src/conformance/",
   "packages/groups/src/storage/browser/",
   "packages/groups/src/storage/memory/",
   "packages/groups/src/storage/node/",
@@ -117,7 +116,6 @@ export const adapters: readonly string[] = [
   "packages/testing/src/node/",
   "packages/testing/src/scenario-suite.ts", // reads scenarios from files
   "packages/testing/src/macrotask.ts", // virtual time moves between real turns of the event loop
-  "packages/transport/src/conformance/",
   "packages/transport/src/libp2p/",
   "packages/transport/src/memory/",
 ];

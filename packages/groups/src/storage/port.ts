@@ -3,10 +3,7 @@ import type { Directory } from "@mosaik/primitives/storage";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
 
-/**
- * Stores the durable state of members, with one log for each group. To write your own adapter,
- * implement this interface and test it with `logStorageSuite` from `@mosaik/groups/conformance`.
- */
+/** Stores the durable state of members, with one log for each group. */
 export interface LogStorage {
   /**
    * True if acknowledged data survives a restart of the process. If false, the node is a new member

@@ -3,6 +3,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { openDB } from "idb";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { cdp, commands } from "vitest/browser";
+import type { GroupLog } from "../../src/storage/port.ts";
 import {
   batchOf,
   bytesOf,
@@ -11,8 +12,7 @@ import {
   metaOf,
   nodeOf,
   stage,
-} from "../../src/conformance/suite.ts";
-import type { GroupLog } from "../../src/storage/port.ts";
+} from "../storage/log-fixture.ts";
 
 const group = groupOf("a");
 const storage = indexedDbStorage();

@@ -1,5 +1,5 @@
 import { indexedDbStorage } from "@mosaik/groups/browser";
-import { logStorageSuite } from "@mosaik/groups/conformance";
+import { logStorageSuite } from "../storage/conformance.ts";
 
 let beds = 0;
 

@@ -1,7 +1,7 @@
 import { indexedDbStorage } from "@mosaik/groups/browser";
 import { isMosaikError } from "@mosaik/primitives";
-import { batchOf, entriesOf, groupOf, nodeOf } from "../../src/conformance/suite.ts";
 import type { GroupLog } from "../../src/storage/port.ts";
+import { batchOf, entriesOf, groupOf, nodeOf } from "../storage/log-fixture.ts";
 
 let log: GroupLog | undefined;
 let acknowledged = 0;

@@ -1,16 +1,8 @@
 import { writeSync } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
-import {
-  batchOf,
-  entriesOf,
-  groupOf,
-  hardOf,
-  metaOf,
-  nodeOf,
-  stage,
-} from "../../src/conformance/suite.ts";
 import { fileStorage } from "../../src/storage/node/file-storage.ts";
+import { batchOf, entriesOf, groupOf, hardOf, metaOf, nodeOf, stage } from "./log-fixture.ts";
 
 /*
  * A process that appends until it is killed. It prints each acknowledged index on a line of its standard

@@ -1,5 +1,7 @@
 import { seededRandom } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
+import { MemoryDisk } from "../../src/storage/memory/index.ts";
+import { type Expected, isAsExpected, openLog, run, storageOn } from "./crash-fixture.ts";
 import {
   batchOf,
   entriesOf,
@@ -9,9 +11,7 @@ import {
   nodeOf,
   stage,
   workload,
-} from "../../src/conformance/suite.ts";
-import { MemoryDisk } from "../../src/storage/memory/index.ts";
-import { type Expected, isAsExpected, openLog, run, storageOn } from "./crash-fixture.ts";
+} from "./log-fixture.ts";
 
 const corrupt = { code: "STORAGE_FAILED", detail: "corrupt" };
 const group = groupOf("a");

@@ -1,9 +1,9 @@
 import { seededRandom } from "@mosaik/primitives";
 import { describe, expect, inject, it } from "vitest";
-import { batchOf, entriesOf, hardOf, workload } from "../../src/conformance/suite.ts";
 import type { MemoryDisk } from "../../src/storage/memory/index.ts";
 import type { GroupLog } from "../../src/storage/port.ts";
 import { type Expected, isAsExpected, openLog, run, storageOn } from "./crash-fixture.ts";
+import { batchOf, entriesOf, hardOf, workload } from "./log-fixture.ts";
 
 const operations = [...workload(200, seededRandom(3))];
 

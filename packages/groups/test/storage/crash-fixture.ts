@@ -1,4 +1,3 @@
-import { groupOf, ModelLog, nodeOf, type StorageOperation } from "../../src/conformance/suite.ts";
 import {
   type DiskCall,
   type DiskCallResult,
@@ -6,6 +5,7 @@ import {
   memoryStorage,
 } from "../../src/storage/memory/index.ts";
 import type { GroupLog, LogStorage } from "../../src/storage/port.ts";
+import { groupOf, ModelLog, nodeOf, type StorageOperation } from "./log-fixture.ts";
 
 /** The allowed contents of a log: everything acknowledged, with or without the operation in flight. */
 export interface Expected {

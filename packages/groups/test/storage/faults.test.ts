@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { batchOf, entriesOf, groupOf, hardOf, metaOf } from "../../src/conformance/suite.ts";
 import { type DiskCall, type DiskCallResult, MemoryDisk } from "../../src/storage/memory/index.ts";
 import { openLog, storageOn } from "./crash-fixture.ts";
+import { batchOf, entriesOf, groupOf, hardOf, metaOf } from "./log-fixture.ts";
 
 type OnCall = (call: DiskCall) => DiskCallResult | Promise<DiskCallResult>;
 

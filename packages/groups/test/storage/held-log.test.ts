@@ -1,8 +1,8 @@
 import { sha256 } from "@mosaik/primitives";
 import { expect, test } from "vitest";
-import { batchOf, entriesOf, groupOf, metaOf, stage } from "../../src/conformance/suite.ts";
 import { MemoryDisk } from "../../src/storage/memory/index.ts";
 import { openLog, storageOn } from "./crash-fixture.ts";
+import { batchOf, entriesOf, groupOf, metaOf, stage } from "./log-fixture.ts";
 
 const chunk = Uint8Array.of(1, 2, 3);
 

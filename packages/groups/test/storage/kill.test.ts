@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { seededRandom } from "@mosaik/primitives";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { entriesOf, groupOf, nodeOf } from "../../src/conformance/suite.ts";
 import { fileStorage } from "../../src/storage/node/file-storage.ts";
+import { entriesOf, groupOf, nodeOf } from "./log-fixture.ts";
 
 const program = join(import.meta.dirname, "child.ts");
 let directory = "";

@@ -6,9 +6,9 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { webrtc } from "@mosaik/transport/webrtc";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
-import { channelTests, flowTests } from "../../src/conformance/channels.ts";
-import { endTests } from "../../src/conformance/connections.ts";
-import { type DeclareTest, Fixture } from "../../src/conformance/fixture.ts";
+import { channelTests, flowTests } from "../conformance/channels.ts";
+import { endTests } from "../conformance/connections.ts";
+import { type DeclareTest, Fixture } from "../conformance/fixture.ts";
 
 let pid = 0;
 let relay: { readonly peer: Transport["peer"]; readonly addresses: readonly string[] };

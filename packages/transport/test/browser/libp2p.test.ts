@@ -5,7 +5,7 @@ import type { Transport } from "@mosaik/transport/advanced";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
-import { RecordingListener } from "../../src/conformance/fixture.ts";
+import { RecordingListener } from "../conformance/fixture.ts";
 
 const signal = new AbortController().signal;
 const protocol = "/test/echo/1";

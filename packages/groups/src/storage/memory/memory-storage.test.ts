@@ -1,5 +1,5 @@
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
-import { logStorageSuite } from "../../conformance/index.ts";
+import { logStorageSuite } from "../../../test/storage/conformance.ts";
 import { memoryStorage } from "./memory-storage.ts";
 
 logStorageSuite({

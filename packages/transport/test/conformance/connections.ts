@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import type { Connection } from "../transport.ts";
+import type { Connection } from "../../src/transport.ts";
 import type { DeclareTest } from "./fixture.ts";
 import {
   echo,

@@ -1,13 +1,13 @@
 import { concatBytes, encodeUtf8, seededRandom, sha256 } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
-import type { RaftEntry } from "../raft/log.ts";
-import { configuration, memberId } from "../raft/membership.ts";
+import type { RaftEntry } from "../../src/raft/log.ts";
+import { configuration, memberId } from "../../src/raft/membership.ts";
 import {
   type GroupLog,
   type LogStorage,
   snapshotChunkBytesMax,
   snapshotStagesMax,
-} from "../storage/port.ts";
+} from "../../src/storage/port.ts";
 import {
   batchOf,
   bytesOf,
@@ -21,7 +21,7 @@ import {
   type StorageTest,
   stage,
   workload,
-} from "./suite.ts";
+} from "./log-fixture.ts";
 
 /** The adapter under test. */
 export interface LogStorageSuite {
@@ -39,18 +39,7 @@ export interface LogStorageEnvironment {
   close?(): Promise<void>;
 }
 
-/**
- * Declares the tests, for vitest, that every {@link LogStorage} must pass.
- *
- * @example
- * ```ts
- * // not run: declares tests, which only vitest can
- * import { logStorageSuite } from "@mosaik/groups/conformance";
- * import { memoryStorage } from "@mosaik/groups/memory";
- *
- * logStorageSuite({ name: "memory", createEnvironment: () => ({ storage: memoryStorage() }) });
- * ```
- */
+/** Declares the tests that every {@link LogStorage} must pass. */
 export function logStorageSuite(suite: LogStorageSuite): void {
   const declare: StorageTest = (title, check) => {
     it(title, { timeout: testMs }, async () => {

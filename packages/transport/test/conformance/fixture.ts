@@ -15,7 +15,7 @@ import type {
   Connection,
   Transport,
   TransportFactory,
-} from "../transport.ts";
+} from "../../src/transport.ts";
 
 /** The protocol of the tests. */
 export const echo = "/conformance/echo/1";

@@ -1,6 +1,6 @@
 import { concatBytes, equalBytes, type Random, randomInteger } from "@mosaik/primitives";
 import { expect } from "vitest";
-import type { Channel } from "../transport.ts";
+import type { Channel } from "../../src/transport.ts";
 import type { DeclareTest } from "./fixture.ts";
 import { echo, type Fixture, itemOf, never } from "./fixture.ts";
 

@@ -10,10 +10,10 @@ import {
   randomInteger,
 } from "@mosaik/primitives";
 import { expect } from "vitest";
-import type { HardState, RaftEntry, SnapshotMeta } from "../raft/log.ts";
-import { configuration, memberId } from "../raft/membership.ts";
-import type { StoredState } from "../raft/node.ts";
-import type { GroupLog, LogBatch, LogStorage, SnapshotSource } from "../storage/port.ts";
+import type { HardState, RaftEntry, SnapshotMeta } from "../../src/raft/log.ts";
+import { configuration, memberId } from "../../src/raft/membership.ts";
+import type { StoredState } from "../../src/raft/node.ts";
+import type { GroupLog, LogBatch, LogStorage, SnapshotSource } from "../../src/storage/port.ts";
 
 /** Declares a test for every storage. */
 export type StorageTest = (
