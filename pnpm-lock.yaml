@@ -555,9 +555,6 @@ importers:
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
-      idb:
-        specifier: ^8.0.4
-        version: 8.0.4
       valibot:
         specifier: ^1.5.0
         version: 1.5.0(typescript@6.0.3)
@@ -708,9 +705,6 @@ importers:
       '@mosaik/transport':
         specifier: workspace:^
         version: link:../transport
-      idb:
-        specifier: ^8.0.4
-        version: 8.0.4
       valibot:
         specifier: ^1.5.0
         version: 1.5.0(typescript@6.0.3)

@@ -4,5 +4,4 @@ export default library({
   index: "src/index.ts",
   memory: "src/storage/memory/index.ts",
   node: "src/storage/node/file-storage.ts",
-  browser: "src/storage/browser/index.ts",
 });

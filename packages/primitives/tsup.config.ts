@@ -12,7 +12,6 @@ const entries = {
   storage: "src/storage/index.ts",
   "storage-memory": "src/storage/memory/index.ts",
   "storage-node": "src/storage/node/index.ts",
-  "storage-browser": "src/storage/browser/tab-lock.ts",
 };
 
 /** Libraries that are published inside this package, because users could not depend on them. */

@@ -7,5 +7,4 @@ export default library({
   jobs: "src/jobs/index.ts",
   history: "src/history/index.ts",
   "history-node": "src/history/node.ts",
-  "history-browser": "src/history/browser.ts",
 });

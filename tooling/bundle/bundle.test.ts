@@ -21,13 +21,10 @@ describe("bundled for browsers", () => {
     ["mosaik/zones", 27],
     ["@mosaik/groups", 108],
     ["@mosaik/groups/memory", 15],
-    ["@mosaik/groups/browser", 14],
     ["mosaik/operations", 46],
     ["@mosaik/primitives/storage", 2],
-    ["@mosaik/primitives/storage/browser", 2],
     ["@mosaik/primitives/storage/memory", 4],
     ["@mosaik/store/history", 77],
-    ["@mosaik/store/history/browser", 9],
     ["mosaik", 525],
     ["mosaik/advanced", 498],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {

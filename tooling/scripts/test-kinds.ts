@@ -72,7 +72,6 @@ export const releaseTests: readonly string[] = [
 export const longBrowserTests: readonly string[] = globSync(
   [
     "apps/inspector/test/browser/{any-cluster,away,labels,large,network,playground,tour,workflow}.test.ts",
-    "packages/groups/test/browser/indexed-db-log.test.ts",
     "packages/mosaik/test/browser/{away,pages}.test.ts",
     "packages/transport/test/browser/conformance-webrtc.test.ts",
   ],

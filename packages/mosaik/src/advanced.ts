@@ -61,7 +61,6 @@ export {
   type Preference,
   renewGroupKey,
 } from "@mosaik/groups";
-export { indexedDbStorage } from "@mosaik/groups/browser";
 export { memoryStorage } from "@mosaik/groups/memory";
 export {
   type Clock,
@@ -150,7 +149,6 @@ export {
   type Views,
   views,
 } from "@mosaik/store/history";
-export { indexedDbBlocks, indexedDbCheckpoints } from "@mosaik/store/history/browser";
 export type {
   AddedJob,
   JobCounts,

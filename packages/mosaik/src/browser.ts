@@ -15,22 +15,25 @@ export const Rendezvous = {
 
 /** @throws TypeError always. */
 export async function openDataFolder(): Promise<never> {
-  return needsFiles("dir", "browserIdentity() and indexedDbStorage() of mosaik/advanced");
+  return needsFiles(
+    "dir",
+    "a data node on a server for durable data, and browserIdentity() of mosaik/advanced to keep the peer id",
+  );
 }
 
 /** @throws TypeError always. */
 export function fileStorage(): never {
-  return needsFiles("fileStorage()", "indexedDbStorage()");
+  return needsFiles("fileStorage()", "memoryStorage(), and keep the durable members on servers");
 }
 
 /** @throws TypeError always. */
 export function blockFiles(): never {
-  return needsFiles("blockFiles()", "indexedDbBlocks()");
+  return needsFiles("blockFiles()", 'storage: "memory", or retain the stream on a server');
 }
 
 /** @throws TypeError always. */
 export function checkpointFiles(): never {
-  return needsFiles("checkpointFiles()", "indexedDbCheckpoints()");
+  return needsFiles("checkpointFiles()", 'storage: "memory", or fold the view on a server');
 }
 
 /** @throws TypeError always. */

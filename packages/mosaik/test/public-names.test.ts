@@ -42,5 +42,5 @@ test("the root has at most 80 names, and mosaik/advanced repeats none of them", 
 test("browsers get a substitute for everything that only Node.js has", async () => {
   const inBrowsers = await import("../src/browser.ts");
   expect(Object.keys(inBrowsers)).toEqual(Object.keys(await import("../src/node/index.ts")));
-  expect(() => inBrowsers.fileStorage()).toThrow("use indexedDbStorage()");
+  expect(() => inBrowsers.fileStorage()).toThrow("keep the durable members on servers");
 });

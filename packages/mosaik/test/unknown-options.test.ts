@@ -18,7 +18,6 @@ import {
   fileStorage,
   formatInvite,
   groups,
-  indexedDbStorage,
   libp2pTransport,
   memoryStorage,
   noMachine,
@@ -120,7 +119,6 @@ test.each<[owner: string, call: () => unknown]>([
   ["the tuning of memoryStorage()", () => memoryStorage({ tuning: bad })],
   ["fileStorage()", () => fileStorage(folder, bad)],
   ["the tuning of fileStorage()", () => fileStorage(folder, { tuning: bad })],
-  ["indexedDbStorage()", () => indexedDbStorage(bad)],
   ["MemoryDisk", () => new MemoryDisk(bad)],
   ["EventStream", () => new EventStream(bad)],
 ])("an unknown option of %s throws", (owner, call) => {

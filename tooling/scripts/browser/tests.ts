@@ -53,6 +53,5 @@ export const nodeTests: string[] = [
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
   "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
   "packages/primitives/src/watch.test.ts", // uncaught errors of the process
-  "packages/groups/src/storage/browser/indexed-db-storage.test.ts", // where there is none
   "packages/groups/src/group-key.test.ts", // how the console of Node shows it
 ];

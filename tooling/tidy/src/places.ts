@@ -97,7 +97,6 @@ export const adapters: readonly string[] = [
   "packages/adapters/src/express-session/",
   "packages/cli/", // a program
   "packages/discovery/src/tickets/", // JWTs, by `jose`
-  "packages/groups/src/storage/browser/",
   "packages/groups/src/storage/memory/",
   "packages/groups/src/storage/node/",
   "packages/store/src/disk/memory/",
@@ -107,10 +106,7 @@ export const adapters: readonly string[] = [
   "packages/mosaik/src/operations/serve/",
   "packages/primitives/src/system/",
   "packages/store/src/history/retention/block-files.ts",
-  "packages/store/src/history/retention/indexed-db-blocks.ts",
   "packages/store/src/view/checkpoint-files.ts",
-  "packages/store/src/view/indexed-db-checkpoints.ts",
-  "packages/primitives/src/storage/browser/",
   "packages/primitives/src/storage/memory/",
   "packages/primitives/src/storage/node/",
   "packages/testing/src/node/",

@@ -3,7 +3,6 @@ import type { Directory, OpenFile } from "@mosaik/primitives/storage";
 import { writeBuffers } from "../write-buffers.ts";
 import { snapshotBufferBytes } from "./port.ts";
 import { markBytes } from "./records.ts";
-import type { LogBackendTraits } from "./recovery.ts";
 
 /** A record found in the backend. `bytes` is undefined if it is incomplete. */
 export interface StoredLogRecord {
@@ -35,17 +34,17 @@ export interface AppendOptions {
  * snapshots, without interpreting them. Operations that change records are never concurrent, except that
  * records are appended during `dropBefore`.
  */
-export interface LogBackend extends LogBackendTraits, ChunkStore {
+export interface LogBackend extends ChunkStore {
   /** All commit marks, including damaged ones. */
   marksFound(): Promise<readonly Uint8Array[]>;
   /** All records, in order. */
   records(): AsyncIterable<StoredLogRecord>;
   /**
    * The numbers of the existing segments, and the records of one segment, which are read again to
-   * verify them or to serve their entries. Absent if the storage verifies its own data.
+   * verify them or to serve their entries.
    */
-  readonly segments?: readonly number[];
-  recordsOf?(segment: number): Promise<readonly StoredLogRecord[]>;
+  readonly segments: readonly number[];
+  recordsOf(segment: number): Promise<readonly StoredLogRecord[]>;
   /** Removes all records, since none was ever acknowledged. Makes the first mark durable. */
   begin(mark: Uint8Array): Promise<void>;
   /**
@@ -90,8 +89,6 @@ const markSlotBytes = 4_096;
  * - `origin` contains its own creation time, which no longer matches in a copy.
  */
 export class FileLogBackend implements LogBackend {
-  readonly tears = true;
-  readonly marks = true;
   readonly #directory: Directory;
   readonly #growthBytes: number;
   readonly #open = new Map<string, Promise<OpenFile>>();
@@ -326,16 +323,16 @@ function snapshotName(snapshot: number): string {
   return `snapshot-${snapshot}`;
 }
 
-const fullCodes = ["ENOSPC", "EDQUOT", "EFBIG", "QuotaExceededError"];
+const fullCodes = ["ENOSPC", "EDQUOT", "EFBIG"];
 
-/** The storage error for a failure of a backend, whose data is in a folder or database. */
+/** The storage error for a failure of a backend, whose data is in a folder. */
 export function storageFailure(cause: unknown, place = "the storage"): MosaikError {
   const isUnusable = isMosaikError(cause, "STORAGE_FAILED", "unusable");
   if (isMosaikError(cause, "STORAGE_LOCKED") || isMosaikError(cause, "INCOMPATIBLE")) return cause;
   if (isMosaikError(cause, "STORAGE_FAILED") && !isUnusable) return cause;
   const reason = isUnusable ? cause.cause : cause;
-  const { code, name } = typeof reason === "object" && reason !== null ? (reason as Named) : {}; // read as unknown
-  const isFull = fullCodes.some((known) => known === code || known === name);
+  const { code } = typeof reason === "object" && reason !== null ? (reason as Coded) : {}; // read as unknown
+  const isFull = fullCodes.some((known) => known === code);
   if (isUnusable)
     return isFull
       ? new MosaikError("STORAGE_FAILED", cause.message, { detail: "full", cause })
@@ -360,7 +357,6 @@ export function storageFailure(cause: unknown, place = "the storage"): MosaikErr
   });
 }
 
-interface Named {
+interface Coded {
   readonly code?: unknown;
-  readonly name?: unknown;
 }

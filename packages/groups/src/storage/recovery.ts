@@ -12,14 +12,6 @@ import {
   type SnapshotRecord,
 } from "./records.ts";
 
-/** Properties of a backend that decide which damage is normal after a crash. */
-export interface LogBackendTraits {
-  /** True if an interrupted write may leave a partial record. */
-  readonly tears: boolean;
-  /** True if it stores commit marks. */
-  readonly marks: boolean;
-}
-
 /** The result of a recovery. `blank` means that nothing was ever acknowledged. */
 export type RecoveredLog =
   | { readonly kind: "blank" }
@@ -40,15 +32,14 @@ export type RecoveredLog =
  *
  * 1. The result is the last unbroken sequence of records that begins at the start of a segment.
  * Earlier data that it depends on must still be there.
- * 2. An unreadable record is ignored only if it is the last record, was not acknowledged, and the
- * backend may leave partial records. Anywhere else it means that the log is corrupt, unless a
+ * 2. An unreadable record is ignored only if it is the last record and was not acknowledged, because a
+ * crash may leave a partial record. Anywhere else it means that the log is corrupt, unless a
  * snapshot made the record obsolete.
  * 3. The sequence must reach the commit mark, and match it.
  */
 export class LogRecovery {
   readonly #group: string;
   readonly #hash: Hash;
-  readonly #traits: LogBackendTraits;
   readonly #mark: CommitMark | undefined;
   #manifest: LogManifest | undefined;
   #entries: RaftEntry[] = [];
@@ -64,10 +55,9 @@ export class LogRecovery {
   #marked: Uint8Array | undefined;
   #reason = "";
 
-  constructor(group: string, mark: CommitMark | undefined, traits: LogBackendTraits, hash: Hash) {
+  constructor(group: string, mark: CommitMark | undefined, hash: Hash) {
     this.#group = group;
     this.#mark = mark;
-    this.#traits = traits;
     this.#hash = hash;
     this.#chain = firstChain(group, hash);
   }
@@ -88,10 +78,8 @@ export class LogRecovery {
 
   /** The result. */
   finish(): RecoveredLog {
-    const { tears, marks } = this.#traits;
     const mark = this.#mark;
     if (this.#state === "corrupt") return { kind: "corrupt", reason: this.#reason };
-    if (this.#state === "broken" && !tears) return corrupt("the last record cannot be read");
     const acknowledged = mark?.sequence ?? 0;
     if (acknowledged > this.#sequence) {
       return corrupt(
@@ -99,7 +87,7 @@ export class LogRecovery {
       );
     }
     if (!this.#manifest) return { kind: "blank" };
-    if (marks && !mark) return corrupt("the commit mark is missing");
+    if (!mark) return corrupt("the commit mark is missing");
     if (!this.#agreesWith(mark)) return corrupt("the records do not match the commit mark");
     return this.#result(this.#manifest);
   }

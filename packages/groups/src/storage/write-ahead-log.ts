@@ -1,5 +1,5 @@
 import { concatBytes, encodeUtf8, equalBytes, MosaikError } from "@mosaik/primitives";
-import type { SnapshotMeta } from "../raft/log.ts";
+import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
 import { writeBuffers } from "../write-buffers.ts";
@@ -33,7 +33,7 @@ import { LogManifest, LogRecovery, type RecoveredLog } from "./recovery.ts";
 /** Options for opening a write-ahead log. */
 export interface WriteAheadLogInit extends LogOpening {
   readonly backend: LogBackend;
-  /** The folder or database of the log, for errors. */
+  /** The folder of the log, for errors. */
   readonly place: string;
   /** The folder of a backend that keeps files. */
   readonly folder?: Pick<LogFolder, "directory" | "path">;
@@ -57,7 +57,7 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
   const { backend, hash, group, peer, place } = init;
   try {
     const mark = latestMark(await backend.marksFound(), hash);
-    const recovery = new LogRecovery(group, mark, backend, hash);
+    const recovery = new LogRecovery(group, mark, hash);
     for await (const { sequence, bytes } of backend.records()) recovery.add(sequence, bytes);
     const found = recovery.finish();
     if (found.kind === "corrupt")
@@ -79,7 +79,6 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
 
 /** A write-ahead log: a {@link GroupLog} as a sequence of records. */
 class WriteAheadLog implements GroupLog {
-  readonly readEntries: GroupLog["readEntries"];
   readonly #init: WriteAheadLogInit;
   readonly #reader: LogReader;
   readonly #backend: LogBackend;
@@ -114,11 +113,7 @@ class WriteAheadLog implements GroupLog {
       this.#check();
       return this.#guard(act);
     });
-    const recordsOf = async (segment: number) => (await backend.recordsOf?.(segment)) ?? [];
-    this.#reader = new LogReader(this.#manifest, hash, recordsOf);
-    this.readEntries =
-      backend.recordsOf &&
-      ((...range) => this.#serial(() => this.#guard(() => this.#reader.read(...range))));
+    this.#reader = new LogReader(this.#manifest, hash, (segment) => backend.recordsOf(segment));
   }
 
   get incarnation(): string {
@@ -183,6 +178,10 @@ class WriteAheadLog implements GroupLog {
     });
   }
 
+  readEntries(from: number, to: number, bytesMax: number): Promise<readonly RaftEntry[]> {
+    return this.#serial(() => this.#guard(() => this.#reader.read(from, to, bytesMax)));
+  }
+
   stageSnapshot(meta: SnapshotMeta): SnapshotStage {
     this.#check();
     return this.#snapshots.stage(meta);
@@ -226,11 +225,11 @@ class WriteAheadLog implements GroupLog {
   async verify(): Promise<void> {
     const { hash } = this.#init;
     let chain: Uint8Array | undefined;
-    for (const segment of [...(this.#backend.segments ?? [])]) {
+    for (const segment of [...this.#backend.segments]) {
       const records = await this.#serial(async () => {
         await this.#tidying;
-        if (!this.#backend.segments?.includes(segment)) return undefined;
-        return this.#guard(async () => this.#backend.recordsOf?.(segment));
+        if (!this.#backend.segments.includes(segment)) return undefined;
+        return this.#guard(() => this.#backend.recordsOf(segment));
       });
       if (records === undefined) chain = undefined; // removed meanwhile: the next one does not follow the last
       for (const { sequence, bytes } of records ?? []) {
@@ -255,7 +254,7 @@ class WriteAheadLog implements GroupLog {
     await this.#last;
     await this.#tidying;
     while (this.#active.size > 0) await Promise.allSettled(this.#active);
-    if (this.#backend.marks) await this.#writeMark().catch(() => {}); // recorded by #guard
+    await this.#writeMark().catch(() => {}); // recorded by #guard
     await this.#backend.close().catch((cause: unknown) => {
       throw storageFailure(cause);
     });
@@ -312,7 +311,7 @@ class WriteAheadLog implements GroupLog {
    * Writes a commit mark after the records. If records come quickly, only the latest gets a mark.
    */
   #keepMark(): void {
-    if (!this.#backend.marks || this.#marking) return;
+    if (this.#marking) return;
     this.#marking = this.#writeMarks()
       .catch(() => {}) // recorded by #guard
       .finally(() => {

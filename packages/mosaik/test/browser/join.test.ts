@@ -1,5 +1,5 @@
-import { indexedDbStorage } from "@mosaik/groups/browser";
 import { createNode, lanTimings, type Node, parseGroupKey } from "mosaik";
+import { blockFiles, checkpointFiles, fileStorage, memoryStorage } from "mosaik/advanced";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
 import {
@@ -24,7 +24,7 @@ function observe(page: Node, key: string) {
   return page.groups.join({
     key: parseGroupKey(key),
     machine: Sum,
-    storage: indexedDbStorage(),
+    storage: memoryStorage(),
     founders: 3,
     timings: lanTimings,
     preference: "observer",
@@ -126,6 +126,12 @@ describe("a page in a network of processes", () => {
     await expect(createNode({ network: "alone", dir: "data" })).rejects.toThrow("dir needs files");
   });
 
+  it("is told to use a server when it asks for durable storage", () => {
+    for (const storage of [fileStorage, blockFiles, checkpointFiles]) {
+      expect(() => storage("data")).toThrow(/needs files, which a browser does not have.* server/);
+    }
+  });
+
   it("sees within a second that another leads the group it observes", async () => {
     await using seen = page.streams.consume(Seen);
     await seen.when.subscribed();
@@ -152,7 +158,7 @@ describe("a page in a network of processes", () => {
     const member = await other.groups.join({
       key: parseGroupKey(cluster.key),
       machine: Sum,
-      storage: indexedDbStorage({ name: "voting" }),
+      storage: memoryStorage(),
       preference: "normal",
       founders: 3,
       timings: lanTimings,

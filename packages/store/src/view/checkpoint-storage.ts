@@ -1,7 +1,7 @@
 import { concatBytes, type Digest, equalBytes } from "@mosaik/primitives";
 
 /**
- * A storage for the checkpoints of views, such as `checkpointFiles()` or `indexedDbCheckpoints()`.
+ * A storage for the checkpoints of views, such as `checkpointFiles()`.
  * Implement this interface to keep checkpoints elsewhere.
  */
 export interface CheckpointStorage {

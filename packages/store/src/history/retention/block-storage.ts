@@ -66,8 +66,8 @@ export interface FoundRecords<Place = unknown> {
 }
 
 /**
- * A storage for histories, such as `blockFiles()` or `indexedDbBlocks()`. Implement this interface
- * to keep histories elsewhere.
+ * A storage for histories, such as `blockFiles()`. Implement this interface to keep
+ * histories elsewhere.
  */
 export interface BlockStorage {
   /** True if stored records survive a power failure. */
