@@ -39,7 +39,6 @@ export const longTests: readonly string[] = globSync(
     "packages/functions/test/simulation/{at-most-once,clean-handlers}.test.ts",
     "packages/groups/test/{processes/soak,storage/crash-enumeration,verify/verify,zones}.test.ts",
     "packages/groups/test/{sim/shrinking,storage/crash-group}.test.ts",
-    "packages/store/src/view/test/hostile.test.ts",
     "packages/streams/src/topics/simulation/*.test.ts",
     "packages/streams/test/{tree,processes/tree,simulation/no-silent-loss}.test.ts",
     // every example of the documentation, whose types `pnpm test` checks

@@ -56,7 +56,7 @@ export async function createObserver(init: {
     reporter.shares(latest);
     view.shared(latest);
   });
-  const totals = node.views.read(Totals);
+  const totals = node.views.fold(Totals);
   void followTotals(totals, view);
   // Its own status needs no network to reach it.
   const reporting = reporter.start((status) => view.reported(node.peer, status));
@@ -71,7 +71,7 @@ export async function createObserver(init: {
   };
 }
 
-/** Its own copy of a view that it does not fold. */
+/** Records the states of its own view, with which the story compares those of the recorders. */
 async function followTotals(totals: View<Total>, view: ClusterView): Promise<void> {
   for await (const _ of totals.watch()) view.folded(stateOf(totals));
 }

@@ -83,7 +83,7 @@ test("a node with a folder is the same one after a restart, with its collections
   const before = await start();
   await (await before.open(Prices)).set("nail", 3);
   await before.history.retain(Price);
-  const view = before.views.fold(Latest, { tuning: { snapshotWaitMs: 0 } });
+  const view = before.views.fold(Latest);
   const producer = before.streams.produce(Price);
   await producer.send(4);
   await expect.poll(() => view.get("price")).toBe(4);
@@ -94,7 +94,7 @@ test("a node with a folder is the same one after a restart, with its collections
   expect(await (await after.open(Prices)).get("nail")).toBe(3);
   const history = await after.history.retain(Price);
   expect(history.status.value).toMatchObject({ items: 1, durability: "fsync" });
-  const again = after.views.fold(Latest, { tuning: { snapshotWaitMs: 0 } });
+  const again = after.views.fold(Latest);
   await expect.poll(() => again.get("price")).toBe(4);
   await after.close();
 });

@@ -171,8 +171,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => replay.batches(wrong),
       (wrong) => node.views.fold(OtherSum, wrong),
       (wrong) => node.views.fold(OtherSum, { peers: wrong }),
-      (wrong) => node.views.fold(OtherSum, { tuning: wrong }),
-      (wrong) => node.views.read(OtherSum, wrong),
       (wrong) => view.when.ready(wrong),
       (wrong) => view.when.complete(wrong),
       (wrong) => view.when.reaches(new Map(), wrong),
@@ -292,9 +290,7 @@ describe("a rule of the wrong shape never means everyone", () => {
         (peers) => node.discovery.when.discovered({ peers }),
         (peers) => node.history.consume(Other, { peers }),
         (serve) => node.history.consume(Other, { peers: { serve } }),
-        (allow) => node.views.fold(OtherSum, { allow }),
         (peers) => node.views.fold(OtherSum, { peers }),
-        (peers) => node.views.read(OtherSum, { peers }),
         (consume) => defineStream("a", { allow: { consume } }),
         (call) => defineFunction("a", { allow: { call } }),
         (call) => defineZone("a", { join: () => true, call }),
@@ -329,11 +325,10 @@ describe("a rule of the wrong shape never means everyone", () => {
       await source.history.retain(Numbers);
       source.functions.serve(Double, (n) => 2 * n);
       await source.streams.produce(Numbers).send(1);
-      source.views.fold(Sum);
 
       const peers = (async () => false) as never;
       const replay = reader.history.consume(Numbers, { peers });
-      const view = reader.views.read(Sum, { peers });
+      const view = reader.views.fold(Sum, { peers });
       const consumer = reader.streams.consume(Numbers);
       await network.within(10_000, consumer.when.subscribed());
       await network.sleep(10_000);

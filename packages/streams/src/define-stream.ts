@@ -26,16 +26,13 @@ import { itemBytesMax, versionsMax } from "./config.ts";
 
 /**
  * The rules that say which peers may use a stream. They also apply to its history, initial states,
- * views, consumer groups and trees. The sender of an item checks who may receive it, and the
+ * consumer groups and trees. The sender of an item checks who may receive it, and the
  * receiver checks who may send it.
  */
 export interface StreamPolicy {
   /** The peers that may send items and initial states. Default: all peers. */
   readonly produce?: PeerRule;
-  /**
-   * The peers that may read the stream, its history, its initial states and its views. Default: all
-   * peers.
-   */
+  /** The peers that may read the stream, its history and its initial states. Default: all peers. */
   readonly consume?: PeerRule;
   /**
    * The consumers that may join consumer groups. If this rule is set, producers always wait for

@@ -84,7 +84,7 @@ export function isRestricted(gate: Gate, { grant, rule }: PeerRight): boolean {
   return rule !== undefined || (grant !== undefined && gate.checksGrants);
 }
 
-/** The peers from which a reader accepts data that others have produced: the keepers of a stream, or servers of a view. */
+/** The peers from which a reader accepts data that others have produced: the keepers of a stream. */
 export class TrustedServers {
   /** False if every peer is trusted. */
   readonly isRestricted: boolean;

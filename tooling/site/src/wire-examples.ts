@@ -22,8 +22,7 @@ import {
   streamId,
 } from "../../../packages/primitives/src/index.ts";
 import { ed25519 } from "../../../packages/primitives/src/system/node.ts";
-import { HistoryProtocol, ViewProtocol } from "../../../packages/store/src/history/wire.ts";
-import { encodeEntry } from "../../../packages/store/src/view/view-state.ts";
+import { HistoryProtocol } from "../../../packages/store/src/history/wire.ts";
 import { StreamProtocol } from "../../../packages/streams/src/wire.ts";
 import { ControlProtocol } from "../../../packages/transport/src/connections/control-protocol.ts";
 import {
@@ -214,20 +213,6 @@ async function wireExamples(): Promise<Map<string, string>> {
     from: 0,
     to: 100,
   });
-  await message("view", ViewProtocol, {
-    kind: "open",
-    view: filled(0xbb),
-    entry: filled(0xee, 97),
-  });
-  examples.set(
-    "view-entry",
-    described(encodeEntry({ key: "roof", value: { celsius: 21.5 } }, jsonCodec), [
-      [2, "length of the key"],
-      [4, "key: roof"],
-      [1, "1: has a value; 0: was removed"],
-      [undefined, `value: ${text(value)}`],
-    ]),
-  );
   await message("read", DiagnosticsProtocol, { kind: "read", id: 1, name: "node", version: 1 });
   return examples;
 }

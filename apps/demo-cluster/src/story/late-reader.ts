@@ -11,7 +11,7 @@ function notTheSame({ cluster }: Stage, peer: string): string[] {
   return here.hash === latest.hash ? [] : [`at version ${latest.version} its state differs`];
 }
 
-/** Differences between a node's view and the one that the dashboard read at the same version. */
+/** Differences between a node's view and the one that the dashboard folded at the same version. */
 function notTheSameView({ cluster }: Stage, peer: string): string[] {
   const { view } = cluster.observer;
   const node = view.nodes.get(peer);

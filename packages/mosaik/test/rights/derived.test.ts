@@ -3,7 +3,7 @@ import { rawCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { warnings } from "../../../discovery/test/cluster.ts";
 import { NamingTracer } from "../../../discovery/test/naming-tracer.ts";
-import { defineStream, defineView } from "../../src/index.ts";
+import { defineStream } from "../../src/index.ts";
 import { defineZone } from "../../src/zones/define-zone.ts";
 import { holds, insiders, Scene } from "./scene.ts";
 import { alwaysOnline, collect } from "./stream-tools.ts";
@@ -142,23 +142,6 @@ it("a keeper that gets its ticket after it has subscribed confirms items from th
     const grants = ["retain:stream:orders"] as const;
     keeper.discovery.addTicket(scene.ticket(keeper.peer, { class: "join", grants }));
     await scene.world.within(2_000, producer.send(1));
-  }));
-
-it("a view with a rule of its own shows a summary to peers that may not see the items, and other views warn them", () =>
-  inScene(async (scene) => {
-    const from = defineStream<number>("salaries", { allow: { consume: insiders } });
-    const sum = { from, initial: () => 0, reduce: (total: number, pay: number) => total + pay };
-    const Published = defineView("published", { ...sum, allow: { read: () => true } });
-    const Internal = defineView("internal", sum);
-    const { log, lines } = warnings();
-    const [office, other] = [await scene.start(), await scene.start({ log }, outsider)];
-    for (const view of [Published, Internal])
-      office.views.fold(view, { tuning: { snapshotWaitMs: 0 } });
-    await office.streams.produce(from).send(4_200);
-    const views = [Published, Internal].map((view) => other.views.read(view));
-    await scene.world.sleep(3_000);
-    expect(views.map((view) => view.get(""))).toEqual([4_200, undefined]);
-    expect(lines).toMatchObject([{ message: expect.stringContaining("allow.read") }]);
   }));
 
 it("a producer waits for the consumer groups that an `allow.work` rule has chosen", () =>

@@ -17,7 +17,7 @@ export interface HistoryEnvironment extends NodeEnvironment {
 /** Largest number of producers per history or view in diagnostics. */
 export const reportedProducersMax = 256;
 
-/** Largest number of readers that a node serves per protocol, unidentified ones included. One peer may have half. */
+/** Largest number of readers that a node serves, unidentified ones included. One peer may have half. */
 export const readersMax = 2_048;
 
 /** Time in which a reader must send its first message. */
@@ -172,47 +172,20 @@ export const fetchIdleMs = 10_000;
 /** Longest key of a view in bytes of UTF-8. */
 export const viewKeyBytesMax = 1_024;
 
-/** Largest number of entries that a reader accepts from a server. */
-export const viewEntriesMax = 4_000_000;
-
-/** Bytes in flight to a reader of a view. */
-export const viewWindowBytes = 4 * 1024 * 1024;
-
-/** Approximate size of the chunks in which entries are sent, and exact size of stored ones. */
+/** Size of the chunks in which a checkpoint is stored. */
 export const viewChunkBytes = 64 * 1024;
 
-/**
- * How long a new fold waits for a node that already serves the view. If this is too short, it folds
- * the whole history although a snapshot was available.
- */
-export const snapshotWaitMs = 2_000;
+/** Time after which a view is ready although its replay is not live, as happens without a producer. */
+export const readyWaitMs = 2_000;
+
+/** How long a view stops folding, so that a state with fewer missing items can catch up with it. */
+export const repairPauseMs = 2_000;
 
 /**
  * How long a view that looks for missing items waits for a node's answer. The view already has a
  * state, so it can afford to wait for slow nodes.
  */
 export const repairGapTimeoutMs = 30_000;
-
-/** Time that a reader waits for a new server to reach the previous server's version. */
-export const staleServerMs = 10_000;
-
-/** Time without data after which a reader replaces a server that has not completed a state. */
-export const serverStallMs = 10_000;
-
-/**
- * The slowest acceptable rate at which a state arrives, in bytes per millisecond, on top of
- * {@link serverStallMs}. If it is too low, slow servers are trusted for longer. If it is too high,
- * readers on slow links need several attempts: see {@link serverTimeoutFactorMax}.
- */
-export const viewBytesPerMsMin = 256;
-
-/**
- * The largest factor by which a server's timeout grows. It doubles each time a server was too slow.
- */
-export const serverTimeoutFactorMax = 64;
-
-/** The delays between the attempts of a reader to connect to a server of a view. */
-export const serverBackoff = { firstMs: 100, longestMs: 5_000 } as const;
 
 /**
  * The time between a change to a fold and its checkpoint. After a crash, this much is folded again.

@@ -32,8 +32,6 @@ export const RetainedStreamsSection = defineSection("history", {
 const view = v.object({
   name: text,
   stream: text,
-  /** `folded` on this node, or `read` from a node that folds it. */
-  kind: v.picklist(["folded", "read"]),
   ready: v.boolean(),
   entries: count,
   missed: count,
@@ -47,10 +45,7 @@ const view = v.object({
 /** A view as {@link ViewsSection} reports it. */
 export type ReportedView = v.InferOutput<typeof view>;
 
-/**
- * The diagnostics section that lists the views that a node folds or reads. Its keys are `folded/ID`
- * and `read/ID`.
- */
+/** The diagnostics section that lists the views that a node folds, by their ids. */
 export const ViewsSection = defineSection("views", {
   version: 1,
   value: v.record(text, view),

@@ -14,10 +14,8 @@ export {
   type FoldContext,
   type ViewDefinition,
   type ViewOptions,
-  type ViewPolicy,
 } from "../view/define-view.ts";
 export type { FoldOptions } from "../view/folded-view.ts";
-export type { ViewReadOptions } from "../view/remote-view.ts";
 export type { View, ViewChange } from "../view/view.ts";
 export { type Views, type ViewsOptions, views } from "../view/views.ts";
 export {

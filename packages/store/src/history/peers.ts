@@ -12,7 +12,7 @@ export interface PeersByRole {
    */
   readonly produce?: PeerPredicate;
   /**
-   * The nodes whose histories and view states are trusted. Such a node can alter the items of any
+   * The nodes whose histories are trusted. Such a node can alter the items of any
    * producer. Default: all nodes that have the right to serve them.
    */
   readonly serve?: PeerPredicate;

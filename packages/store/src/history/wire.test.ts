@@ -1,13 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
-import {
-  type HistoryMessage,
-  HistoryProtocol,
-  offsetsPerMessage,
-  runsPerMessage,
-  type ViewMessage,
-  ViewProtocol,
-} from "./wire.ts";
+import { type HistoryMessage, HistoryProtocol, runsPerMessage } from "./wire.ts";
 
 const { message } = HistoryProtocol;
 const producer = new Uint8Array(32).fill(7);
@@ -84,69 +77,6 @@ describe("a message of the history protocol", () => {
         message.decode(damaged.subarray(0, cut));
         message.decode(damaged);
       }),
-      { numRuns: inject("fuzzCases") },
-    );
-  });
-});
-
-const offset = { producer, incarnation, sequence: 2 ** 40 };
-const viewExamples: ViewMessage[] = [
-  { kind: "open", view: new Uint8Array(32).fill(1), entry: new Uint8Array(500).fill(2) },
-  { kind: "credit", bytes: 1 },
-  { kind: "version", offsets: [offset, offset], more: false, missed: 0 },
-];
-
-describe("a message of the view protocol", () => {
-  it("decodes to the same message", () => {
-    const full = {
-      kind: "version",
-      offsets: Array(offsetsPerMessage).fill(offset),
-      more: true,
-      missed: 1,
-    };
-    for (const value of [...viewExamples, full as ViewMessage]) {
-      expect(ViewProtocol.message.decode(ViewProtocol.message.encode(value))).toEqual({
-        ok: true,
-        value,
-      });
-    }
-  });
-
-  it("is read without the fields that a later release added", () => {
-    for (const value of viewExamples) {
-      const later = { ...value, added: { by: "a later release" } };
-      expect(ViewProtocol.message.decode(ViewProtocol.message.encode(later))).toEqual({
-        ok: true,
-        value,
-      });
-    }
-  });
-
-  it("is rejected if a number or a length is out of range", () => {
-    const [open] = viewExamples;
-    const wrong = [
-      { ...open, view: new Uint8Array(31) },
-      { kind: "credit", bytes: 0 },
-      {
-        kind: "version",
-        offsets: Array(offsetsPerMessage + 1).fill(offset),
-        more: false,
-        missed: 0,
-      },
-      { kind: "version", offsets: [{ ...offset, sequence: -1 }], more: false, missed: 0 },
-      { kind: "version", offsets: [], more: false, missed: 0.5 },
-      { kind: "other" },
-    ] as ViewMessage[]; // what a peer may send
-    for (const value of wrong)
-      expect(ViewProtocol.message.decode(ViewProtocol.message.encode(value)).ok).toBe(false);
-  });
-
-  it("does not decode from random bytes, and these never throw", () => {
-    fc.assert(
-      fc.property(
-        fc.uint8Array({ maxLength: 120 }),
-        (bytes) => !ViewProtocol.message.decode(bytes).ok,
-      ),
       { numRuns: inject("fuzzCases") },
     );
   });

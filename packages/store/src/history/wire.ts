@@ -96,7 +96,7 @@ const InitialState = v.object({
   sequence: count(0),
 });
 
-/** Largest number of producers in one `group` or `version` message. */
+/** Largest number of producers in one `group` message. */
 export const offsetsPerMessage = 256;
 
 const offsets = v.pipe(
@@ -149,44 +149,3 @@ export const HistoryProtocol = defineProtocol("history", {
 
 /** A link of the history protocol. */
 export type HistoryLink = Link<HistoryMessage, (typeof HistoryProtocol)["reasons"]>;
-
-/** Reader to server, the first message: the view that it reads. */
-const OpenView = v.object({ kind: v.literal("open"), view: bytes(32, 32), entry });
-
-/**
- * Server to reader: with the entries sent so far, the reader's state is exactly the view at this version.
- * `more`: another message with more producers follows.
- */
-const Version = v.object({
-  kind: v.literal("version"),
-  offsets,
-  more: v.boolean(),
-  /**
-   * True if the offsets say where earlier runs were left. If any of them has changed, all are sent
-   * before the version.
-   */
-  isLeft: v.optional(v.literal(true)),
-  /** Number of items that are known to be missing in the view. */
-  missed: count(0),
-});
-
-const ViewMessage = v.variant("kind", [OpenView, Credit, Version]);
-
-/** A message between a reader and a server of a view. Entries travel as data frames. */
-export type ViewMessage = v.InferOutput<typeof ViewMessage>;
-/** The first message of a reader of a view. */
-export type OpenView = v.InferOutput<typeof OpenView>;
-
-/** The protocol between a reader and a server of a view: first all entries, then changed ones. */
-export const ViewProtocol = defineProtocol("views", {
-  version: 1,
-  message: defineMessage<ViewMessage>("mosaik/views", {
-    bytesMax: 36 * 1024,
-    schema: ViewMessage,
-  }),
-  dataBytesMax: itemBytesMax,
-  reasons: { "not-found": 200, "not-allowed": 201, "too-large": 202 },
-});
-
-/** A link of the view protocol. */
-export type ViewLink = Link<ViewMessage, (typeof ViewProtocol)["reasons"]>;

@@ -1,4 +1,3 @@
-import { checkPolicy, type PeerRule } from "@mosaik/discovery";
 import {
   type Codec,
   checkDefineArguments,
@@ -21,23 +20,6 @@ export interface FoldContext {
   readonly sequence: number;
 }
 
-/**
- * The rules that say which peers may use a view. A rule that you omit is inherited from the stream.
- */
-export interface ViewPolicy {
-  /**
-   * The peers that may read the view. This rule replaces the stream's rule, so a view can show a
-   * summary to peers that may not see the items. Default: `allow.consume` of the stream.
-   */
-  readonly read?: PeerRule | undefined;
-  /**
-   * The peers that may serve the view. In a network with `admit`, they also need the grant
-   * `serve:view:NAME`. Default: `allow.produce` of the stream, because a server can make up any
-   * state.
-   */
-  readonly serve?: PeerRule | undefined;
-}
-
 /** Describes how to reduce a stream to one value per key. Created by {@link defineView}. */
 export interface ViewDefinition<Item, Value> {
   /** The name of the view. */
@@ -45,8 +27,8 @@ export interface ViewDefinition<Item, Value> {
   /** The stream that the view is computed from. */
   readonly from: StreamDefinition<Item, never>;
   /**
-   * A hash of the view's name, version and codec, and of its stream's name. Nodes share states only
-   * if their ids are equal. The id does not depend on the version of the stream.
+   * A hash of the view's name, version and codec, and of its stream's name. A fold continues only
+   * from a checkpoint with this id. The id does not depend on the version of the stream.
    */
   readonly id: Digest;
   /** The version of the view's functions. */
@@ -57,10 +39,8 @@ export interface ViewDefinition<Item, Value> {
   readonly initial: (key: string) => Value;
   /** Returns the value of an entry after an item, or `undefined` to remove the entry. */
   readonly reduce: (value: Value, item: Item, context: FoldContext) => Value | undefined;
-  /** The codec for values that are sent to other nodes or saved in checkpoints. */
+  /** The codec for values that are saved in checkpoints. */
   readonly codec: Codec<Value>;
-  /** The rules of the view, including those that it inherits from its stream. */
-  readonly allow: ViewPolicy;
 }
 
 /** Options of {@link defineView}. */
@@ -89,13 +69,8 @@ export interface ViewOptions<Item, Value> {
    * so change with the stream, increase this version too.**
    */
   readonly version?: number;
-  /**
-   * The codec for values that are sent to other nodes or saved in checkpoints. Default:
-   * `superjsonCodec`.
-   */
+  /** The codec for values that are saved in checkpoints. Default: `superjsonCodec`. */
   readonly codec?: Codec<Value>;
-  /** Who may read the view, and who may serve it. Default: those who may consume and produce the stream. */
-  readonly allow?: ViewPolicy;
 }
 
 const viewOptions: OptionNames<ViewOptions<never, never>> = {
@@ -105,12 +80,11 @@ const viewOptions: OptionNames<ViewOptions<never, never>> = {
   reduce: true,
   version: true,
   codec: true,
-  allow: true,
 };
 
 /**
  * Defines a materialized view, which reduces a stream to one value per key. A definition starts
- * nothing: pass it to {@link Views.fold} or {@link Views.read}.
+ * nothing: pass it to {@link Views.fold}.
  *
  * Each producer's items are folded in order, but items from different producers are folded in order
  * of arrival. All nodes get the same result only if `reduce` does not depend on that order, as with
@@ -138,7 +112,6 @@ export function defineView<Item, Value>(
   options: ViewOptions<Item, Value>,
 ): ViewDefinition<Item, Value> {
   checkDefineArguments("defineView", name, options, viewOptions);
-  checkPolicy("allow", options.allow, { read: true, serve: true });
   const { from, key = () => "", initial, reduce, version = 1 } = options;
   if (name.length === 0 || name.length > 128) {
     throw new RangeError(`the name of a view must have 1 to 128 characters, got ${name.length}`);
@@ -147,9 +120,5 @@ export function defineView<Item, Value>(
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
   const parts = [name, `${version}`, codec.id, from.id];
   const id = digest("mosaik/view", ...parts);
-  const allow = {
-    read: options.allow?.read ?? from.allow?.consume,
-    serve: options.allow?.serve ?? from.allow?.produce,
-  };
-  return { name, from, id, version, key, initial, reduce, codec, allow };
+  return { name, from, id, version, key, initial, reduce, codec };
 }

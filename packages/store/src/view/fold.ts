@@ -145,7 +145,7 @@ export class Fold<Item, Value> {
     if (key.length * 3 > viewKeyBytesMax && encodeUtf8(key).byteLength > viewKeyBytesMax) {
       throw new RangeError(`the key of an entry must have at most ${viewKeyBytesMax} bytes`);
     }
-    // Keys are sent and saved as UTF-8, in which different keys of this kind would become the same.
+    // Keys are saved as UTF-8, in which different keys of this kind would become the same.
     if (!key.isWellFormed()) {
       throw new RangeError(
         "the key of an entry contains half of a surrogate pair, such as a cut emoji: call toWellFormed() on it",

@@ -1,14 +1,11 @@
-import type { PeerPredicate, PeerRule } from "@mosaik/discovery";
+import type { PeerPredicate } from "@mosaik/discovery";
+import { Deadline, OncePerTurn, type OptionNames } from "@mosaik/primitives";
 import {
-  Deadline,
-  type Digest,
-  OncePerTurn,
-  type OptionNames,
-  type StreamId,
-} from "@mosaik/primitives";
-import { itemBytesMax } from "@mosaik/streams/advanced";
-import { frameHeaderBytes } from "@mosaik/transport/advanced";
-import { type NodeEnvironment, repairGapTimeoutMs, snapshotWaitMs } from "../history/config.ts";
+  type NodeEnvironment,
+  readyWaitMs,
+  repairGapTimeoutMs,
+  repairPauseMs,
+} from "../history/config.ts";
 import type { History } from "../history/history.ts";
 import type { PeersByRole } from "../history/peers.ts";
 import { PositionWithRuns, reaches } from "../history/position.ts";
@@ -16,11 +13,9 @@ import type { HistoryConsumer } from "../history/replay/history-consumer.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
 import { Fold } from "./fold.ts";
-import { ViewClient } from "./remote-view.ts";
 import { View } from "./view.ts";
 import { ViewCheckpoints } from "./view-checkpoints.ts";
-import type { ServedView, ViewOffer, ViewServer } from "./view-server.ts";
-import { encodeEntry, type ViewState } from "./view-state.ts";
+import type { ViewState } from "./view-state.ts";
 
 /** The services on which folded views depend. */
 export interface FoldEnvironment extends NodeEnvironment {
@@ -30,15 +25,9 @@ export interface FoldEnvironment extends NodeEnvironment {
 /** Options of {@link Views.fold}. */
 export interface FoldOptions {
   /**
-   * Decides which peers may read the view from this node or start their own fold from its state, in
-   * addition to `allow.read` of the definition. With `false`, the view is not served at all.
-   * Default: all peers that the definition allows.
-   */
-  readonly allow?: PeerRule | false;
-  /**
    * The peers that the fold gets its data from. A single function must accept both the producers
-   * and the nodes that serve a history or a state of the view. Use `{ produce, serve }` to choose
-   * them separately. Default: all peers, including this node.
+   * and the nodes that serve a history. Use `{ produce, serve }` to choose them separately.
+   * Default: all peers, including this node.
    */
   readonly peers?: PeerPredicate | PeersByRole;
   /**
@@ -48,22 +37,11 @@ export interface FoldOptions {
    * checkpoints off. Default: on disk if the node was created with a `dir`, and off otherwise.
    */
   readonly storage?: CheckpointStorage | "memory";
-  /** Advanced settings. */
-  readonly tuning?: {
-    /**
-     * How long a new fold waits for the state of a node that serves the view before it starts from
-     * the first retained item, in milliseconds. With 0, it does not ask other nodes. Default:
-     * 2,000.
-     */
-    readonly snapshotWaitMs?: number;
-  };
 }
 
 export const foldOptions: OptionNames<FoldOptions> = {
-  allow: true,
   peers: true,
   storage: true,
-  tuning: true,
 };
 
 /** The options of a fold after they were checked. */
@@ -71,19 +49,12 @@ type FoldSettings = Omit<FoldOptions, "peers"> & { readonly peers: PeersByRole }
 
 /** A view that this node folds. */
 export class FoldedView<Item, Value> extends View<Value> {
-  protected override readonly kind = "folded";
   readonly #environment: FoldEnvironment;
-  readonly #server: ViewServer;
   readonly #definition: ViewDefinition<Item, Value>;
   readonly #options: FoldSettings;
   readonly #fold: Fold<Item, Value>;
   readonly #onClose: () => void;
-  /** The keys of the entries that could not be sent, so that each is logged once. */
-  readonly #omitted = new Set<string>();
   #replay: HistoryConsumer<Item> | undefined;
-  /** Receives the first state from another node. */
-  #client: ViewClient<Value> | undefined;
-  #offer: ViewOffer | undefined;
   #repair: ViewRepair<Item, Value> | undefined;
   #checkpoints: ViewCheckpoints<Item, Value> | undefined;
   /** Set while folding is suspended, because a better state is about to replace the current one. */
@@ -94,7 +65,6 @@ export class FoldedView<Item, Value> extends View<Value> {
 
   constructor(
     environment: FoldEnvironment,
-    server: ViewServer,
     definition: ViewDefinition<Item, Value>,
     options: FoldSettings,
     onClose: () => void,
@@ -102,7 +72,6 @@ export class FoldedView<Item, Value> extends View<Value> {
     super(definition);
     this.#nextPublication = new OncePerTurn(environment.context.clock, () => this.#publishFolded());
     this.#environment = environment;
-    this.#server = server;
     this.#definition = definition;
     this.#options = options;
     this.#onClose = onClose;
@@ -111,7 +80,7 @@ export class FoldedView<Item, Value> extends View<Value> {
       log.error("key() or reduce() threw an error; the item is ignored", { error }),
     );
     const { storage } = options;
-    if (storage === undefined || storage === "memory") this.#start();
+    if (storage === undefined || storage === "memory") this.#run();
     else {
       const { clock, meter } = environment.context;
       const state = (): ViewState<Value> => this.#fold.snapshot();
@@ -128,10 +97,8 @@ export class FoldedView<Item, Value> extends View<Value> {
     if (this.#closed) return;
     this.#closed = true;
     this.#onClose();
-    this.#client?.close();
     this.#repair?.close();
     this.#pause?.end();
-    this.#offer?.[Symbol.dispose]();
     await this.#replay?.close();
     await this.#checkpoints?.close();
     this.end();
@@ -140,38 +107,10 @@ export class FoldedView<Item, Value> extends View<Value> {
   async #startFromCheckpoint(checkpoints: ViewCheckpoints<Item, Value>): Promise<void> {
     const state = await checkpoints.load();
     if (this.#closed) return;
-    if (state === undefined) return this.#start();
+    if (state === undefined) return this.#run();
     this.#replaceState(state);
     this.#run();
     this.#updateRepair();
-  }
-
-  /** Waits a short time for the state of another node, then starts to fold. */
-  #start(): void {
-    const waitMs = this.#options.tuning?.snapshotWaitMs ?? snapshotWaitMs;
-    if (waitMs === 0) return this.#run();
-    let isOver = false;
-    const start = (state?: ViewState<Value>): void => {
-      if (isOver || this.#closed) return;
-      isOver = true;
-      timer.cancel();
-      client.close();
-      if (state !== undefined) this.#replaceState(state);
-      this.#run();
-    };
-    const client = new ViewClient<Value>({
-      environment: this.#environment,
-      definition: this.#definition,
-      servers: this.#trustedServers,
-      // Continuing from a state that lacks an entry would give that entry a wrong value.
-      onState: (state) => start(state.omitted?.size ? undefined : state),
-    });
-    this.#client = client;
-    const timer = this.#environment.context.clock.after(waitMs, () => start());
-  }
-
-  get #trustedServers(): PeerPredicate {
-    return this.#options.peers.serve ?? (() => true);
   }
 
   #replaceState(state: ViewState<Value>): void {
@@ -182,7 +121,7 @@ export class FoldedView<Item, Value> extends View<Value> {
 
   /** Folds the stream from the current version on. */
   #run(): void {
-    const { peers, allow } = this.#options;
+    const { peers } = this.#options;
     const { version, left = [] } = this.#fold.snapshot();
     const replay = this.#environment.history.consume(this.#definition.from, {
       start: { position: new PositionWithRuns(version, left) },
@@ -191,10 +130,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     });
     this.#replay = replay;
     void this.#read(replay);
-    void this.#setReadyWhenLive(replay, () => {
-      if (allow === false) return;
-      this.#offer = this.#server.serve(this.#definition, this.#served(), allow);
-    });
+    void this.#setReadyWhenLive(replay);
   }
 
   async #read(replay: HistoryConsumer<Item>): Promise<void> {
@@ -211,58 +147,15 @@ export class FoldedView<Item, Value> extends View<Value> {
   }
 
   /** Becomes ready once the known items are folded, or after a timeout if there is no producer. */
-  async #setReadyWhenLive(replay: HistoryConsumer<Item>, then: () => void): Promise<void> {
+  async #setReadyWhenLive(replay: HistoryConsumer<Item>): Promise<void> {
     const { clock } = this.#environment.context;
-    using deadline = new Deadline(clock, snapshotWaitMs);
+    using deadline = new Deadline(clock, readyWaitMs);
     await replay.when.live({ signal: deadline.signal }).then(
       () => {},
       () => {},
     );
     if (this.#closed) return;
     this.setReady();
-    then();
-  }
-
-  #served(): ServedView {
-    const state = (): ViewState<Value> => this.state;
-    return {
-      get keys() {
-        return [...state().entries.entries()].map(([key]) => key);
-      },
-      get version() {
-        return state().version;
-      },
-      get left() {
-        return state().left ?? [];
-      },
-      get missed() {
-        return state().missed;
-      },
-      frameOf: (key) => this.#frameOf(key),
-    };
-  }
-
-  /** The frame of an entry for readers. If its value cannot be sent, they are told so, and get all other entries. */
-  #frameOf(key: string): Uint8Array {
-    const { codec, name } = this.#definition;
-    let facts: { readonly bytes: number } | { readonly error: unknown };
-    try {
-      const frame = encodeEntry({ key, value: this.state.entries.get(key) }, codec);
-      const bytes = frame.byteLength - frameHeaderBytes;
-      if (bytes <= itemBytesMax) {
-        this.#omitted.delete(key);
-        return frame;
-      }
-      facts = { bytes };
-    } catch (error) {
-      facts = { error };
-    }
-    if (!this.#omitted.has(key)) {
-      const message = `readers of the view do not get an entry, because it exceeds ${itemBytesMax} bytes or cannot be encoded: make its value smaller, or correct it`;
-      this.#environment.context.log.child(name).warn(message, { key, ...facts });
-    }
-    this.#omitted.add(key);
-    return encodeEntry({ key, value: undefined, isOmitted: true }, codec);
   }
 
   #publishFolded(): void {
@@ -270,7 +163,6 @@ export class FoldedView<Item, Value> extends View<Value> {
     const changed = this.#fold.takeChanged();
     this.publish(this.#fold.snapshot(), changed);
     this.#checkpoints?.changed();
-    this.#offer?.changed(changed);
     this.#updateRepair();
   }
 
@@ -284,8 +176,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     this.#repair ??= new ViewRepair({
       environment: this.#environment,
       definition: this.#definition,
-      producers: this.#options.peers.produce,
-      servers: this.#trustedServers,
+      peers: this.#options.peers,
       missed: () => this.#fold.missed,
       onState: (state) => this.#considerState(state),
     });
@@ -300,9 +191,7 @@ export class FoldedView<Item, Value> extends View<Value> {
     if (this.#closed || this.#fold.missedIn(state) >= this.#fold.missed) return;
     this.#pause ??= this.#startPause();
     if (!reaches(state.version, this.#fold.version)) return;
-    const before = [...this.state.entries.keys()];
     this.#replaceState(state);
-    this.#offer?.changed(new Set([...before, ...state.entries.keys()]));
     this.#pause.end();
     this.#updateRepair();
   }
@@ -314,7 +203,7 @@ export class FoldedView<Item, Value> extends View<Value> {
       this.#pause = undefined;
       resolve();
     };
-    const timer = this.#environment.context.clock.after(snapshotWaitMs, end);
+    const timer = this.#environment.context.clock.after(repairPauseMs, end);
     return { over, end };
   }
 }
@@ -322,8 +211,7 @@ export class FoldedView<Item, Value> extends View<Value> {
 interface ViewRepairInit<Item, Value> {
   readonly environment: FoldEnvironment;
   readonly definition: ViewDefinition<Item, Value>;
-  readonly producers: PeerPredicate | undefined;
-  readonly servers: PeerPredicate;
+  readonly peers: PeersByRole;
   /** Returns the number of items that are missing in the current state. */
   readonly missed: () => number;
   /** Called with states in which fewer items are missing. */
@@ -331,15 +219,13 @@ interface ViewRepairInit<Item, Value> {
 }
 
 /**
- * Looks for a state of a view with fewer missing items: asks the nodes that serve the view, and folds the
- * stream again from its start, now and whenever the nodes that serve or retain it change.
+ * Looks for a state of a view with fewer missing items: folds the stream again from its start, now
+ * and whenever the nodes that retain it change.
  */
 class ViewRepair<Item, Value> {
   readonly #init: ViewRepairInit<Item, Value>;
   readonly #catalogListener: Disposable;
-  #servers = "";
   #histories: string | undefined;
-  #client: ViewClient<Value> | undefined;
   #replay: HistoryConsumer<Item> | undefined;
   #closed = false;
 
@@ -353,49 +239,29 @@ class ViewRepair<Item, Value> {
   close(): void {
     this.#closed = true;
     this.#catalogListener[Symbol.dispose]();
-    this.#client?.close();
     void this.#replay?.close();
   }
 
   #review(): void {
     if (this.#closed) return;
-    const { definition } = this.#init;
-    const servers = this.#otherPeers("view.server", definition.id);
-    const histories = this.#otherPeers("stream.history", definition.from.id);
-    if (servers !== this.#servers) this.#askServers();
+    const histories = this.#otherHistories();
     if (histories !== this.#histories) void this.#foldAgain();
-    this.#servers = servers;
     this.#histories = histories;
   }
 
-  /** The other nodes with an offer, as a text that can be compared. */
-  #otherPeers(kind: string, id: Digest | StreamId): string {
-    const { discovery, context } = this.#init.environment;
-    const peers = discovery.catalog.value.offering(kind, id).map(({ peer }) => peer);
-    return peers
-      .filter((peer) => peer !== context.peer)
+  /** The other nodes that retain the stream, as a text that can be compared. */
+  #otherHistories(): string {
+    const { definition, environment } = this.#init;
+    return environment.discovery.catalog.value
+      .offering("stream.history", definition.from.id)
+      .map(({ peer }) => peer)
+      .filter((peer) => peer !== environment.context.peer)
       .sort()
       .join();
   }
 
-  #askServers(): void {
-    const { environment, definition, servers, missed, onState } = this.#init;
-    const { peer: self } = environment.context;
-    this.#client?.close();
-    const client = new ViewClient<Value>({
-      environment,
-      definition,
-      servers: (info) => info.peer !== self && servers(info),
-      onState: (state) => {
-        if (state.missed < missed() && !state.omitted?.size) onState(state);
-        else client.close(); // until other nodes serve the view
-      },
-    });
-    this.#client = client;
-  }
-
   async #foldAgain(): Promise<void> {
-    const { environment, definition, producers, servers, missed, onState } = this.#init;
+    const { environment, definition, peers, missed, onState } = this.#init;
     await this.#replay?.close();
     if (this.#closed) return;
     const fold = new Fold(definition, () => {}); // errors were logged by the first fold
@@ -403,7 +269,7 @@ class ViewRepair<Item, Value> {
       start: "first",
       own: true,
       tuning: { gapTimeoutMs: repairGapTimeoutMs },
-      peers: { ...(producers && { produce: producers }), serve: servers },
+      ...((peers.produce ?? peers.serve) && { peers }),
     });
     this.#replay = replay;
     const offerState = (): void => {

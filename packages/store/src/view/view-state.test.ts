@@ -1,27 +1,23 @@
 import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
-import { frame, frameKinds } from "@mosaik/transport/advanced";
+import { frame, frameHeaderBytes, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
-import { decodeCheckpoint, decodeViewEntries, encodeEntry } from "./view-state.ts";
+import { decodeCheckpoint, decodeEntry, encodeEntry } from "./view-state.ts";
 
 describe("an encoded entry", () => {
-  it("does not keep the chunk in which it arrived", () => {
-    const chunk = new Uint8Array(65_536);
-    chunk.set(encodeEntry({ key: "a", value: Uint8Array.of(1, 2) }, rawCodec));
-    expect(decodeViewEntries(chunk, 1, rawCodec)?.[0]?.value?.buffer.byteLength).toBe(2);
+  it("does not keep the checkpoint from which it was read", () => {
+    const bytes = encodeEntry({ key: "a", value: Uint8Array.of(1, 2) }, rawCodec);
+    const entry = decodeEntry(bytes.subarray(frameHeaderBytes), rawCodec);
+    expect(entry?.value.buffer.byteLength).toBe(2);
   });
 
-  it("decodes to the same entry, also if it was removed", () => {
+  it("decodes to the same entry", () => {
     const value = fc.jsonValue().filter(isEncodable); // a key could reach a prototype
-    const entries = fc.array(fc.record({ key: fc.string(), value }));
     fc.assert(
-      fc.property(entries, fc.string(), (present, gone) => {
-        const all = [...present, { key: gone, value: undefined }];
-        const frames = all.map((entry) => encodeEntry(entry, jsonCodec));
-        const bytes = Uint8Array.from(frames.flatMap((each) => [...each]));
-        const decoded = decodeViewEntries(bytes, all.length, jsonCodec);
-        expect(JSON.stringify(decoded)).toBe(JSON.stringify(all));
+      fc.property(fc.record({ key: fc.string(), value }), (entry) => {
+        const bytes = encodeEntry(entry, jsonCodec).subarray(frameHeaderBytes);
+        expect(JSON.stringify(decodeEntry(bytes, jsonCodec))).toBe(JSON.stringify(entry));
       }),
     );
   });
@@ -29,13 +25,12 @@ describe("an encoded entry", () => {
   it("is rejected if it is invalid, without an exception", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
-        const entries = decodeViewEntries(frame(frameKinds.data, bytes), 1, jsonCodec);
-        return entries === undefined || entries.length === 1;
+        expect(() => decodeEntry(bytes, jsonCodec)).not.toThrow();
       }),
       { numRuns: inject("fuzzCases") },
     );
     const overlong = Uint8Array.from([0xff, 0xff, 0x61, 1]);
-    expect(decodeViewEntries(frame(frameKinds.data, overlong), 1, jsonCodec)).toBeUndefined();
+    expect(decodeEntry(overlong, jsonCodec)).toBeUndefined();
   });
 });
 

@@ -21,8 +21,6 @@ export interface ViewState<Value> {
   readonly missed: number;
   /** Where the runs before those of the version were left, the oldest first. Default: there are none. */
   readonly left?: readonly RunOffset[];
-  /** The keys of entries that the view has but its server could not send. Default: none. */
-  readonly omitted?: ReadonlySet<string>;
 }
 
 /** Creates an empty tree of entries, sorted by key. */
@@ -47,65 +45,37 @@ export function copyPosition(
   return new Map([...position].map(([producer, offset]) => [producer, { ...offset }]));
 }
 
-/** A changed entry of a view; `undefined` if it was removed. */
+/** An entry of a view. */
 export interface ViewEntry<Value> {
   readonly key: string;
-  readonly value: Value | undefined;
-  /** True if the entry has a value that cannot be sent. */
-  readonly isOmitted?: boolean;
+  readonly value: Value;
 }
 
-const flags = { removed: 0, present: 1, omitted: 2 } as const;
-
-/** Encodes an entry as a data frame: 2 bytes key length, the key, 1 byte of {@link flags}, the value. */
+/** Encodes an entry as a data frame: 2 bytes key length, the key, the value. */
 export function encodeEntry<Value>(
-  { key, value, isOmitted }: ViewEntry<Value>,
+  { key, value }: ViewEntry<Value>,
   codec: Codec<Value>,
 ): Uint8Array {
   const name = encodeUtf8(key);
   const head = Uint8Array.of(name.byteLength >>> 8, name.byteLength);
-  const body =
-    value === undefined
-      ? [Uint8Array.of(isOmitted ? flags.omitted : flags.removed)]
-      : [Uint8Array.of(flags.present), codec.encode(value)];
-  return frame(frameKinds.data, concatBytes(head, name, ...body));
+  return frame(frameKinds.data, concatBytes(head, name, codec.encode(value)));
 }
 
-/** Decodes the entries in data frames; `undefined` if one is invalid. Never throws. */
-export function decodeViewEntries<Value>(
-  frames: Uint8Array,
-  count: number,
+/** Decodes the payload of an entry's frame; `undefined` if it is invalid. Never throws. */
+export function decodeEntry<Value>(
+  bytes: Uint8Array,
   codec: Codec<Value>,
-): ViewEntry<Value>[] | undefined {
-  const entries: ViewEntry<Value>[] = [];
-  let at = 0;
-  for (let index = 0; index < count; index++) {
-    const start = at + frameHeaderBytes;
-    at = start + frameLength(frames, at);
-    const entry = decodeEntry(frames.subarray(start, at), codec);
-    if (entry === undefined) return undefined;
-    entries.push(entry);
-  }
-  return entries;
-}
-
-function decodeEntry<Value>(bytes: Uint8Array, codec: Codec<Value>): ViewEntry<Value> | undefined {
-  if (bytes.byteLength < 3) return undefined;
+): ViewEntry<Value> | undefined {
   const length = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
-  const flag = bytes[2 + length];
-  if (length > viewKeyBytesMax || flag === undefined || flag > flags.omitted) return undefined;
+  if (length > viewKeyBytesMax || bytes.byteLength < 2 + length) return undefined;
   let key: string;
   try {
     key = decodeUtf8(bytes.subarray(2, 2 + length));
   } catch {
     return undefined;
   }
-  const rest = bytes.subarray(3 + length);
-  if (flag !== flags.present) {
-    if (rest.byteLength > 0) return undefined;
-    return { key, value: undefined, ...(flag === flags.omitted && { isOmitted: true }) };
-  }
-  // Other codecs may return views of their input. One entry would then keep its whole chunk or checkpoint in memory.
+  const rest = bytes.subarray(2 + length);
+  // Other codecs may return views of their input. One entry would then keep its whole checkpoint in memory.
   const decoded = codec.decode(codec === superjsonCodec ? rest : new Uint8Array(rest));
   if (!decoded.ok || decoded.value === undefined) return undefined;
   return { key, value: decoded.value };
@@ -164,15 +134,15 @@ export function* decodeCheckpoint<Value>(
   const next = (): Uint8Array => {
     const from = at;
     at += frameHeaderBytes + frameLength(bytes, from);
-    return bytes.subarray(from, at);
+    return bytes.subarray(from + frameHeaderBytes, at);
   };
   if (bytes.byteLength < frameHeaderBytes) return undefined;
-  const head = decodeHead(next().subarray(frameHeaderBytes));
+  const head = decodeHead(next());
   if (head === undefined) return undefined;
   const entries = newEntries<Value>();
   while (at + frameHeaderBytes <= bytes.byteLength) {
-    const [entry] = decodeViewEntries(next(), 1, codec) ?? [];
-    if (entry?.value === undefined) return undefined;
+    const entry = decodeEntry(next(), codec);
+    if (entry === undefined) return undefined;
     entries.set(entry.key, entry.value);
     yield undefined;
   }

@@ -22,13 +22,11 @@ export interface ViewChange<Value> {
   /** The changed entries with their current values. A removed entry has the value `undefined`. */
   readonly changed: ReadonlyMap<string, Value | undefined>;
   /**
-   * True if any entry may have changed, because the view took over another state or the watcher was
-   * too slow. Read all entries again in that case.
+   * True if any entry may have changed, because the view was restored or repaired, or the watcher
+   * was too slow. Read all entries again in that case.
    */
   readonly isResync: boolean;
 }
-
-const noKeys: ReadonlySet<string> = new Set();
 
 interface Watcher {
   add(changed: ReadonlySet<string>, isResync: boolean): void;
@@ -41,8 +39,8 @@ type ViewIdentity<Value> = Pick<ViewDefinition<never, Value>, "id" | "name" | "c
 };
 
 /**
- * A materialized view, created by {@link Views.fold} or {@link Views.read}. Its entries are in this
- * node's memory, so you read them synchronously.
+ * A materialized view, created by {@link Views.fold}. Its entries are in this node's memory, so
+ * you read them synchronously.
  */
 export abstract class View<Value> {
   readonly #definition: ViewIdentity<Value>;
@@ -73,21 +71,11 @@ export abstract class View<Value> {
   }
 
   /**
-   * The keys of entries that exist but that this reader lacks, because the server cannot send them: their encoded
-   * value exceeds 4 MiB, or the codec refuses it. `get()` returns `undefined` for them until they can be sent again.
-   * Always empty on a node that folds the view.
-   */
-  get omitted(): ReadonlySet<string> {
-    return this.state.omitted ?? noKeys;
-  }
-
-  /**
-   * True if items are known to be {@link missed}, or entries are {@link omitted}. The view may then
-   * differ from other views at the same version. A folded view repairs itself when another node
-   * serves a more complete state or has the missing items.
+   * True if items are known to be {@link missed}. The view may then differ from other views at the
+   * same version. It repairs itself when a node appears that retains the missing items.
    */
   get partial(): boolean {
-    return this.missed > 0 || this.omitted.size > 0;
+    return this.missed > 0;
   }
 
   /** The number of entries. */
@@ -151,7 +139,7 @@ export abstract class View<Value> {
    * // Read your own write.
    * const sales = node.streams.produce(Sales);
    * await node.history.retain(Sales);
-   * const view = node.views.fold(Revenue, { tuning: { snapshotWaitMs: 0 } });
+   * const view = node.views.fold(Revenue);
    *
    * await sales.send({ city: "Bonn", amount: 30 });
    * await view.when.reaches(new Map([[node.peer, sales.position]]));
@@ -159,7 +147,7 @@ export abstract class View<Value> {
    * ```
    */
   get when(): {
-    /** Met once the view has a state: it has folded the history, or a server has sent its state. */
+    /** Met once the view has folded the history. */
     ready(options?: { readonly signal?: AbortSignal }): Condition;
     /** Met while the view is ready and not `partial`. */
     complete(options?: { readonly signal?: AbortSignal }): Condition;
@@ -253,13 +241,12 @@ export abstract class View<Value> {
 
   /** Returns the key and the value of this view in the node's diagnostics. */
   describe(): readonly [id: string, view: ReportedView] {
-    const { kind, lag } = this;
+    const { lag } = this;
     const { id, name, from } = this.#definition;
     const { entries, missed, version } = this.state;
     const view = {
       name,
       stream: from.name,
-      kind,
       ready: this.#ready.value,
       entries: entries.size,
       missed,
@@ -267,10 +254,9 @@ export abstract class View<Value> {
       producers: version.size,
       version: Object.fromEntries([...version].slice(0, reportedProducersMax)),
     };
-    return [`${kind}/${id}`, view];
+    return [id, view];
   }
 
-  protected abstract readonly kind: ReportedView["kind"];
   /** Number of items that are known to have been sent and are not folded yet. */
   protected abstract readonly lag: number | undefined;
 

@@ -1,11 +1,5 @@
-import { checkRule, type Discovery, safePredicate } from "@mosaik/discovery";
-import {
-  checkDefinition,
-  checkInteger,
-  checkOptions,
-  type Digest,
-  MosaikError,
-} from "@mosaik/primitives";
+import type { Discovery } from "@mosaik/discovery";
+import { checkDefinition, checkOptions, type Digest, MosaikError } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { ViewsSection } from "../history/diagnostics.ts";
 import type { History } from "../history/history.ts";
@@ -14,9 +8,7 @@ import { version } from "../version.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
 import { type FoldEnvironment, FoldedView, type FoldOptions, foldOptions } from "./folded-view.ts";
-import { RemoteView, type ViewReadOptions } from "./remote-view.ts";
 import type { View } from "./view.ts";
-import { ViewServer } from "./view-server.ts";
 
 /** Options of {@link views}. */
 export interface ViewsOptions {
@@ -52,33 +44,29 @@ export function views(
   };
 }
 
-/** Computes materialized views, and reads the views of other nodes. Available as `node.views`. */
+/** Computes materialized views. Available as `node.views`. */
 export class Views implements Service {
   readonly #environment: FoldEnvironment;
   readonly #options: ViewsOptions;
-  readonly #server: ViewServer;
-  readonly #folded = new Map<Digest, Pick<View<unknown>, "close">>();
-  readonly #open = new Set<Pick<View<unknown>, "describe" | "close">>();
+  readonly #folded = new Map<Digest, Pick<View<unknown>, "describe" | "close">>();
   #closing: Promise<void> | undefined;
 
   constructor(environment: FoldEnvironment, options: ViewsOptions = {}) {
     this.#environment = environment;
     this.#options = options;
-    this.#server = new ViewServer(environment);
     environment.context.diagnostics.addSection(ViewsSection, () =>
-      Object.fromEntries([...this.#open].map((view) => view.describe())),
+      Object.fromEntries([...this.#folded.values()].map((view) => view.describe())),
     );
   }
 
   /**
-   * Computes a view on this node, keeps it up to date, and serves it to other nodes. The fold
-   * continues from its checkpoint if it has one. Otherwise it starts from the state of another node
-   * that serves the view, or from the first retained item.
+   * Computes a view on this node and keeps it up to date. The fold continues from its checkpoint if
+   * it has one. Otherwise it starts from the first retained item.
    *
    * @returns The view, which is empty until `when.ready()` is met.
    * @throws `ALREADY_EXISTS` if this node already folds the view.
    * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` or `RangeError` if an option is invalid.
+   * @throws `TypeError` if an option is invalid.
    * @example
    * ```ts
    * const view = node.views.fold(Revenue);
@@ -103,51 +91,10 @@ export class Views implements Service {
       throw new MosaikError("ALREADY_EXISTS", message);
     }
     checkOptions("fold()", options, foldOptions);
-    checkOptions("tuning", options.tuning, { snapshotWaitMs: true });
-    checkInteger("tuning.snapshotWaitMs", options.tuning?.snapshotWaitMs ?? 0, 0);
-    if (options.allow !== false) checkRule("allow", options.allow);
     const peers = peersByRole(options.peers, this.#environment.context.log.child(name));
     const safe = { ...this.#options, ...options, peers };
-    const view = new FoldedView(this.#environment, this.#server, definition, safe, () => {
-      this.#folded.delete(id);
-      this.#open.delete(view);
-    });
+    const view = new FoldedView(this.#environment, definition, safe, () => this.#folded.delete(id));
     this.#folded.set(id, view);
-    this.#open.add(view);
-    return view;
-  }
-
-  /**
-   * Keeps a local copy of a view that other nodes fold, without consuming the stream. The copy
-   * receives all entries once, and then the changes. If its server fails, it switches to another
-   * server.
-   *
-   * @returns The view, which is empty until `when.ready()` is met.
-   * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` if an option is invalid.
-   * @example
-   * ```ts
-   * const view = node.views.read(Revenue); // another node calls views.fold(Revenue)
-   *
-   * async function revenueOf(city: string) {
-   *   await view.when.ready({ signal: AbortSignal.timeout(5_000) });
-   *   return view.get(city) ?? 0;
-   * }
-   * ```
-   */
-  read<Item, Value>(
-    definition: ViewDefinition<Item, Value>,
-    options: ViewReadOptions = {},
-  ): View<Value> {
-    this.#checkOpen();
-    checkDefinition(definition, "defineView");
-    checkOptions("views.read()", options, { peers: true });
-    const { peers } = options;
-    checkRule("peers", peers);
-    const log = this.#environment.context.log.child(definition.name);
-    const safe = peers === undefined ? {} : { peers: safePredicate(peers, log) };
-    const view = new RemoteView(this.#environment, definition, safe, () => this.#open.delete(view));
-    this.#open.add(view);
     return view;
   }
 
@@ -160,8 +107,7 @@ export class Views implements Service {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([...this.#open].map((view) => view.close()));
-    this.#server.close();
+    await Promise.all([...this.#folded.values()].map((view) => view.close()));
   }
 
   #checkOpen(): void {

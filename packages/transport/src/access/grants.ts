@@ -11,7 +11,6 @@ const actionsByKind = {
   election: { hold: [] },
   schedule: { hold: [] },
   stream: { retain: [] },
-  view: { serve: [] },
   topic: { publish: [], subscribe: [] },
   presence: { publish: [], subscribe: [] },
 } as const;

@@ -36,7 +36,7 @@ export const context = {
   },
   revenue: async (node) => {
     const position = await retainSale(node);
-    const view = node.views.fold(Revenue, { tuning: { snapshotWaitMs: 0 } });
+    const view = node.views.fold(Revenue);
     await view.when.reaches(position);
     return view;
   },

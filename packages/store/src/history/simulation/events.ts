@@ -53,7 +53,6 @@ export type Observation =
   | {
       readonly kind: "view";
       readonly entries: Readonly<Record<string, Tally>>;
-      readonly omitted: readonly string[];
       readonly places: Places;
       readonly missed: number;
       readonly hash: string;

@@ -13,7 +13,6 @@ const regressions: readonly (readonly [seed: number, bug: string])[] = [
   [319, "a group passed over items that a keeper was about to store"],
   [717, "a new group started after a run that a keeper was about to store"],
   [803, "a group passed over a run of a producer without a gap"],
-  [1163, "a view that started from another one did not count a run that turned up later"],
   [1282, "a group passed over a run that its keeper had reached and not stored yet"],
   [1434, "a view took over a state that had passed the run that it was reading"],
   [2018, "a view forgot a late gap when it took over another state"],

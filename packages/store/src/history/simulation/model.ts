@@ -168,7 +168,7 @@ export class Model {
   #checkOf(role: Role): Check | undefined {
     if (role.is === "replay") return new ReplayCheck(this.truth, role);
     if (role.is === "consumer") return new ConsumerCheck(this.truth, role);
-    if (role.is === "view") return new ViewCheck(this.truth, role, this.#hashes);
+    if (role.is === "view") return new ViewCheck(this.truth, this.#hashes);
     return role.is === "member" ? this.#groups[role.group] : undefined;
   }
 }

@@ -87,8 +87,6 @@ const where = {
     },
   },
   blackout: { needs: (plan: Plan) => plan.endsInBlackout && plan.ageMs === undefined },
-  nextVersion: having((role) => role.is === "view" && role.how === "read-next"),
-  largeView: having((role) => role.is === "view" && role.isLarge),
   view: having((role) => role.is === "view"),
   waiting: having(isWaiting),
   calmWaiting: having((role, { weather }) => isWaiting(role) && weather === "calm"),
@@ -261,18 +259,6 @@ export const mutants: readonly Mutant[] = [
     { seed: scenarioSeeds.runOfUnknownKeeper },
   ),
   // Views
-  mutant(
-    "view-version",
-    "a view is lost with a new version of its stream",
-    ["codec.id, from.id]", "codec.id, from.id, String(from.version)]"],
-    where.nextVersion,
-  ),
-  mutant(
-    "large-entry",
-    "an entry that is too large freezes the readers of a view",
-    ["if (bytes <= itemBytesMax) {", "if (true) {"],
-    where.largeView,
-  ),
   mutant(
     "view-folds-twice",
     "a view forgets what its checkpoint contains",

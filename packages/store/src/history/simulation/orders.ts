@@ -40,12 +40,6 @@ export const OutdatedOrders = defineStream("orders", {
   partitionBy,
 });
 
-/** The stream as the next release defines it. */
-const NextOrders = defineStream<Order>("orders", {
-  version: 2,
-  previous: { 1: { read: (order: Order) => order } },
-});
-
 /** A number from 0 to 1 that every process computes alike for an item. */
 export function chanceOf(what: string, { run, n }: Pick<Order, "run" | "n">): number {
   return (Math.imul(hashText(`${n}${what}${run}`), 0x9e3779b1) >>> 0) / 2 ** 32;
@@ -101,11 +95,7 @@ export interface Tally {
   readonly ranges: readonly Range[];
   /** The number of those that were not intact. */
   readonly wrong: number;
-  readonly ballast?: string;
 }
-
-/** The key of an entry that is too large to be sent to readers. */
-export const largeKey = "large";
 
 function talliesOf(from: typeof Orders) {
   return defineView<Order, Tally>("tallies", {
@@ -126,14 +116,3 @@ function talliesOf(from: typeof Orders) {
 }
 
 export const Tallies = talliesOf(Orders);
-export const NextTallies = talliesOf(NextOrders);
-
-const large: Tally = { ranges: [], wrong: 0, ballast: "x".repeat(4 * 2 ** 20) };
-
-/** A view whose only entry is too large for its readers. They must still follow its version. */
-export const LargeView = defineView<Order, Tally>("large", {
-  from: Orders,
-  key: ({ n }) => (n === 0 ? largeKey : undefined),
-  initial: () => large,
-  reduce: () => large,
-});

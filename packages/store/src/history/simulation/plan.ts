@@ -42,10 +42,7 @@ export interface ConsumerRole {
 
 export interface ViewRole {
   readonly is: "view";
-  /** `read-next`: it reads the view with the next version of the stream. */
-  readonly how: "fold" | "fold-saved" | "read" | "read-next";
-  readonly isLarge: boolean;
-  readonly snapshotWaitMs: number;
+  readonly how: "fold" | "fold-saved";
 }
 
 export interface MemberRole {
@@ -176,20 +173,10 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
     anywhere({ is: "consumer", selects, ...reader() });
   }
   if (isFull || dice.chance(0.3)) {
-    const isLarge = dice.chance(0.03);
-    const reads = isLarge ? "read" : dice.pick(["read", "read-next"]);
-    const folds = () => (isLarge || dice.chance(0.5) ? "fold" : "fold-saved");
     const at = dice.between(0, roles.length - 1);
-    for (const [index, how] of ([folds(), reads, folds()] as const).entries()) {
-      const snapshotWaitMs = dice.chance(0.7) ? 2_000 : 0;
-      const { afterMs } = reader();
-      roles[(at + index) % roles.length]?.push({
-        is: "view",
-        how,
-        isLarge,
-        snapshotWaitMs,
-        afterMs,
-      });
+    for (const index of [0, 1, 2]) {
+      const how = dice.pick(["fold", "fold-saved"]);
+      roles[(at + index) % roles.length]?.push({ is: "view", how, afterMs: reader().afterMs });
     }
   }
 

@@ -14,8 +14,6 @@ import {
   chanceOf,
   couponFilter,
   isPoison,
-  LargeView,
-  NextTallies,
   type Order,
   Orders,
   OutdatedOrders,
@@ -264,21 +262,16 @@ export class Program {
     }
   }
 
-  #view({ how, isLarge, snapshotWaitMs }: ViewRole, report: Report): void {
+  #view({ how }: ViewRole, report: Report): void {
     const { node, checkpoints } = this.#in;
-    const definition = isLarge ? LargeView : how === "read-next" ? NextTallies : Tallies;
     const storage = how === "fold-saved" ? checkpoints : "memory";
-    const view =
-      how === "read" || how === "read-next"
-        ? node.views.read(definition)
-        : node.views.fold(definition, { storage, tuning: { snapshotWaitMs } });
+    const view = node.views.fold(Tallies, { storage });
     this.#look(report, () => ({
       kind: "view",
-      entries: isLarge ? {} : Object.fromEntries(view.entries()),
-      omitted: [...view.omitted],
+      entries: Object.fromEntries(view.entries()),
       places: Object.fromEntries(view.version),
       missed: view.missed,
-      hash: isLarge || !this.#isResting ? "" : view.hash(),
+      hash: this.#isResting ? view.hash() : "",
     }));
   }
 

@@ -36,11 +36,9 @@ test("diagnostics report retained streams and views", () =>
     const producer = node.streams.produce(Sale);
     await network.until(() => producer.online);
     for (let n = 0; n < 1_000; n++) await producer.send(n);
-    const fold = other.views.fold(Sum, { tuning: { snapshotWaitMs: 0 } });
+    const fold = other.views.fold(Sum);
     const version = new Map([[node.peer, producer.position]]);
     await network.within(20_000, fold.when.reaches(version));
-    const read = node.views.read(Sum);
-    await network.within(20_000, read.when.reaches(version));
 
     const inspection = await other.diagnostics.inspect(node.peer);
     const { incarnation } = producer.position;
@@ -58,11 +56,10 @@ test("diagnostics report retained streams and views", () =>
       await (await other.diagnostics.inspect(other.peer)).read(ViewsSection),
     );
     expect(folded).toEqual([
-      `folded/${Sum.id}`,
+      Sum.id,
       {
         name: "sum",
         stream: "sale",
-        kind: "folded",
         ready: true,
         entries: 1,
         missed: 201,
@@ -71,6 +68,4 @@ test("diagnostics report retained streams and views", () =>
         version: { [node.peer]: { incarnation, sequence: 1_000 } },
       },
     ]);
-    const told = await inspection.read(ViewsSection);
-    expect(told[`read/${Sum.id}`]).toMatchObject({ kind: "read", entries: 1, missed: 201 });
   }));

@@ -4,18 +4,12 @@ import { defineStream, streams } from "@mosaik/streams";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../../../discovery/test/simulated-network.ts";
-import { defineView, history, views } from "../index.ts";
-import { HistoryProtocol, ViewProtocol } from "../wire.ts";
+import { history } from "../index.ts";
+import { HistoryProtocol } from "../wire.ts";
 
 const Word = defineStream("word", { schema: z.string() });
-const Words = defineView("words", {
-  from: Word,
-  key: (word) => word,
-  initial: () => "",
-  reduce: (_, word) => word,
-});
 
-test.each(["history", "view"])("readers of a %s that fails retry at different times", (kind) => {
+test("readers of a history that fails retry at different times", () => {
   const network = new SimulatedNetwork({ latencyMs: [1, 1] });
   return network.run(async () => {
     const server = await network.manual();
@@ -25,9 +19,7 @@ test.each(["history", "view"])("readers of a %s that fails retry at different ti
       link.close("overloaded");
     };
     server.context.serve(HistoryProtocol, refuse);
-    server.context.serve(ViewProtocol, refuse);
     server.discovery.offer("stream.history", Word.id);
-    server.discovery.offer("view.server", Words.id);
     // A reader of history keeps asking as long as it waits for the items of a producer.
     server.discovery.offer("stream.producer", Word.id);
     for (let count = 0; count < 5; count++) {
@@ -35,11 +27,9 @@ test.each(["history", "view"])("readers of a %s that fails retry at different ti
         discovery: discovery(),
         streams: streams(),
         history: history(),
-        views: views(),
       });
       await network.until(() => node.discovery.catalog.value.peers.has(server.peer));
-      if (kind === "history") node.history.consume(Word, { tuning: { gapTimeoutMs: 120_000 } });
-      else node.views.read(Words);
+      node.history.consume(Word, { tuning: { gapTimeoutMs: 120_000 } });
     }
 
     const readers = (): number[][] => [...attempts.values()].filter((times) => times.length >= 8);

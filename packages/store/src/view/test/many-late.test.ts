@@ -32,13 +32,12 @@ it(
       const nodes = await Promise.all(Array.from({ length: 24 }, () => cluster.node()));
       const seen = nodes.map((): number[] => []);
       const views = nodes.map((node, at) => {
-        if (at % 3 === 0) return node.views.read(Sums);
-        if (at % 3 === 1) return node.views.fold(Sums);
+        if (at % 3 !== 2) return node.views.fold(Sums);
         const replay = node.history.consume(Count);
         void (async () => {
           for await (const n of replay) seen[at]?.push(n);
         })();
-        return node.views.fold(Sums, { tuning: { snapshotWaitMs: 0 } });
+        return node.views.fold(Sums);
       });
       for (let to = 10_100; to <= 11_000; to += 100) {
         await send(to);

@@ -3,7 +3,7 @@ import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import type { Producer } from "@mosaik/streams";
 import { describe, expect, it } from "vitest";
 import { checkpointDelayMs } from "../../history/config.ts";
-import type { CheckpointStorage, FoldOptions } from "../../history/index.ts";
+import type { CheckpointStorage } from "../../history/index.ts";
 import { type Cluster, inCluster, type Node } from "../../history/test/replay/cluster.ts";
 import { CheckpointFile } from "../checkpoint-file.ts";
 import { Count, sums } from "./sums.ts";
@@ -21,7 +21,7 @@ async function killed(cluster: Cluster, disk: MemoryDisk, crash?: "dropped" | "t
   const producer = source.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
   const node = await cluster.node({ secretKey });
   const { view, folded } = sums();
-  const fold = node.views.fold(view, { storage: on(disk), tuning: { snapshotWaitMs: 0 } });
+  const fold = node.views.fold(view, { storage: on(disk) });
   await fold.when.ready();
   await send(producer, 2_000);
   const version = () => new Map([[source.peer, producer.position]]);
@@ -42,11 +42,11 @@ async function send(producer: Producer<number>, to: number): Promise<void> {
   for (let n = producer.position.sequence; n < to; n++) await producer.send(n);
 }
 
-async function again(cluster: Cluster, disk: MemoryDisk, options: FoldOptions = {}, version = 1) {
+async function again(cluster: Cluster, disk: MemoryDisk, version = 1) {
   const node: Node = await cluster.node({ secretKey });
   const { view, folded } = sums(version);
   const storage = on(disk);
-  return { node, folded, fold: node.views.fold(view, { storage, ...options }) };
+  return { node, folded, fold: node.views.fold(view, { storage }) };
 }
 
 const sumTo = (end: number): number => (end * (end - 1)) / 2;
@@ -58,7 +58,7 @@ describe("a fold with checkpoints", () => {
       inCluster(async (cluster) => {
         const disk = new MemoryDisk();
         const { version } = await killed(cluster, disk, crash);
-        const { fold, folded } = await again(cluster, disk, { tuning: { snapshotWaitMs: 0 } });
+        const { fold, folded } = await again(cluster, disk);
         await fold.when.reaches(version());
         expect(folded[0]).toBe(2_000);
         expect(folded).toHaveLength(200);
@@ -85,7 +85,7 @@ describe("a fold with checkpoints", () => {
     inCluster(async (cluster) => {
       const disk = new MemoryDisk();
       const { version } = await killed(cluster, disk);
-      const { fold, folded } = await again(cluster, disk, { tuning: { snapshotWaitMs: 0 } }, 2);
+      const { fold, folded } = await again(cluster, disk, 2);
       await fold.when.reaches(version());
       expect(folded.length).toBeLessThanOrEqual(500);
       expect(fold.missed + folded.length).toBe(2_200);
@@ -99,7 +99,7 @@ describe("a fold with checkpoints", () => {
       const files = disk.files(id).map(({ name }) => name);
       expect(files).toEqual(["checkpoint"]);
       disk.flip(id, "checkpoint", 10_000);
-      const { fold, folded } = await again(cluster, disk, { tuning: { snapshotWaitMs: 0 } });
+      const { fold, folded } = await again(cluster, disk);
       await fold.when.reaches(version());
       expect(fold.missed + folded.length).toBe(2_200);
       expect(fold.partial).toBe(true);
@@ -120,7 +120,12 @@ describe("a fold with checkpoints", () => {
       await cluster.sleep(2 * checkpointDelayMs);
       await send(producer, 2_400);
       await Promise.all([fold, unsaved].map((view) => view.when.reaches(version())));
-      expect(fold.hash()).toBe(unsaved.hash());
+      const totals = [fold, unsaved].map((view) =>
+        [...view.entries()].reduce((all, [, value]) => all + value, 0),
+      );
+      // The other node has no checkpoint, so it lacks the items that the history had dropped.
+      expect(unsaved.missed).toBeLessThan(2_100);
+      expect(totals).toEqual([sumTo(2_400), sumTo(2_400) - sumTo(unsaved.missed)]);
       await node.views.close();
     }));
 });

@@ -52,7 +52,7 @@ describe("a view", () => {
       const early = b.views.fold(Turnover);
       for (const producer of producers) await sell(producer, 50);
       await cluster.sleep(1_000);
-      const late = (await cluster.node()).views.fold(Turnover, { tuning: { snapshotWaitMs: 0 } });
+      const late = (await cluster.node()).views.fold(Turnover);
       for (const producer of producers) await sell(producer, 50);
       const own = a.views.fold(Turnover);
       await Promise.all([early, late, own].map((view) => view.when.reaches(version())));
@@ -62,29 +62,6 @@ describe("a view", () => {
       expect(new Set([early, late, own].map((view) => view.hash())).size).toBe(1);
       expect(plain(late)).toEqual(plain(early));
       expect(early.missed).toBe(0);
-    }));
-
-  it("starts with the state of another node and the items after it", () =>
-    inCluster(async (cluster) => {
-      const { a, producers, version } = await producersOf(cluster);
-      const [producer] = producers;
-      if (producer === undefined) return;
-      const first = a.views.fold(Turnover);
-      await sell(producer, 300);
-      await first.when.reaches(version());
-      await first.when.ready();
-      const folded: string[] = [];
-      const key = ({ city }: Sale): string => {
-        folded.push(city);
-        return city;
-      };
-      const Spied = { ...Turnover, key };
-      const late = (await cluster.node()).views.fold(Spied);
-      await cluster.until(() => late.version.size > 0);
-      await sell(producer, 5);
-      await late.when.reaches(version());
-      expect(late.hash()).toBe(first.hash());
-      expect(folded).toHaveLength(5);
     }));
 
   it("is folded again if its definition changed", () =>
@@ -108,34 +85,22 @@ describe("a view", () => {
       expect(plain(counted)).toEqual({ Aachen: 10, Bonn: 10, Celle: 10 });
     }));
 
-  it("can be read without consuming the stream, and from another server if one crashes", () =>
+  it("tells a watcher which entries have changed", () =>
     inCluster(async (cluster) => {
-      const { a, b, producers, version } = await producersOf(cluster);
+      const { b, producers, version } = await producersOf(cluster);
       const [producer] = producers;
       if (producer === undefined) return;
-      const server = await cluster.node();
-      const folds = [server.views.fold(Turnover), b.views.fold(Turnover)];
-      await Promise.all(folds.map((view) => view.when.ready()));
-      const node = await cluster.node();
-      const view = node.views.read(Turnover);
+      const view = b.views.fold(Turnover);
+      await sell(producer, 90);
+      await view.when.reaches(version());
       const watched: ViewChange<unknown>[] = [];
       void (async () => {
         for await (const change of view.watch()) watched.push(change);
       })();
-      await sell(producer, 90);
-      await view.when.reaches(version());
-      expect(plain(view)).toEqual(plain(folds[1] ?? view));
-      expect(producer.consumers.map(({ peer }) => peer)).not.toContain(node.peer);
-      cluster.kill(server);
-      await sell(producer, 90);
-      await view.when.reaches(version());
-      await cluster.until(() => watched.at(-1)?.version === view.version);
-      expect(view.hash()).toBe(folds[1]?.hash());
       await sell(producer, 1);
-      await view.when.reaches(version());
-      await cluster.until(() => watched.at(-1)?.isResync === false);
-      expect([...(watched.at(-1)?.changed.keys() ?? [])]).toEqual(["Aachen"]);
-      expect(a.peer).not.toBe(node.peer);
+      await cluster.until(() => watched.length > 0);
+      const changed = new Map([["Aachen", view.get("Aachen")]]);
+      expect(watched).toEqual([{ version: view.version, changed, isResync: false }]);
     }));
 
   it("without keys has a single value", () =>
@@ -205,30 +170,6 @@ describe("a view", () => {
 });
 
 describe("a view in which items are missing", () => {
-  it("is partial, and takes over the complete state of a server that accepts it later", () =>
-    inCluster(async (cluster) => {
-      const source = await cluster.node();
-      const producer = source.streams.produce(Sale, { onlineWhen: { atLeast: 0 } });
-      let isOpen = false;
-      const whole = (await cluster.node()).views.fold(Turnover, { allow: () => isOpen });
-      await cluster.until(() => producer.consumers.length === 1);
-      await sell(producer, 50);
-      const late = (await cluster.node()).views.fold(Turnover);
-      await cluster.until(() => late.when.ready().met && late.partial);
-      expect([late.missed, late.when.complete().met]).toEqual([50, false]);
-      expect([whole.partial, whole.when.complete().met]).toEqual([false, true]);
-      isOpen = true;
-      while (!late.when.complete().met) {
-        await sell(producer, 1);
-        await cluster.sleep(20);
-      }
-      await sell(producer, 10);
-      const version = new Map([[source.peer, producer.position]]);
-      await Promise.all([whole, late].map((view) => view.when.reaches(version)));
-      expect(plain(late)).toEqual(plain(whole));
-      expect(late.missed).toBe(0);
-    }));
-
   it("is folded again when a node appears that retains them", () =>
     inCluster(async (cluster) => {
       const disk = new MemoryDisk();
@@ -245,8 +186,9 @@ describe("a view in which items are missing", () => {
       await store.when.reaches(new Map([[source.peer, producer.position]]));
       await store.close();
       await cluster.sleep(500);
-      const late = (await cluster.node()).views.fold(Turnover, { tuning: { snapshotWaitMs: 0 } });
+      const late = (await cluster.node()).views.fold(Turnover);
       await cluster.until(() => late.partial, 35_000); // it waits 30 seconds for the keeper
+      expect([late.missed, late.when.complete().met]).toEqual([50, false]);
       await storeNode.history.retain(Sale, { storage });
       await cluster.until(() => late.when.complete().met, 60_000);
       await sell(producer, 10);
@@ -272,7 +214,7 @@ describe("a view in which items are missing", () => {
       await sell(producer, 10);
       const node = await cluster.node();
       const stall = cluster.memory.stall(node.peer, storeNode.peer);
-      const late = node.views.fold(Turnover, { tuning: { snapshotWaitMs: 0 } });
+      const late = node.views.fold(Turnover);
       await late.when.reaches(new Map([[source.peer, producer.position]]));
       stall[Symbol.dispose]();
       const sales = () => Object.values(plain(late)).reduce((all, { sales }) => all + sales, 0);

@@ -1,6 +1,4 @@
 import type { Event } from "../events.ts";
-import { largeKey } from "../orders.ts";
-import type { ViewRole } from "../plan.ts";
 import type { Check, Truth } from "./truth.ts";
 
 type ViewState = Extract<Event, { kind: "view" }>;
@@ -8,14 +6,12 @@ type ViewState = Extract<Event, { kind: "view" }>;
 /** A view is at all times the fold of the items before its version, except for as many as it counts as missed. */
 export class ViewCheck implements Check {
   readonly #truth: Truth;
-  readonly #role: ViewRole;
   /** The hashes that any view has reported, by its entries. */
   readonly #hashes: Map<string, string>;
   #state: ViewState | undefined;
 
-  constructor(truth: Truth, role: ViewRole, hashes: Map<string, string>) {
+  constructor(truth: Truth, hashes: Map<string, string>) {
     this.#truth = truth;
-    this.#role = role;
     this.#hashes = hashes;
   }
 
@@ -25,7 +21,6 @@ export class ViewCheck implements Check {
     this.#truth.count("viewStates");
     const { entries, places, missed, hash } = event;
     if (this.#truth.isCalm && missed > 0) return `missed ${missed} items without any failure`;
-    if (this.#role.isLarge) return undefined;
     for (const [id, { ranges, wrong }] of Object.entries(entries)) {
       if (wrong > 0) return `folded ${wrong} wrong items of ${id}`;
       if (ranges.some(([from], index) => from < (ranges[index - 1]?.[1] ?? 0))) {
@@ -53,9 +48,7 @@ export class ViewCheck implements Check {
     if (state === undefined) return ["has no state"];
     const behind = this.#truth.behind(state.places);
     if (behind.length > 0) return behind;
-    if (!this.#role.isLarge) return [this.#uncounted(state, true) ?? []].flat();
-    const mustOmit = this.#role.how === "read" && state.missed === 0;
-    return mustOmit && !state.omitted.includes(largeKey) ? ["does not report the large entry"] : [];
+    return [this.#uncounted(state, true) ?? []].flat();
   }
 
   /** Compares the items that are not folded with `missed`. In the end, all that keepers have stored count too. */
