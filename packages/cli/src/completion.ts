@@ -1,4 +1,5 @@
 import type { CommandUnknownOpts as Command } from "@commander-js/extra-typings";
+import { programOf } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { CliError } from "./errors.ts";
 
@@ -38,11 +39,16 @@ const shells: Readonly<Record<string, (commands: readonly CompletedCommand[]) =>
 };
 
 /** Prints the completion script for a shell, generated from the command tree. */
-export function printCompletion(environment: Environment, shell: string, program: Command): void {
+export function printCompletion(
+  environment: Environment,
+  shell: string,
+  _options: object,
+  parsed: Command,
+): void {
   const write = shells[shell];
   if (write === undefined)
     throw new CliError("USAGE", `unknown shell '${shell}': expected bash, zsh or fish`);
-  environment.stdout.write(write(completed(program, "")));
+  environment.stdout.write(write(completed(programOf(parsed), "")));
 }
 
 function completed(command: Command, above: string): CompletedCommand[] {

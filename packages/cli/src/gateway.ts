@@ -12,7 +12,7 @@ import {
 import { createNode, type Node } from "mosaik";
 import { listenOn } from "mosaik/internal";
 import { drainOnClose, serveHealth, serveMetrics } from "mosaik/operations";
-import type { GatewayFlags } from "./commands/gateway.ts";
+import type { GatewayFlags } from "./config/options.ts";
 import { readSecret } from "./config/secrets.ts";
 import type { Environment } from "./environment.ts";
 import { CliError } from "./errors.ts";

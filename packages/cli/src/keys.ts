@@ -97,7 +97,8 @@ function writeNew(file: string, text: string): void {
 /** Prints the id of a network, stream or peer. */
 export async function printId(
   environment: Environment,
-  { kind, name }: { readonly kind: string; readonly name: string },
+  kind: string,
+  name: string,
   options: PrintFlags,
 ): Promise<void> {
   const id = await idOf(environment, kind, name);

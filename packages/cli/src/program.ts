@@ -4,35 +4,7 @@ import {
   createCommand,
   Help,
 } from "@commander-js/extra-typings";
-import { collectionsCommand } from "./commands/collections.ts";
-import { dataCommand, lockCommand } from "./commands/data.ts";
-import {
-  debugCommand,
-  doctorCommand,
-  eventsCommand,
-  inspectCommand,
-  metricsCommand,
-  statusCommand,
-  topCommand,
-} from "./commands/diagnostics.ts";
-import { examples } from "./commands/examples.ts";
-import { functionsCommand } from "./commands/functions.ts";
-import { gatewayCommand } from "./commands/gateway.ts";
-import { groupsCommand } from "./commands/groups.ts";
-import { idCommand, keygenCommand, ticketCommand } from "./commands/keys.ts";
-import { joinCommand, nodeCommand, relayCommand } from "./commands/node.ts";
-import { peersCommand } from "./commands/peers.ts";
-import { queueCommand } from "./commands/queue.ts";
-import {
-  completionCommand,
-  configCommand,
-  contextCommand,
-  explainCommand,
-  initCommand,
-  namesCommand,
-  versionCommand,
-} from "./commands/setup.ts";
-import { streamsCommand } from "./commands/streams.ts";
+import { createCommands } from "./commands/table.ts";
 import { optionGroups, withSubcommands } from "./config/options.ts";
 import { fillFromSources } from "./config/sources.ts";
 import type { Environment } from "./environment.ts";
@@ -45,45 +17,11 @@ export function createProgram(environment: Environment): AnyCommand {
     .description("Run, inspect and troubleshoot mosaik networks.")
     .version(version, "-V, --version", "print the version")
     .addHelpText("after", footer);
-  const commands = [
-    initCommand,
-    nodeCommand,
-    relayCommand,
-    gatewayCommand,
-    joinCommand,
-    keygenCommand,
-    idCommand,
-    ticketCommand,
-    peersCommand,
-    streamsCommand,
-    functionsCommand,
-    groupsCommand,
-    dataCommand,
-    collectionsCommand,
-    queueCommand,
-    lockCommand,
-    statusCommand,
-    topCommand,
-    eventsCommand,
-    doctorCommand,
-    inspectCommand,
-    debugCommand,
-    metricsCommand,
-    contextCommand,
-    configCommand,
-    completionCommand,
-    explainCommand,
-    versionCommand,
-  ];
-  for (const make of commands) program.addCommand(make(environment));
-  program.addCommand(namesCommand(environment), { hidden: true });
+  for (const command of createCommands(environment)) {
+    program.addCommand(command, { hidden: command.name() === "names" }); // only completion calls it
+  }
   program.hook("preAction", (_, command) => fillFromSources(environment, command));
   for (const command of withSubcommands(program)) {
-    const shown = examples[pathOf(command)] ?? [];
-    if (shown.length > 0) {
-      const title = shown.length === 1 ? "Example" : "Examples";
-      command.addHelpText("after", `\n${title}:\n${shown.map((one) => `  ${one}`).join("\n")}`);
-    }
     command
       .configureHelp({ groupItems: ownFirst })
       .exitOverride()
@@ -99,12 +37,6 @@ export function createProgram(environment: Environment): AnyCommand {
       });
   }
   return program;
-}
-
-/** The words of a command after `mosaik`. */
-function pathOf(command: AnyCommand): string {
-  const { parent } = command;
-  return parent === null ? "" : `${pathOf(parent)} ${command.name()}`.trim();
 }
 
 /** Groups options for help, those of the command itself first. */

@@ -1,7 +1,7 @@
 import { issueRevocation } from "@mosaik/discovery/tickets";
 import { isId, type PeerId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
-import { type JoinFlags, requireOption } from "./config/options.ts";
+import { type RevokeFlags, requireOption } from "./config/options.ts";
 import { readInput } from "./config/secrets.ts";
 import type { Environment } from "./environment.ts";
 import { CliError } from "./errors.ts";
@@ -11,14 +11,6 @@ import { findPeer } from "./network/names.ts";
 import { confirm } from "./output/confirm.ts";
 import { peerLabel } from "./output/peer-label.ts";
 import { Printer } from "./output/printer.ts";
-
-/** Options of commands that revoke something. */
-export type RevokeFlags = JoinFlags & {
-  readonly authorityKey?: string;
-  readonly ttl?: number | undefined;
-  readonly lift?: true | undefined;
-  readonly yes?: true | undefined;
-};
 
 /** Bans a peer from the network, or lifts the ban. */
 export async function banPeer(

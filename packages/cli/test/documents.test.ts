@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
-import { examples } from "../src/commands/examples.ts";
+import { withSubcommands } from "../src/config/options.ts";
 import { processEnvironment } from "../src/environment.ts";
 import { createProgram } from "../src/program.ts";
 
@@ -25,11 +25,22 @@ test("the commands and options in all documents exist", () => {
 });
 
 test("the examples in the help of a command are of this command, and exist", () => {
-  for (const [path, lines] of Object.entries(examples)) {
-    for (const line of lines) {
-      expect(line).toMatch(new RegExp(`^mosaik ${path}( |$)`));
-      expect(unknownIn(line.slice("mosaik ".length).replace(/ \|\|.*/, ""))).toBeUndefined();
-    }
+  const examples = withSubcommands(program).flatMap((command) => {
+    const parts: string[] = [];
+    command.configureOutput({ writeOut: (text) => parts.push(text) }).outputHelp();
+    const help = parts.join("");
+    const path = /^Usage: (mosaik(?: [a-z-]+)*)/.exec(help)?.[1];
+    const lines =
+      help
+        .split(/^Examples?:\n/m)[1]
+        ?.trim()
+        .split(/\n +/) ?? [];
+    return lines.map((line) => ({ path, line }));
+  });
+  expect(examples.length).toBeGreaterThan(20);
+  for (const { path, line } of examples) {
+    expect(line).toMatch(new RegExp(`^${path}( |$)`));
+    expect(unknownIn(line.slice("mosaik ".length).replace(/ \|\|.*/, ""))).toBeUndefined();
   }
 });
 

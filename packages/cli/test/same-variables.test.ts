@@ -1,6 +1,6 @@
 import { optionsFromEnv } from "mosaik";
 import { expect, test } from "vitest";
-import { nodeCommand } from "../src/commands/node.ts";
+import { createCommands } from "../src/commands/table.ts";
 import { openSources, variableOf } from "../src/config/sources.ts";
 import type { Environment } from "../src/environment.ts";
 
@@ -9,7 +9,9 @@ function environmentWith(env: Record<string, string>): Environment {
   return { cwd: nowhere, env: { ...env, XDG_CONFIG_HOME: nowhere } } as unknown as Environment;
 }
 
-const { options } = nodeCommand(environmentWith({}));
+const options = createCommands(environmentWith({}))
+  .filter((command) => command.name() === "node")
+  .flatMap((command) => command.options);
 
 /** These configure the command itself, and not its node. */
 const ofTheCommand = [

@@ -23,7 +23,8 @@ const batchLength = 64 * 1_024;
 export async function setEntry(
   environment: Environment,
   name: string,
-  [first, second]: readonly [string, string | undefined],
+  first: string,
+  second: string | undefined,
   options: ActFlags & { readonly ttl?: number | undefined; readonly priority?: number | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options);

@@ -1,6 +1,7 @@
+import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { onAbort } from "@mosaik/primitives";
 import { EntriesSection, type EntryReport } from "@mosaik/store";
-import type { InspectFlags } from "../config/options.ts";
+import { behindDashes, type InspectFlags } from "../config/options.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";
 import type { Environment } from "../environment.ts";
@@ -20,7 +21,8 @@ const pageEntries = 256;
 /** Prints the value of a key, of an index or of a cell. */
 export async function printEntry(
   environment: Environment,
-  { name, key }: { readonly name: string; readonly key: string | undefined },
+  name: string,
+  key: string | undefined,
   options: InspectFlags,
 ): Promise<void> {
   const printer = new Printer(environment, options, "value");
@@ -56,8 +58,26 @@ export interface EntryFilter {
   readonly limit?: number | undefined;
 }
 
+/** Prints the keys of a collection. */
+export function printKeys(
+  environment: Environment,
+  name: string,
+  options: InspectFlags & EntryFilter,
+): Promise<void> {
+  return printEntries(environment, name, "keys", options);
+}
+
+/** Prints the entries of a collection, in the format that `import` reads. */
+export function exportEntries(
+  environment: Environment,
+  name: string,
+  options: InspectFlags & EntryFilter,
+): Promise<void> {
+  return printEntries(environment, name, "entries", options);
+}
+
 /** Prints the keys of a collection, or its whole entries in the format of `import`. */
-export async function printEntries(
+async function printEntries(
   environment: Environment,
   name: string,
   what: "keys" | "entries",
@@ -113,14 +133,6 @@ function incomplete(count: number): CliError {
   });
 }
 
-/** A collection, or a part of it, that is watched. */
-export interface Watched {
-  readonly name: string;
-  readonly key: string | undefined;
-  /** The command to run for each change. If it is empty, changes are printed. */
-  readonly command: readonly string[];
-}
-
 type Change = "set" | "delete";
 
 /**
@@ -129,9 +141,15 @@ type Change = "set" | "delete";
  */
 export async function watchCollection(
   environment: Environment,
-  { name, key, command }: Watched,
+  name: string,
+  rest: readonly string[],
   options: InspectFlags & { readonly prefix?: string | undefined },
+  parsed: CommandUnknownOpts,
 ): Promise<void> {
+  // `rest` has the key, if there is one, and then the command to run for each change.
+  const command = behindDashes(parsed);
+  const [key, ...more] = rest.slice(0, rest.length - command.length);
+  if (more.length > 0) throw new CliError("USAGE", `unexpected arguments: ${more.join(" ")}`);
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToRead(environment, options, session);

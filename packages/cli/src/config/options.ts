@@ -1,7 +1,6 @@
 import {
   type CommandUnknownOpts as AnyCommand,
   type Command,
-  createCommand,
   InvalidArgumentError,
   Option,
 } from "@commander-js/extra-typings";
@@ -114,6 +113,18 @@ export function listing(command: Command) {
   );
 }
 
+/** Adds the options of commands that call a function. */
+export function calling(command: Command) {
+  return inspecting(command)
+    .option("--peer <id>", "only on the node with this name, id or id prefix")
+    .option("--with-tag <tag>", "only on nodes with this tag; repeatable", collect)
+    .option(
+      "--function-version <number>",
+      "version of the function (default: the newest that is served)",
+      parseCount,
+    );
+}
+
 function louder(_: string, before: unknown): number {
   return typeof before === "number" ? before + 1 : 1;
 }
@@ -126,6 +137,10 @@ export type JoinFlags = ReturnType<ReturnType<typeof joining>["opts"]>;
 export type InspectFlags = ReturnType<ReturnType<typeof inspecting>["opts"]>;
 /** Parsed options of {@link acting}. */
 export type ActFlags = ReturnType<ReturnType<typeof acting>["opts"]>;
+/** Parsed options of {@link revoking}. */
+export type RevokeFlags = ReturnType<ReturnType<typeof revoking>["opts"]>;
+/** Parsed options of {@link calling}. */
+export type CallFlags = ReturnType<ReturnType<typeof calling>["opts"]>;
 /** Parsed options of {@link listing}. */
 export type ListFlags = ReturnType<ReturnType<typeof listing>["opts"]>;
 
@@ -138,7 +153,7 @@ const units: Readonly<Record<string, number>> = {
 };
 
 /** Adds the options of commands that run as a service: health checks, metrics and the log format. */
-export function serving(command: Command) {
+function serving(command: Command) {
   return joining(command)
     .option(
       "--health <address>",
@@ -156,9 +171,9 @@ export function serving(command: Command) {
     );
 }
 
-/** Creates a command that runs a node, with the options that all such commands share. */
-export function nodeOptions(name: string) {
-  return serving(createCommand(name))
+/** Adds the options of commands that run a node. */
+export function runningNode(command: Command) {
+  return serving(command)
     .option("--dir <path>", "folder for the node's key and data; created if it does not exist")
     .option("--read-key <text>", "key that allows inspecting this node (prefer --read-key-file)")
     .option("--read-key-file <path>", "file that contains the read key, or - for stdin")
@@ -171,8 +186,26 @@ export function nodeOptions(name: string) {
     .option("--behind-proxy", "do not trust loopback connections (use behind a reverse proxy)");
 }
 
-/** Parsed options of {@link nodeOptions}. */
-export type NodeFlags = ReturnType<ReturnType<typeof nodeOptions>["opts"]>;
+/** Parsed options of {@link runningNode}. */
+export type NodeFlags = ReturnType<ReturnType<typeof runningNode>["opts"]>;
+
+/** Adds the options of commands that serve HTTP. */
+export function servingHttp(command: Command) {
+  return serving(command)
+    .option("--http <address>", "address for the HTTP server (default: 127.0.0.1:8080)")
+    .option("--token <text>", "bearer token that clients must send (prefer --token-file)")
+    .option("--token-file <path>", "file with one token per line, or - for stdin")
+    .option("--token-env <name>", "environment variable that contains the token")
+    .option("--body-limit <size>", "maximum size of a request body (default: 1M)", parseSize)
+    .option(
+      "--drain-delay <duration>",
+      "keep accepting requests for this long after SIGTERM, so that a load balancer can react (default: no delay)",
+      parseDuration,
+    );
+}
+
+/** Parsed options of {@link servingHttp}. */
+export type GatewayFlags = ReturnType<ReturnType<typeof servingHttp>["opts"]>;
 
 /** A command with all its subcommands. */
 export function withSubcommands(command: AnyCommand): AnyCommand[] {
@@ -182,6 +215,13 @@ export function withSubcommands(command: AnyCommand): AnyCommand[] {
 /** The program that a command belongs to. */
 export function programOf(command: AnyCommand): AnyCommand {
   return command.parent === null ? command : programOf(command.parent);
+}
+
+/** The arguments after `--` on the command line. */
+export function behindDashes(command: AnyCommand): readonly string[] {
+  const { rawArgs } = programOf(command) as AnyCommand & { readonly rawArgs: readonly string[] }; // untyped
+  const at = rawArgs.indexOf("--");
+  return at < 0 ? [] : rawArgs.slice(at + 1);
 }
 
 /** Default of `--timeout`, ms. */
@@ -210,6 +250,21 @@ export function parseCount(text: string): number {
   if (!/^[1-9]\d{0,14}$/.test(text))
     throw new InvalidArgumentError("expected an integer of at least 1.");
   return Number(text);
+}
+
+/** Parses an integer, which may be negative. */
+export function parsePriority(text: string): number {
+  if (/^-?\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("expected an integer");
+}
+
+/** Parses a number of nodes, or their tags separated by commas. */
+export function parseFounders(text: string): number | string[] {
+  if (/^[-+\d.]+$/.test(text)) return parseCount(text);
+  const tags = text.split(",").map((tag) => tag.trim());
+  if (tags.includes(""))
+    throw new InvalidArgumentError("expected a number or a comma-separated list of tags.");
+  return tags;
 }
 
 /** Collects the values of a repeatable option. */

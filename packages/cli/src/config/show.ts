@@ -6,7 +6,13 @@ import { CliError } from "../errors.ts";
 import { withNode } from "../network/join.ts";
 import { confirm } from "../output/confirm.ts";
 import { Printer } from "../output/printer.ts";
-import { type JoinFlags, type PrintFlags, secretFields, withSubcommands } from "./options.ts";
+import {
+  type JoinFlags,
+  type PrintFlags,
+  programOf,
+  secretFields,
+  withSubcommands,
+} from "./options.ts";
 import {
   contextFile,
   contextNames,
@@ -130,11 +136,11 @@ export async function validateContext(
   environment: Environment,
   name: string | undefined,
   options: PrintFlags & { readonly connect?: true | undefined },
-  program: Command,
+  parsed: Command,
 ): Promise<void> {
   const context = namedOrSelected(environment, name);
   const fields = readContext(environment, context);
-  const known = withSubcommands(program).flatMap((command) => command.options);
+  const known = withSubcommands(programOf(parsed)).flatMap((command) => command.options);
   const { XDG_CONFIG_HOME, HOME } = environment.env;
   const elsewhere = { XDG_CONFIG_HOME, HOME }; // finds the contexts, without options that would override them
   const sources = openSources({ ...environment, env: elsewhere }, context);

@@ -1,11 +1,11 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import { isMosaikError } from "@mosaik/primitives";
+import type { CallFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { withCustomNode } from "../network/join.ts";
 import { formatDuration, notice, Printer } from "../output/printer.ts";
 import {
-  type CallFlags,
   explained,
   findDefinition,
   inputOf,
@@ -15,7 +15,7 @@ import {
 } from "./call.ts";
 
 /** Options of `functions bench`. */
-export type BenchFlags = Omit<CallFlags, "all"> & {
+export type BenchFlags = CallFlags & {
   readonly pending?: number | undefined;
   readonly duration?: number | undefined;
 };

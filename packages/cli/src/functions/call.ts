@@ -10,7 +10,7 @@ import {
 } from "@mosaik/functions";
 import { isMosaikError } from "@mosaik/primitives";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import type { InspectFlags } from "../config/options.ts";
+import type { CallFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type BaseInit, type CliNode, type NodeSession, withCustomNode } from "../network/join.ts";
@@ -18,14 +18,6 @@ import { isCalled, peerLabel } from "../output/peer-label.ts";
 import { type Column, jsonOf, Printer } from "../output/printer.ts";
 import { codecOf } from "../streams/definition.ts";
 import { readFunctions } from "./list.ts";
-
-/** Options of `functions call`. */
-export type CallFlags = InspectFlags & {
-  readonly all?: true | undefined;
-  readonly peer?: string | undefined;
-  readonly withTag?: readonly string[] | undefined;
-  readonly functionVersion?: number | undefined;
-};
 
 /** A node that can also call and serve functions. */
 export type FunctionNode = CliNode & { readonly functions: Functions };
@@ -43,7 +35,7 @@ export async function callFunction(
   environment: Environment,
   name: string,
   given: string | undefined,
-  options: CallFlags,
+  options: CallFlags & { readonly all?: true | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options, "value");
   if (given !== undefined && given !== "-") parseJson(given); // fails early if it is not valid

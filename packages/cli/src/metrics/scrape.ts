@@ -8,13 +8,15 @@ import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts
 import { withNode } from "../network/join.ts";
 import { findPeer } from "../network/names.ts";
 import { notice, Printer } from "../output/printer.ts";
+import { printDashboard } from "./grafana.ts";
 
-/** Prints the metrics of the nodes in the Prometheus text format. */
+/** Prints the metrics of the nodes in the Prometheus text format, or a dashboard for them. */
 export async function scrape(
   environment: Environment,
   peer: string | undefined,
-  options: InspectFlags,
+  options: InspectFlags & { readonly generate?: "grafana" | undefined },
 ): Promise<void> {
+  if (options.generate !== undefined) return printDashboard(environment);
   const printer = new Printer(environment, options, "value");
   await withNode(environment, options, async (session) => {
     const { node, deadline } = session;

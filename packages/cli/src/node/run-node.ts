@@ -16,7 +16,7 @@ type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
 
 /** Options of `node`. */
 type RunFlags = NodeFlags & {
-  readonly relay: Relay;
+  readonly relay?: Relay | undefined;
   readonly data?: "disk" | "memory" | "none" | undefined;
   readonly founders?: number | readonly string[] | undefined;
   readonly quota?: number | undefined;
@@ -101,7 +101,7 @@ async function startNode(
   options: RunFlags,
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
-  const { dir, founders, relay, readKey, readKeyFile, readKeyEnv } = options;
+  const { dir, founders, relay = false, readKey, readKeyFile, readKeyEnv } = options;
   const listen = relay === false ? "for-peers" : "for-peers-and-pages";
   const init = await baseInit(
     environment,

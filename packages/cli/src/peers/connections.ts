@@ -64,7 +64,8 @@ const causeColumns: readonly Column<CauseRow>[] = [
 /** Explains why two peers are not connected, or why one does not receive a stream of the other. */
 export async function why(
   environment: Environment,
-  [one, other]: readonly [string, string],
+  one: string,
+  other: string,
   options: InspectFlags & { readonly stream?: string | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options);

@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import type { Infer } from "@mosaik/primitives";
 import { AddJobAction, ChangeQueueAction, SignalJobAction } from "@mosaik/store";
 import type { ActFlags } from "../config/options.ts";
 import { openToWrite } from "../data/data-nodes.ts";
@@ -12,7 +11,7 @@ import { Printer } from "../output/printer.ts";
 import { getQueue } from "./show.ts";
 
 /** A change of a queue. Without ids, `retry` means all failed jobs. */
-export interface QueueEdit {
+interface QueueEdit {
   readonly change: "retry" | "promote" | "cancel" | "remove" | "pause" | "drain" | "resume";
   readonly ids: readonly string[];
 }
@@ -30,8 +29,20 @@ const jobChanges = {
 } as const;
 const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
 
+/** Returns the command that makes a change to jobs. */
+export function changeJobs(change: keyof typeof jobChanges) {
+  return (environment: Environment, queue: string, ids: readonly string[], options: ActFlags) =>
+    changeQueue(environment, queue, { change, ids }, options);
+}
+
+/** Returns the command that pauses, drains or resumes a queue. */
+export function changeMode(change: keyof typeof modes) {
+  return (environment: Environment, queue: string, options: ActFlags) =>
+    changeQueue(environment, queue, { change, ids: [] }, options);
+}
+
 /** Changes a queue or some of its jobs, and prints the number of changed jobs. */
-export async function changeQueue(
+async function changeQueue(
   environment: Environment,
   queue: string,
   { change, ids }: QueueEdit,
@@ -107,10 +118,13 @@ export async function addJobToQueue(
 /** Sends a signal to a job that has not ended. */
 export async function sendSignal(
   environment: Environment,
-  input: Infer<typeof SignalJobAction.input>,
+  queue: string,
+  id: string,
+  name: string,
+  value: string | undefined,
   options: ActFlags,
 ): Promise<void> {
-  const { queue, id, signal: name } = input;
+  const input = { queue, id, signal: name, ...(value !== undefined && { value }) };
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);

@@ -20,7 +20,8 @@ export type PubOptions = InspectFlags &
 /** Publishes an item, or one for each line of standard input. */
 export async function publish(
   environment: Environment,
-  { name, item: given }: { readonly name: string; readonly item: string },
+  name: string,
+  given: string,
   options: PubOptions,
 ): Promise<void> {
   const item = options.size === undefined ? given : fillOf(options.size, options);

@@ -1,0 +1,771 @@
+// The table of all commands, in the order of `mosaik --help`.
+//
+// To add a command, write a function in a file of this folder, and add an entry here. The function
+// gets the environment, the command's arguments in their order, and its options. Import it only
+// through `run`, so that help, completion and other commands start without loading its code. A
+// command that only reads can also be answered by the background process: see `looks` in
+// `background/protocol.ts`.
+
+import {
+  type CommandUnknownOpts as AnyCommand,
+  type Command,
+  createArgument,
+  createCommand,
+  Option,
+} from "@commander-js/extra-typings";
+import {
+  acting,
+  calling,
+  collect,
+  inspecting,
+  joining,
+  listing,
+  namedThings,
+  parseCount,
+  parseDuration,
+  parseFounders,
+  parsePriority,
+  parseSize,
+  printing,
+  revoking,
+  runningNode,
+  servingHttp,
+} from "../config/options.ts";
+import type { Environment } from "../environment.ts";
+import { tutorialNames } from "../init/templates.ts";
+
+const collectionText = "name of the collection";
+const keyText = "key as JSON or plain text (for a list, the index)";
+const groupText = "name of the group's state machine, or a prefix of the group's id";
+const queueText = "name of the queue";
+const streamVersionText = "version of the stream (default: the version that its nodes use)";
+
+/** The code of a command. `Given` are its arguments, its options, and the parsed command itself. */
+type CommandCode<Given extends unknown[]> = (
+  environment: Environment,
+  ...given: Given
+) => void | Promise<void>;
+
+/** Creates all commands. They keep what they have parsed, so each run needs its own. */
+export function createCommands(environment: Environment): AnyCommand[] {
+  /** The action that loads the code of a command and runs it. */
+  function run<Given extends unknown[]>(load: () => Promise<CommandCode<Given>>) {
+    return async (...given: Given): Promise<void> => (await load())(environment, ...given);
+  }
+
+  return [
+    command("init", printing, "create a project from a template")
+      .argument("[dir]", "folder to create; must be empty or not exist yet")
+      .addOption(
+        new Option("--template <name>", "template to use").choices([
+          "stream",
+          "group",
+          "collection",
+          "browser",
+          "backend",
+          ...tutorialNames,
+        ] as const),
+      )
+      .addOption(
+        new Option("--pm <name>", "package manager").choices([
+          "npm",
+          "pnpm",
+          "yarn",
+          "bun",
+        ] as const),
+      )
+      .action(run(async () => (await import("../init/init.ts")).init)),
+
+    command("node", runningNode, "run a seed node, or with --dir a data node (Ctrl-C to stop)")
+      .aliases(["bootstrap", "beacon"])
+      .addOption(
+        new Option(
+          "--data <where>",
+          "where to store the shared data (default: disk with --dir, otherwise none)",
+        ).choices(["disk", "memory", "none"] as const),
+      )
+      .option(
+        "--founders <number or tags>",
+        "how many data nodes bootstrap the cluster, or their tags, such as 3 or db-1,db-2,db-3 (default: 3, or 1 if there is no secret and no seed)",
+        parseFounders,
+      )
+      .option(
+        "--quota <size>",
+        "limit on the size of the shared data, such as 20G; the smallest quota of all data nodes applies (default: 8G or a quarter of the disk; in memory, a quarter of the heap)",
+        parseSize,
+      )
+      .option("--relay", "also act as a relay for nodes that cannot accept connections")
+      .addHelpText(
+        "after",
+        examples(
+          "mosaik node -n weather --secret-file ./secret --listen 0.0.0.0:4180",
+          "mosaik node -n shop --secret-file ./secret --dir ./data --seed db-1:4180 --seed db-2:4180",
+        ),
+      )
+      .action(run(async () => (await import("../node/run-node.ts")).runNode)),
+
+    command(
+      "relay",
+      runningNode,
+      "run a relay for nodes that cannot accept connections, such as browsers",
+    )
+      .option(
+        "--max-reservations <number>",
+        "maximum number of nodes that use the relay (default: 1024)",
+        parseCount,
+      )
+      .option(
+        "--limit-bytes <size>",
+        "maximum bytes per relayed connection (default: unlimited)",
+        parseSize,
+      )
+      .option(
+        "--limit-duration <duration>",
+        "maximum lifetime of a relayed connection (default: unlimited)",
+        parseDuration,
+      )
+      .option(
+        "--limit-hourly <size>",
+        "maximum bytes per hour over all relayed connections (default: unlimited)",
+        parseSize,
+      )
+      .action(run(async () => (await import("../node/run-node.ts")).runRelay)),
+
+    command("gateway", servingHttp, "expose functions, queues, maps and streams over HTTP")
+      .argument("<module>", "module that exports arrays named functions, queues, maps or streams")
+      .addHelpText(
+        "after",
+        examples("mosaik gateway exposed.ts --token-file token.txt --http 127.0.0.1:8080"),
+      )
+      .action(run(async () => (await import("../gateway.ts")).runGateway)),
+
+    command("join", joining, "join a network and print its peers as they come and go")
+      .argument("[where]", "an invite, or the address of a node")
+      .option("--once", "print the current peers and exit")
+      .addHelpText("after", examples("mosaik join -n weather -s 10.0.0.1:4180"))
+      .action(run(async () => (await import("../peers/watch.ts")).joinNetwork)),
+
+    command("keygen", printing, "generate a node key, a group key or a network secret")
+      .option("--out <path>", "file to write the key to (mode 600); prints the peer id")
+      .option("--group", "generate a group key")
+      .option("--renew <path>", "generate a group's next key from the file with its current key")
+      .option("--network-secret", "generate a network secret; also suitable as a read key")
+      .addOption(
+        new Option("--format <format>", "format of a node key")
+          .choices(["hex", "base64", "libp2p"] as const)
+          .default("hex" as const),
+      )
+      .action(run(async () => (await import("../keys.ts")).keygen)),
+
+    command("id", printing, "print the id of a network, a stream or a peer")
+      .argument("<kind>", "network, stream or peer")
+      .argument("<name>", "the name; for a peer, its key file, or - for stdin")
+      .action(run(async () => (await import("../keys.ts")).printId)),
+
+    area("ticket", "issue, revoke and verify tickets (EdDSA JWTs), and create invites", [
+      command("issue", printing, "issue a ticket to a peer")
+        .option("--issuer-key <path>", "issuer's key file, created by keygen, or - for stdin")
+        .option(
+          "-n, --network <name>",
+          "name or invite of the network in which the ticket is valid",
+        )
+        .option("--context <name>", "use the network of this saved context")
+        .option("--sub <peer>", "peer that may use the ticket")
+        .option("--any", "let any peer use the ticket")
+        .option("--class <name>", "ticket class that access rules check, such as join")
+        .option(
+          "--grant <grant>",
+          "permission for shared data, such as add:queue:emails; repeatable",
+          collect,
+        )
+        .option("--ttl <duration>", "how long the ticket is valid (default: 1h)", parseDuration)
+        .option("--claims <json>", "additional claims as a JSON object")
+        .action(run(async () => (await import("../tickets.ts")).printNewTicket)),
+      command("revoke", revoking, "revoke a ticket on all nodes before it expires")
+        .argument("<ticket>", "the ticket or its id, or - for stdin")
+        .action(run(async () => (await import("../revoke.ts")).revokeTicket)),
+      command(
+        "verify",
+        printing,
+        "check the signature, lifetime, class and peer of a ticket; exits with 6 if it is not valid",
+      )
+        .argument("<token>", "the ticket, or - for stdin")
+        .option("--key <id>", "issuer's peer id, or a file that contains it")
+        .option("--jwks <url>", "URL of the issuers' JWK set")
+        .option("--peer <id>", "peer that presents the ticket")
+        .option("--class <name>", "class that the ticket must have")
+        .option(
+          "-t, --timeout <duration>",
+          "time limit for fetching the JWK set (default: 10s)",
+          parseDuration,
+        )
+        .action(run(async () => (await import("../tickets.ts")).verifyTicket)),
+      command("inspect", printing, "decode a ticket or an invite without verifying it")
+        .argument("<token>", "the ticket or invite, or - for stdin")
+        .action(run(async () => (await import("../tickets.ts")).inspectTicket)),
+      command("invite", inspecting, "create an invite to the network; invites do not expire")
+        .option("--with-secret", "include the network secret: anyone who has the invite can join")
+        .option(
+          "--with-read-key",
+          "include the read key: anyone who has the invite can inspect nodes",
+        )
+        .action(run(async () => (await import("../tickets.ts")).writeInvite)),
+    ]),
+
+    area("peers", "inspect the peers of a network", [
+      command("ls", listing, "list the peers of the network")
+        .option("--with-tag <tag>", "only peers with this tag; repeatable", collect)
+        .option("--stream <name>", "only peers that produce this stream")
+        .option("--group <id>", "only members of the group with this id or id prefix")
+        .option("--stale", "only peers whose last announcement is overdue")
+        .addHelpText(
+          "after",
+          examples("mosaik peers ls", "mosaik peers ls --with-tag sensor --watch"),
+        )
+        .action(run(async () => (await import("../peers/list.ts")).listPeers)),
+      command(
+        "show",
+        inspecting,
+        "show a peer's catalog entry, its signature, and which nodes dialled it",
+      )
+        .argument("<id>", "peer's name, id or id prefix")
+        .action(run(async () => (await import("../peers/show.ts")).showPeer)),
+      command("ping", inspecting, "measure the round-trip time to a peer")
+        .argument("<id>", "peer's name, id or id prefix")
+        .option("--count <number>", "number of requests (default: 5)", parseCount)
+        .action(run(async () => (await import("../peers/connections.ts")).pingPeer)),
+      command(
+        "watch",
+        joining,
+        "print peers as they join, change and leave (Ctrl-C to stop)",
+      ).action(run(async () => (await import("../peers/watch.ts")).watchPeers)),
+      command("graph", inspecting, "print the connections between peers for Graphviz or Mermaid")
+        .addOption(
+          new Option("--as <language>", "graph format")
+            .choices(["dot", "mermaid"] as const)
+            .default("dot" as const),
+        )
+        .action(run(async () => (await import("../peers/connections.ts")).printGraph)),
+      command("why", inspecting, "explain why two peers are not connected")
+        .argument("<id>", "first peer's name, id or id prefix")
+        .argument("<other>", "second peer's name, id or id prefix")
+        .option("--stream <name>", "stream that should flow between the two peers (default: any)")
+        .addHelpText("after", examples("mosaik peers why sensor-1 recorder-1"))
+        .action(run(async () => (await import("../peers/connections.ts")).why)),
+      command("dismiss", acting, "stop reporting a peer that disappeared and will not come back")
+        .argument("<id>", "peer's name, id or id prefix")
+        .action(run(async () => (await import("../peers/dismiss.ts")).dismissPeer)),
+      command("ban", revoking, "ban a peer from the network on all nodes")
+        .argument("<id>", "peer's name, id or id prefix")
+        .action(run(async () => (await import("../revoke.ts")).banPeer)),
+    ]).alias("catalog"),
+
+    area("streams", "inspect streams, publish and subscribe", [
+      command("ls", listing, "list the streams and their rates").action(
+        run(async () => (await import("../streams/list.ts")).listStreams),
+      ),
+      command(
+        "show",
+        inspecting,
+        "print the producers and consumers of a stream, and refused subscriptions",
+      )
+        .argument("<name>", "stream's name or id prefix")
+        .action(run(async () => (await import("../streams/list.ts")).showStream)),
+      command("sub", inspecting, "subscribe to a stream and print its items")
+        .argument("<name>", "name of the stream")
+        .option("--peer <id>", "only from the peer with this name, id or id prefix")
+        .option("--with-tag <tag>", "only from peers with this tag; repeatable", collect)
+        .option(
+          "--filter <condition>",
+          "only items that match, such as 'celsius >= 21'; repeatable",
+          collect,
+        )
+        .option("--schema <file>", "only items that match the schema that this module exports")
+        .option("--limit <number>", "stop after this many items", parseCount)
+        .option("--stream-version <number>", streamVersionText, parseCount)
+        .addOption(codecOption())
+        .addHelpText(
+          "after",
+          examples(
+            "mosaik streams sub sensor.reading --filter 'celsius >= 21'",
+            "mosaik streams sub sensor.reading --peer sensor-1 --limit 10",
+          ),
+        )
+        .action(run(async () => (await import("../streams/sub.ts")).subscribe)),
+      command("pub", inspecting, "publish items to a stream")
+        .argument("<name>", "name of the stream")
+        .argument("[item]", "item as JSON, or - to read one item per line from stdin", "-")
+        .option("--size <bytes>", "send text of this size instead of an item", parseSize)
+        .option("--count <number>", "number of times to send the item", parseCount)
+        .option("--interval <duration>", "time between items", parseDuration)
+        .option(
+          "--wait-subscribers <number>",
+          "number of subscribers to wait for (default: 1)",
+          parseCount,
+        )
+        .option("--stream-version <number>", streamVersionText, parseCount)
+        .addOption(codecOption())
+        .addHelpText("after", examples('mosaik streams pub sensor.command \'{"do":"reset"}\''))
+        .action(run(async () => (await import("../streams/pub.ts")).publish)),
+    ]),
+
+    area("functions", "list, call, serve and benchmark functions", [
+      command(
+        "ls",
+        listing,
+        "list the functions with their servers, call rates, errors and latencies",
+      ).action(run(async () => (await import("../functions/list.ts")).listFunctions)),
+      command("call", calling, "call a function and print its result")
+        .argument("<name>", "name of the function")
+        .argument(
+          "[input]",
+          "input as JSON, or - for stdin (one item per line for a streaming input)",
+        )
+        .option("--all", "call it on all nodes that serve it")
+        .addHelpText("after", examples('mosaik functions call pricing.quote \'{"sku":"A1"}\''))
+        .action(run(async () => (await import("../functions/call.ts")).callFunction)),
+      command(
+        "serve",
+        joining,
+        "serve a function with a command that reads JSON from stdin and prints JSON",
+      )
+        .argument("<name>", "name of the function")
+        .argument("<command...>", "command and its arguments, after --")
+        .option("--max-concurrent <number>", "maximum number of concurrent calls", parseCount)
+        .option("--function-version <number>", "version of the function (default: 1)", parseCount)
+        .addOption(
+          new Option("--codec <codec>", "encoding of values (default: superjson)").choices([
+            "superjson",
+            "json",
+            "msgpack",
+          ] as const),
+        )
+        .addHelpText("after", examples("mosaik functions serve text.length -- wc -c"))
+        .action(run(async () => (await import("../functions/serve.ts")).serveFunction)),
+      command("bench", calling, "call a function repeatedly, and print its throughput and latency")
+        .argument("<name>", "name of the function; the calls are real and have their usual effects")
+        .argument("[input]", "input of every call as JSON, or - for stdin")
+        .option("--pending <number>", "number of concurrent calls (default: 64)", parseCount)
+        .option("--duration <duration>", "how long to measure (default: 10s)", parseDuration)
+        .action(run(async () => (await import("../functions/bench.ts")).benchFunction)),
+    ]),
+
+    area("groups", "inspect and control replicated groups", [
+      command("ls", listing, "list the groups with their leaders and fault tolerance").action(
+        run(async () => (await import("../groups/show.ts")).listGroups),
+      ),
+      command(
+        "status",
+        listing,
+        "print the members of a group and how far each is behind the leader",
+      )
+        .argument("<group>", groupText)
+        .option("--check", "exit with 7 if the group is not healthy")
+        .addHelpText("after", examples("mosaik groups status ledger --watch"))
+        .action(run(async () => (await import("../groups/show.ts")).groupStatus)),
+      command("leader", listing, "print the leader of a group")
+        .argument("<group>", groupText)
+        .action(run(async () => (await import("../groups/leader.ts")).printLeader)),
+      command("step-down", acting, "transfer the leadership of a group")
+        .argument("<group>", groupText)
+        .option("--to <id>", "peer to transfer to (default: the most up-to-date voter)")
+        .action(run(async () => (await import("../groups/leader.ts")).stepDown)),
+      command("configure", acting, "show or change a group's timings and number of voters")
+        .argument("<group>", groupText)
+        .addOption(
+          new Option(
+            "--timings <name>",
+            "lan for members in one data centre, default for members anywhere",
+          ).choices(["lan", "default"] as const),
+        )
+        .option("--voters <number>", "number of voting members; the rest are spares", parseCount)
+        .option(
+          "--min-voters <number>",
+          "minimum number of voters, even if members stop answering",
+          parseCount,
+        )
+        .action(run(async () => (await import("../groups/configure.ts")).configureGroup)),
+      command("log", inspecting, "print decoded entries of a group's log")
+        .argument("<group>", groupText)
+        .option(
+          "--start <position>",
+          "first position to print (default: the newest entries)",
+          parseCount,
+        )
+        .option("--limit <number>", "number of entries (default: 50)", parseCount)
+        .addHelpText("after", examples("mosaik groups log ledger --limit 10"))
+        .action(run(async () => (await import("../groups/show.ts")).printLog)),
+      command("snapshot", inspecting, "write a snapshot of a group's state to a file")
+        .argument("<group>", groupText)
+        .option("--out <file>", "output file; must not exist yet")
+        .action(run(async () => (await import("../groups/snapshot.ts")).writeSnapshot)),
+      command(
+        "keep",
+        acting,
+        "resolve a split brain: keep one instance of a group and save the other to a file",
+      )
+        .argument("<group>", groupText)
+        .argument("<instance>", "id or id prefix of the instance to keep (see mosaik doctor)")
+        .option("--save <file>", "file for the state of the other instance; must not exist yet")
+        .action(run(async () => (await import("../groups/keep.ts")).keepInstance)),
+      command(
+        "recover",
+        acting,
+        "recover a group that has permanently lost a majority of its voters",
+      )
+        .argument("<group>", groupText)
+        .action(run(async () => (await import("../groups/recover.ts")).recoverGroup)),
+      command(
+        "restore",
+        acting,
+        "replace a group's state with a snapshot (see mosaik groups snapshot)",
+      )
+        .argument("<group>", groupText)
+        .argument("<file>", "file with the snapshot")
+        .option("--save <file>", "file to save the current state to (default: <file>.before)")
+        .action(run(async () => (await import("../groups/recover.ts")).restoreGroup)),
+    ]),
+
+    area("data", "inspect, back up and restore the shared data", [
+      command("status", listing, "list the data nodes and show how many failures they tolerate")
+        .option("--check", "exit with 7 if the data nodes have a problem")
+        .action(run(async () => (await import("../data/status.ts")).dataStatus)),
+      command(
+        "locks",
+        listing,
+        "list the locks and elections with their holders and waiters",
+      ).action(run(async () => (await import("../data/coordination.ts")).listLocks)),
+      command("schedules", listing, "list the schedules with their last and next runs").action(
+        run(async () => (await import("../data/coordination.ts")).printSchedules),
+      ),
+      command(
+        "backup",
+        inspecting,
+        "save all collections, queues and schedules to a file, while clients keep writing",
+      )
+        .argument("<file>", "file to create; must not exist yet")
+        .addHelpText("after", examples("mosaik data backup shop-2026-01-31.backup"))
+        .action(run(async () => (await import("../data/backup.ts")).backUp)),
+      command("restore", acting, "replace all shared data with a backup")
+        .argument("<file>", "file created by mosaik data backup")
+        .option("--save <file>", "file to save the current data to (default: <file>.before)")
+        .addHelpText(
+          "after",
+          examples("mosaik data restore shop-2026-01-31.backup --authority-key keys/admin"),
+        )
+        .action(run(async () => (await import("../data/backup.ts")).restore)),
+      command(
+        "recover",
+        acting,
+        "recover from a surviving data node after a majority was permanently lost",
+      ).action(run(async () => (await import("../data/backup.ts")).recover)),
+    ]),
+
+    area("collections", "inspect and edit the shared collections", [
+      command("ls", listing, "list the collections and queues with their sizes").action(
+        run(async () => (await import("../collections/list.ts")).printCollections),
+      ),
+      command("get", inspecting, "print a value; exits with 3 if there is none")
+        .argument("<name>", collectionText)
+        .argument("[key]", keyText)
+        .addHelpText("after", examples("mosaik collections get prices apple"))
+        .action(run(async () => (await import("../collections/read.ts")).printEntry)),
+      command("keys", inspecting, "print the keys of a collection")
+        .argument("<name>", collectionText)
+        .option("--prefix <text>", "only keys that start with this")
+        .option("--limit <number>", "maximum number of entries to print", parseCount)
+        .action(run(async () => (await import("../collections/read.ts")).printKeys)),
+      command(
+        "export",
+        inspecting,
+        "print a collection's entries, one per line, in the format that import reads",
+      )
+        .argument("<name>", collectionText)
+        .option("--prefix <text>", "only keys that start with this")
+        .option("--limit <number>", "maximum number of entries to print", parseCount)
+        .action(run(async () => (await import("../collections/read.ts")).exportEntries)),
+      command(
+        "watch",
+        inspecting,
+        "print the entries of a collection and every change (Ctrl-C to stop)",
+      )
+        .usage("[options] <name> [key] [-- command...]")
+        .argument("<name>", collectionText)
+        .argument("[rest...]", `${keyText}; after --, a command to run for each change`)
+        .option("--prefix <text>", "only keys that start with this")
+        .addHelpText(
+          "after",
+          examples(
+            "mosaik collections watch prices",
+            "mosaik collections watch prices apple -- ./changed.sh",
+          ),
+        )
+        .action(run(async () => (await import("../collections/read.ts")).watchCollection)),
+      command("set", acting, "write an entry, without checking it against any schema")
+        .argument("<name>", collectionText)
+        .argument("<key>", `${keyText}; for a cell, or to append to a list, give only the value`)
+        .argument("[value]", "value as JSON, or - for stdin")
+        .option("--ttl <duration>", "time to live of the entry (default: no expiry)", parseDuration)
+        .option("--priority <number>", "priority of the entry (priority queues only)", Number)
+        .addHelpText(
+          "after",
+          examples("mosaik collections set prices apple 3 --ttl 1h --authority-key keys/admin"),
+        )
+        .action(run(async () => (await import("../collections/edit.ts")).setEntry)),
+      command("delete", acting, "delete an entry")
+        .argument("<name>", collectionText)
+        .argument("[key]", keyText)
+        .action(run(async () => (await import("../collections/edit.ts")).deleteCollectionEntry)),
+      command(
+        "import",
+        acting,
+        "read entries from stdin, in the format of export, and write them to a collection",
+      )
+        .argument("<name>", collectionText)
+        .action(run(async () => (await import("../collections/edit.ts")).importEntries)),
+      command("drop", acting, "delete a collection or a queue and everything in it")
+        .argument("<name>", collectionText)
+        .action(run(async () => (await import("../collections/edit.ts")).dropWholeCollection)),
+    ]),
+
+    area("queue", "inspect job queues and workflows, and add, signal, cancel or retry jobs", [
+      command(
+        "ls",
+        listing,
+        "list the queues with their workers and the number of jobs by state",
+      ).action(run(async () => (await import("../queues/show.ts")).listQueues)),
+      command(
+        "jobs",
+        inspecting,
+        "list a queue's jobs in one state; by default, the failed jobs and their errors",
+      )
+        .argument("<name>", queueText)
+        .addOption(
+          new Option("--state <state>", "state of the jobs (default: failed)").choices([
+            "waiting",
+            "delayed",
+            "running",
+            "sleeping",
+            "completed",
+            "failed",
+            "cancelled",
+          ] as const),
+        )
+        .option("--limit <number>", "maximum number of jobs to print (default: 64)", parseCount)
+        .action(run(async () => (await import("../queues/show.ts")).listJobs)),
+      command("show", inspecting, "show a job with the timeline of its steps, waits and children")
+        .argument("<name>", queueText)
+        .argument("<job>", "id of the job")
+        .action(run(async () => (await import("../queues/timeline.ts")).showJob)),
+      command(
+        "add",
+        acting,
+        "add a job to a queue; only its worker checks the value against the schema",
+      )
+        .argument("<name>", queueText)
+        .argument("<value>", "value of the job as JSON")
+        .option("--id <id>", "job id, used for deduplication (default: a new id)")
+        .option("--key <key>", "jobs with the same key run in order, and keys take turns")
+        .option(
+          "--priority <number>",
+          "jobs with a higher priority start first (default: 0)",
+          parsePriority,
+        )
+        .option("--delay <duration>", "delay the job by this long, such as 30s", parseDuration)
+        .action(run(async () => (await import("../queues/change.ts")).addJobToQueue)),
+      command(
+        "signal",
+        acting,
+        "send a signal to a workflow; only its worker checks the value against the schema",
+      )
+        .argument("<name>", queueText)
+        .argument("<job>", "id of the job")
+        .argument("<signal>", "name of the signal")
+        .argument("[value]", "value of the signal as JSON")
+        .action(run(async () => (await import("../queues/change.ts")).sendSignal)),
+      command("retry", acting, "retry failed or cancelled jobs with a fresh set of attempts")
+        .argument("<name>", queueText)
+        .argument("[jobs...]", "ids of the jobs (default: all failed jobs)")
+        .action(run(async () => (await import("../queues/change.ts")).changeJobs("retry"))),
+      command("promote", acting, "make delayed jobs ready to run now")
+        .argument("<name>", queueText)
+        .argument("<jobs...>", "ids of the jobs")
+        .action(run(async () => (await import("../queues/change.ts")).changeJobs("promote"))),
+      command("cancel", acting, "cancel jobs but keep their records; running jobs are aborted")
+        .argument("<name>", queueText)
+        .argument("<jobs...>", "ids of the jobs")
+        .action(run(async () => (await import("../queues/change.ts")).changeJobs("cancel"))),
+      command("remove", acting, "remove jobs from a queue; running jobs are aborted")
+        .argument("<name>", queueText)
+        .argument("<jobs...>", "ids of the jobs")
+        .action(run(async () => (await import("../queues/change.ts")).changeJobs("remove"))),
+      command("pause", acting, "pause a queue: no new jobs start, and running jobs continue")
+        .argument("<name>", queueText)
+        .action(run(async () => (await import("../queues/change.ts")).changeMode("pause"))),
+      command("drain", acting, "drain a queue: new jobs are refused, and queued jobs still run")
+        .argument("<name>", queueText)
+        .action(run(async () => (await import("../queues/change.ts")).changeMode("drain"))),
+      command("resume", acting, "resume a paused or draining queue")
+        .argument("<name>", queueText)
+        .action(run(async () => (await import("../queues/change.ts")).changeMode("resume"))),
+    ]),
+
+    command("lock", joining, "run a command while holding a distributed lock")
+      .argument("<name>", "name of the lock, as in node.lock(name)")
+      .argument("<command...>", "command and its arguments, after --")
+      .option(
+        "--wait <duration>",
+        "how long to wait for the lock; 0 fails at once if it is held (default: no limit)",
+        parseDuration,
+      )
+      .option(
+        "--lease <duration>",
+        "how long the lock stays held if this process crashes (default: 4s)",
+        parseDuration,
+      )
+      .addHelpText(
+        "after",
+        examples(
+          "mosaik lock nightly -- ./report.sh",
+          "mosaik lock migration --wait 0 -- ./migrate.sh",
+        ),
+      )
+      .action(run(async () => (await import("../data/lock.ts")).runLocked)),
+
+    command(
+      "status",
+      inspecting,
+      "show the health of the network in one line; exits with 7 if it has a problem",
+    )
+      .option(
+        "--metrics <address>",
+        "serve the network's problems as Prometheus metrics on this address, such as 127.0.0.1:9465",
+      )
+      .addHelpText("after", examples("mosaik status -n weather -s 10.0.0.1:4180 || ./alarm.sh"))
+      .action(run(async () => (await import("../status.ts")).showStatus)),
+
+    command("top", inspecting, "show a live dashboard of peers, streams and groups")
+      .option("--every <duration>", "refresh interval (default: 1s)", parseDuration)
+      .addHelpText("after", examples("mosaik top -n weather -s 10.0.0.1:4180"))
+      .action(run(async () => (await import("../top/top.ts")).top)),
+
+    command("events", inspecting, "stream events from all nodes (Ctrl-C to stop)")
+      .option(
+        "--kind <start>",
+        "only events whose name has this prefix, such as group or peer.departed; repeatable",
+        collect,
+      )
+      .option("--old", "also print the recent events that the nodes have kept")
+      .addHelpText("after", examples("mosaik events --kind peer.departed"))
+      .action(run(async () => (await import("../events.ts")).followEvents)),
+
+    command(
+      "doctor",
+      inspecting,
+      "check this machine and the network for problems; exits with 7 if there are any",
+    )
+      .option("--dir <path>", "also check that data can be stored in this folder")
+      .addHelpText("after", examples("mosaik doctor --dir /var/lib/weather"))
+      .action(run(async () => (await import("../doctor/doctor.ts")).doctor)),
+
+    command("inspect", acting, "open the inspector in a browser")
+      .option("--port <address>", "local address to serve it on (default: 127.0.0.1:4181)")
+      .option("--page <folder>", "serve a different build of the inspector from this folder")
+      .option("--no-open", "print the URL without opening a browser")
+      .action(run(async () => (await import("../inspector/inspect.ts")).inspect)),
+
+    area("debug", "collect data for bug reports", [
+      command("bundle", inspecting, "write the diagnostics of all nodes to a file, without secrets")
+        .option("--out <file>", "output file (default: mosaik-bundle.json.gz)")
+        .action(run(async () => (await import("../doctor/bundle.ts")).bundle)),
+    ]),
+
+    command("metrics", inspecting, "print the metrics of nodes in Prometheus format")
+      .argument("[id]", "node's name, id or id prefix (default: all nodes)")
+      .addOption(
+        new Option(
+          "--generate <what>",
+          "print a dashboard definition instead of the metrics",
+        ).choices(["grafana"] as const),
+      )
+      .action(run(async () => (await import("../metrics/scrape.ts")).scrape)),
+
+    area("context", "manage contexts, which are saved settings for a network", [
+      command("add", acting, "save the given options as a context")
+        .argument("<name>", "name of the context")
+        .action(run(async () => (await import("../config/show.ts")).addContext)),
+      command("ls", printing, "list the contexts").action(
+        run(async () => (await import("../config/show.ts")).listContexts),
+      ),
+      command("select", printing, "make a context the default")
+        .argument("<name>", "name of the context")
+        .action(run(async () => (await import("../config/sources.ts")).selectContext)),
+      command("show", printing, "print a context, without its secrets")
+        .argument("[name]", "name of the context (default: the selected context)")
+        .action(run(async () => (await import("../config/show.ts")).showContext)),
+      command("edit", printing, "open a context in $VISUAL or $EDITOR")
+        .argument("<name>", "name of the context")
+        .action(run(async () => (await import("../config/show.ts")).editContext)),
+      command("rm", printing, "delete a context")
+        .argument("<name>", "name of the context")
+        .option("-y, --yes", "do not ask for confirmation")
+        .action(run(async () => (await import("../config/show.ts")).forgetContext)),
+      command("validate", printing, "check the fields of a context")
+        .argument("[name]", "name of the context (default: the selected context)")
+        .option("--connect", "also check that its network can be joined")
+        .action(run(async () => (await import("../config/show.ts")).validateContext)),
+    ]),
+
+    area("config", "show the effective settings", [
+      command("show", acting, "print the effective settings")
+        .option("--sources", "also print where each setting comes from")
+        .action(run(async () => (await import("../config/show.ts")).showConfig)),
+    ]),
+
+    createCommand("completion")
+      .description("print the completion script for a shell")
+      .argument("<shell>", "bash, zsh or fish")
+      .action(run(async () => (await import("../completion.ts")).printCompletion)),
+
+    command("explain", printing, "explain an error code and what to do about it")
+      .argument("[code]", "error code (default: list all codes)")
+      .action(run(async () => (await import("../explain.ts")).explain)),
+
+    command("version", printing, "print the versions of mosaik and Node.js").action(
+      run(async () => (await import("./version.ts")).printVersion),
+    ),
+
+    command("names", inspecting, "print the names of all peers, groups, streams or collections")
+      .addArgument(createArgument("<kind>", "what to list").choices(namedThings))
+      .action(run(async () => (await import("../names.ts")).printNames)),
+  ];
+}
+
+/** Creates a command with a set of shared options, such as {@link listing}. */
+function command<Created extends { description(text: string): Created }>(
+  name: string,
+  addOptions: (command: Command) => Created,
+  description: string,
+): Created {
+  return addOptions(createCommand(name)).description(description);
+}
+
+/** Creates a command that only has subcommands, such as `peers`. */
+function area(name: string, description: string, subcommands: readonly AnyCommand[]): Command {
+  const parent = createCommand(name).description(description);
+  for (const subcommand of subcommands) parent.addCommand(subcommand);
+  return parent;
+}
+
+/** The examples at the end of a command's help. */
+function examples(...lines: readonly string[]): string {
+  const title = lines.length === 1 ? "Example" : "Examples";
+  return `\n${title}:\n${lines.map((line) => `  ${line}`).join("\n")}`;
+}
+
+function codecOption() {
+  return new Option(
+    "--codec <codec>",
+    "encoding of items (default: the codec that the stream's nodes use)",
+  ).choices(["superjson", "json", "msgpack", "raw"] as const);
+}
