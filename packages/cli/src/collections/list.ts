@@ -6,9 +6,9 @@ import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
-import { type Column, Printer } from "../output/printer.ts";
-import { repeat } from "../output/repeat.ts";
+import { type CliNode, type NodeSession } from "../network/join.ts";
+import { showListing } from "../network/listing.ts";
+import { type Column } from "../output/printer.ts";
 
 /** All collections and job queues of a data node, sorted by name. */
 export async function readCollections(
@@ -58,13 +58,10 @@ export async function printCollections(
   environment: Environment,
   options: ListFlags,
 ): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      await using dataNode = await openToRead(environment, options, session);
-      printer.list("collections", await readCollections(session, dataNode), columns);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    await using dataNode = await openToRead(environment, options, session);
+    printer.list("collections", await readCollections(session, dataNode), columns);
+  });
 }
 
 function limitOf({ limit }: CollectionReport): string {

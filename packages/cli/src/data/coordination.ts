@@ -6,24 +6,19 @@ import {
 } from "@mosaik/store";
 import type { ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { withNode } from "../network/join.ts";
+import { showListing } from "../network/listing.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { type Column, formatCount, formatDuration, notice, Printer } from "../output/printer.ts";
-import { repeat } from "../output/repeat.ts";
+import { type Column, formatCount, formatDuration, notice } from "../output/printer.ts";
 import { openToRead } from "./data-nodes.ts";
 
 /** Lists the locks and elections that are held or waited for. */
 export async function listLocks(environment: Environment, options: ListFlags): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      await using dataNode = await openToRead(environment, options, session);
-      const { locks, total } = await dataNode.read(LocksSection, { signal: session.deadline });
-      printer.list("locks", locks, lockColumns);
-      if (total > locks.length)
-        notice(environment, options, `${locks.length} of ${total} are shown`);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    await using dataNode = await openToRead(environment, options, session);
+    const { locks, total } = await dataNode.read(LocksSection, { signal: session.deadline });
+    printer.list("locks", locks, lockColumns);
+    if (total > locks.length) notice(environment, options, `${locks.length} of ${total} are shown`);
+  });
 }
 
 const lockColumns: readonly Column<LockReport>[] = [
@@ -38,18 +33,15 @@ const lockColumns: readonly Column<LockReport>[] = [
 
 /** Lists the schedules of `node.schedule` and of job queues. */
 export async function printSchedules(environment: Environment, options: ListFlags): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      await using dataNode = await openToRead(environment, options, session);
-      const { schedules, total } = await dataNode.read(SchedulesSection, {
-        signal: session.deadline,
-      });
-      printer.list("schedules", schedules, scheduleColumns);
-      if (total > schedules.length)
-        notice(environment, options, `${schedules.length} of ${total} are shown`);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    await using dataNode = await openToRead(environment, options, session);
+    const { schedules, total } = await dataNode.read(SchedulesSection, {
+      signal: session.deadline,
+    });
+    printer.list("schedules", schedules, scheduleColumns);
+    if (total > schedules.length)
+      notice(environment, options, `${schedules.length} of ${total} are shown`);
+  });
 }
 
 const timeOf = (at: number | undefined): string =>

@@ -6,11 +6,11 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type CatchingUp, catchUpColumns } from "../groups/catch-up.ts";
 import { findGroup, type GroupView, readGroupViews } from "../groups/views.ts";
-import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
+import { type CliNode, type NodeSession } from "../network/join.ts";
+import { showListing } from "../network/listing.ts";
 import { readDisappeared } from "../network/names.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { type Column, formatCount, notice, Printer } from "../output/printer.ts";
-import { repeat } from "../output/repeat.ts";
+import { type Column, formatCount, notice } from "../output/printer.ts";
 import { readDataNodes } from "./data-nodes.ts";
 
 /**
@@ -29,28 +29,25 @@ export async function dataStatus(
   environment: Environment,
   options: ListFlags & { readonly check?: true | undefined },
 ): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      const reports = await readDataNodes(environment, options, session);
-      const group = findGroup(
-        await readGroupViews(environment, options, session),
-        reports[0][1].group,
-      );
-      await readDisappeared(environment, options, session);
-      const rows = rowsOf(new Map(reports), group);
-      printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
+  await showListing(environment, options, async (session, printer) => {
+    const reports = await readDataNodes(environment, options, session);
+    const group = findGroup(
+      await readGroupViews(environment, options, session),
+      reports[0][1].group,
+    );
+    await readDisappeared(environment, options, session);
+    const rows = rowsOf(new Map(reports), group);
+    printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
 
-      const isServed = reports.some(([, { problem }]) => problem === undefined);
-      const problem = isServed ? undefined : reports[0][1].problem;
-      const titles = group.problems.map(({ title }) => title);
-      const level = reports[0][1].quota?.level ?? "ok";
-      if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
-      const text = [formatMargin(group.health), ...(problem ? [problem] : titles)].join("; ");
-      if (options.check && (!isServed || titles.length > 0)) throw new CliError("UNHEALTHY", text);
-      notice(environment, options, text);
-    }),
-  );
+    const isServed = reports.some(([, { problem }]) => problem === undefined);
+    const problem = isServed ? undefined : reports[0][1].problem;
+    const titles = group.problems.map(({ title }) => title);
+    const level = reports[0][1].quota?.level ?? "ok";
+    if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
+    const text = [formatMargin(group.health), ...(problem ? [problem] : titles)].join("; ");
+    if (options.check && (!isServed || titles.length > 0)) throw new CliError("UNHEALTHY", text);
+    notice(environment, options, text);
+  });
 }
 
 /**

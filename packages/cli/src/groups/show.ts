@@ -7,10 +7,10 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { inspectToRead } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
+import { showListing } from "../network/listing.ts";
 import { readDisappeared } from "../network/names.ts";
 import { peerLabel, writerLabel } from "../output/peer-label.ts";
 import { type Column, notice, Printer, shortenId } from "../output/printer.ts";
-import { repeat } from "../output/repeat.ts";
 import { marginStyle } from "../terminal/overview.ts";
 import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
 import { findGroup, type GroupView, observersOf, readGroupViews } from "./views.ts";
@@ -37,13 +37,10 @@ interface GroupRow {
 
 /** Lists the groups of the network. */
 export async function listGroups(environment: Environment, options: ListFlags): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      const groups = await readGroupViews(environment, options, session);
-      printer.list("groups", groups.map(groupRow), groupColumns);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    const groups = await readGroupViews(environment, options, session);
+    printer.list("groups", groups.map(groupRow), groupColumns);
+  });
 }
 
 function groupRow(group: GroupView): GroupRow {
@@ -107,19 +104,16 @@ export async function groupStatus(
   nameOrId: string,
   options: ListFlags & { readonly check?: true | undefined },
 ): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-      await readDisappeared(environment, options, session);
-      const rows = memberRows(group);
-      printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
-      const { health, problems } = group;
-      const text = [formatMargin(health), ...problems.map(({ title }) => title)].join("; ");
-      if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
-      notice(environment, options, text);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    await readDisappeared(environment, options, session);
+    const rows = memberRows(group);
+    printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
+    const { health, problems } = group;
+    const text = [formatMargin(health), ...problems.map(({ title }) => title)].join("; ");
+    if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
+    notice(environment, options, text);
+  });
 }
 
 function memberRows({ best: { view }, views }: GroupView): MemberRow[] {

@@ -5,11 +5,11 @@ import { assessNetwork, type ObservedNode } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { type InspectResult, inspectNodes, readKeyOf } from "../network/inspect.ts";
-import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
+import { type CliNode, type NodeSession } from "../network/join.ts";
+import { showListing } from "../network/listing.ts";
 import { readDisappeared } from "../network/names.ts";
 import { peerLabel } from "../output/peer-label.ts";
-import { type Column, formatDuration, Printer, shortenId } from "../output/printer.ts";
-import { repeat } from "../output/repeat.ts";
+import { type Column, formatDuration, shortenId } from "../output/printer.ts";
 
 /** A row of `peers ls`. Some fields need the peer to allow inspection. */
 interface PeerRow {
@@ -149,12 +149,9 @@ export async function listPeers(
   environment: Environment,
   options: ListFlags & PeerFilter,
 ): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      printer.list("peers", await peerRows(environment, options, session), peerColumns);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    printer.list("peers", await peerRows(environment, options, session), peerColumns);
+  });
 }
 
 const peerColumns: readonly Column<PeerRow>[] = [

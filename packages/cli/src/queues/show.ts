@@ -7,8 +7,8 @@ import { pagesOf } from "../data/paced.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
+import { showListing } from "../network/listing.ts";
 import { type Column, notice, Printer } from "../output/printer.ts";
-import { repeat } from "../output/repeat.ts";
 
 type QueueStatus = NonNullable<CollectionReport["queue"]>;
 type QueueRow = QueueStatus["counts"] &
@@ -30,18 +30,15 @@ export async function getQueue(
 
 /** Lists the queues of the network. */
 export async function listQueues(environment: Environment, options: ListFlags): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      await using dataNode = await openToRead(environment, options, session);
-      const rows = (await readCollections(session, dataNode)).flatMap(({ name, queue }) =>
-        queue === undefined
-          ? []
-          : [{ name, mode: queue.mode, workers: queue.workers, ...queue.counts }],
-      );
-      printer.list("queues", rows, queueColumns);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    await using dataNode = await openToRead(environment, options, session);
+    const rows = (await readCollections(session, dataNode)).flatMap(({ name, queue }) =>
+      queue === undefined
+        ? []
+        : [{ name, mode: queue.mode, workers: queue.workers, ...queue.counts }],
+    );
+    printer.list("queues", rows, queueColumns);
+  });
 }
 
 const countColumn = (

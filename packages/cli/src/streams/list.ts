@@ -5,9 +5,10 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
+import { showListing } from "../network/listing.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { type Column, formatDuration, notice, Printer, shortenId } from "../output/printer.ts";
-import { pause, repeat } from "../output/repeat.ts";
+import { pause } from "../output/repeat.ts";
 
 /** The streams of the nodes that allow inspection. */
 export interface StreamFacts {
@@ -123,17 +124,13 @@ const rateOverMs = 500;
 
 /** Lists the streams of the network. */
 export async function listStreams(environment: Environment, options: ListFlags): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, (session) =>
-    repeat(environment, printer, options.watch, async () => {
-      const before = await readStreams(environment, options, session);
-      await pause(rateOverMs, session.signal);
-      const now = await readStreams(environment, options, session);
-      printer.list("streams", streamRows(before, now), streamColumns);
-      if (now.silent > 0)
-        notice(environment, options, `${now.silent} nodes could not be inspected`);
-    }),
-  );
+  await showListing(environment, options, async (session, printer) => {
+    const before = await readStreams(environment, options, session);
+    await pause(rateOverMs, session.signal);
+    const now = await readStreams(environment, options, session);
+    printer.list("streams", streamRows(before, now), streamColumns);
+    if (now.silent > 0) notice(environment, options, `${now.silent} nodes could not be inspected`);
+  });
 }
 
 const streamColumns: readonly Column<StreamRow>[] = [
