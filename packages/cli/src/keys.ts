@@ -5,21 +5,10 @@ import { decodeHex, networkId, streamId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { libp2pKeyHead, parseSecretKey } from "@mosaik/transport/advanced";
 import type { PrintFlags } from "./config/options.ts";
-import { readInput, readText } from "./config/secrets.ts";
+import { readInput, readSecretKey, readText } from "./config/secrets.ts";
 import type { Environment } from "./environment.ts";
 import { CliError } from "./errors.ts";
 import { Printer } from "./output/printer.ts";
-
-/**
- * Reads a node's secret key of 32 bytes from a file written by `keygen`.
- *
- * @throws `FILE_ERROR` or `USAGE`. The errors do not contain the key.
- */
-export function readSecretKey(environment: Environment, file: string): Uint8Array {
-  const key = parseSecretKey(readText(environment, file));
-  if (key !== undefined) return key;
-  throw new CliError("USAGE", `${file} is not a node key: expected 32 bytes in hex or base64`);
-}
 
 /** Text format of a node's key. `libp2p` is the format of other libp2p programs. */
 export type KeyFormat = "hex" | "base64" | "libp2p";

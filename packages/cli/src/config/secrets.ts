@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { parseSecretKey } from "@mosaik/transport/advanced";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 
@@ -54,4 +55,15 @@ function notEmpty(text: string, where: string): string {
   const trimmed = text.trim();
   if (trimmed !== "") return trimmed;
   throw new CliError("USAGE", `${where} is empty: expected a secret`);
+}
+
+/**
+ * Reads a node's secret key of 32 bytes from a file written by `keygen`.
+ *
+ * @throws `FILE_ERROR` or `USAGE`. The errors do not contain the key.
+ */
+export function readSecretKey(environment: Environment, file: string): Uint8Array {
+  const key = parseSecretKey(readText(environment, file));
+  if (key !== undefined) return key;
+  throw new CliError("USAGE", `${file} is not a node key: expected 32 bytes in hex or base64`);
 }

@@ -4,10 +4,9 @@ import { digest } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import type { ComposeNodeOptions, NodeHandle } from "@mosaik/transport";
 import type { JoinFlags } from "../config/options.ts";
-import { readText } from "../config/secrets.ts";
+import { readSecretKey, readText } from "../config/secrets.ts";
 import { configFolder } from "../config/sources.ts";
 import type { Environment } from "../environment.ts";
-import { readSecretKey } from "../keys.ts";
 
 /** The options that set a node's identity and which peers it admits. */
 type Admission = Pick<
