@@ -3,7 +3,11 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, test } from "vitest";
-import { type Template, templateOf, tutorialNames } from "../packages/cli/src/init/templates.ts";
+import {
+  type Template,
+  templateOf,
+  tutorialNames,
+} from "../packages/cli/src/commands/init/templates.ts";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..");

@@ -121,7 +121,7 @@ test("the inspector's page acts with the ticket of the command, and never sees i
 
 test("every node that a command starts is built from `baseInit`", () => {
   const cwd = join(import.meta.dirname, "../src");
-  const sources = globSync("**/*.ts", { cwd, exclude: ["init/**", "**/*.test.ts"] });
+  const sources = globSync("**/*.ts", { cwd, exclude: ["commands/init/**", "**/*.test.ts"] });
   const starts = sources.flatMap((file) => {
     const calls = readFileSync(join(cwd, file), "utf8").matchAll(
       /(?:create|compose)Node\(\s*(.*\n.*)/g,

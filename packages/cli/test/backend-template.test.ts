@@ -16,7 +16,7 @@ test("the command has the files of tooling/templates/backend (vitest -u copies t
   const paths = stdout.trim().split("\n").sort();
   const files = paths.map((path) => [path, readFileSync(join(sources, path), "utf8")]);
   const text = `${JSON.stringify(Object.fromEntries(files), undefined, 2)}\n`;
-  await expect(text).toMatchFileSnapshot("../src/init/backend.json");
+  await expect(text).toMatchFileSnapshot("../src/commands/init/backend.json");
 });
 
 test("init names the project after its folder, and makes it depend on this release", async () => {

@@ -8,7 +8,7 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { verdictMetrics } from "../../mosaik/src/operations/prometheus.ts";
 import { samples } from "../../mosaik/src/operations/test/samples.ts";
-import { grafanaDashboard } from "../src/metrics/grafana.ts";
+import { grafanaDashboard } from "../src/commands/metrics/grafana.ts";
 import { type Invoked, invoke } from "./invoke.ts";
 
 const known = new Set(Object.values(metricsByArea()).flatMap((all) => all.map(({ name }) => name)));

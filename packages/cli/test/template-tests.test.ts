@@ -11,7 +11,10 @@ test("the tests that the templates bring along pass", async () => {
   mkdirSync(generated, { recursive: true });
   const cwd = mkdtempSync(join(generated, "templates-"));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  const tutorials = readFileSync(join(import.meta.dirname, "../src/init/tutorials.json"), "utf8");
+  const tutorials = readFileSync(
+    join(import.meta.dirname, "../src/commands/init/tutorials.json"),
+    "utf8",
+  );
   const names = ["stream", "group", "collection", "browser", ...Object.keys(JSON.parse(tutorials))];
   for (const name of names) await invoke(["init", name, "--template", name], { cwd });
   const flags = ["--conditions=mosaik-source", "--test", "--test-reporter=tap"];

@@ -26,7 +26,7 @@ const tutorials = globSync("examples/*.ts", { cwd: root })
 
 test("the templates are the tutorials of the site (vitest -u writes them)", async () => {
   const text = `${JSON.stringify(Object.fromEntries(tutorials), undefined, 2)}\n`;
-  await expect(text).toMatchFileSnapshot("../src/init/tutorials.json");
+  await expect(text).toMatchFileSnapshot("../src/commands/init/tutorials.json");
 });
 
 test("init creates a tutorial with what its containers need", async () => {

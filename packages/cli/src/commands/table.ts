@@ -32,7 +32,7 @@ import {
   servingHttp,
 } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { tutorialNames } from "../init/templates.ts";
+import { tutorialNames } from "./init/templates.ts";
 
 const collectionText = "name of the collection";
 const keyText = "key as JSON or plain text (for a list, the index)";
@@ -74,7 +74,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "bun",
         ] as const),
       )
-      .action(run(async () => (await import("../init/init.ts")).init)),
+      .action(run(async () => (await import("./init/init.ts")).init)),
 
     command("node", runningNode, "run a seed node, or with --dir a data node (Ctrl-C to stop)")
       .aliases(["bootstrap", "beacon"])
@@ -102,7 +102,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "mosaik node -n shop --secret-file ./secret --dir ./data --seed db-1:4180 --seed db-2:4180",
         ),
       )
-      .action(run(async () => (await import("../node/run-node.ts")).runNode)),
+      .action(run(async () => (await import("./node/run-node.ts")).runNode)),
 
     command(
       "relay",
@@ -129,7 +129,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "maximum bytes per hour over all relayed connections (default: unlimited)",
         parseSize,
       )
-      .action(run(async () => (await import("../node/run-node.ts")).runRelay)),
+      .action(run(async () => (await import("./node/run-node.ts")).runRelay)),
 
     command("gateway", servingHttp, "expose functions, queues, maps and streams over HTTP")
       .argument("<module>", "module that exports arrays named functions, queues, maps or streams")
@@ -137,13 +137,13 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "after",
         examples("mosaik gateway exposed.ts --token-file token.txt --http 127.0.0.1:8080"),
       )
-      .action(run(async () => (await import("../gateway.ts")).runGateway)),
+      .action(run(async () => (await import("./gateway.ts")).runGateway)),
 
     command("join", joining, "join a network and print its peers as they come and go")
       .argument("[where]", "an invite, or the address of a node")
       .option("--once", "print the current peers and exit")
       .addHelpText("after", examples("mosaik join -n weather -s 10.0.0.1:4180"))
-      .action(run(async () => (await import("../peers/watch.ts")).joinNetwork)),
+      .action(run(async () => (await import("./peers/watch.ts")).joinNetwork)),
 
     command("keygen", printing, "generate a node key, a group key or a network secret")
       .option("--out <path>", "file to write the key to (mode 600); prints the peer id")
@@ -155,12 +155,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
           .choices(["hex", "base64", "libp2p"] as const)
           .default("hex" as const),
       )
-      .action(run(async () => (await import("../keys.ts")).keygen)),
+      .action(run(async () => (await import("./keys.ts")).keygen)),
 
     command("id", printing, "print the id of a network, a stream or a peer")
       .argument("<kind>", "network, stream or peer")
       .argument("<name>", "the name; for a peer, its key file, or - for stdin")
-      .action(run(async () => (await import("../keys.ts")).printId)),
+      .action(run(async () => (await import("./keys.ts")).printId)),
 
     area("ticket", "issue, revoke and verify tickets (EdDSA JWTs), and create invites", [
       command("issue", printing, "issue a ticket to a peer")
@@ -180,10 +180,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--ttl <duration>", "how long the ticket is valid (default: 1h)", parseDuration)
         .option("--claims <json>", "additional claims as a JSON object")
-        .action(run(async () => (await import("../tickets.ts")).printNewTicket)),
+        .action(run(async () => (await import("./tickets.ts")).printNewTicket)),
       command("revoke", revoking, "revoke a ticket on all nodes before it expires")
         .argument("<ticket>", "the ticket or its id, or - for stdin")
-        .action(run(async () => (await import("../revoke.ts")).revokeTicket)),
+        .action(run(async () => (await import("./revoke.ts")).revokeTicket)),
       command(
         "verify",
         printing,
@@ -199,17 +199,17 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "time limit for fetching the JWK set (default: 10s)",
           parseDuration,
         )
-        .action(run(async () => (await import("../tickets.ts")).verifyTicket)),
+        .action(run(async () => (await import("./tickets.ts")).verifyTicket)),
       command("inspect", printing, "decode a ticket or an invite without verifying it")
         .argument("<token>", "the ticket or invite, or - for stdin")
-        .action(run(async () => (await import("../tickets.ts")).inspectTicket)),
+        .action(run(async () => (await import("./tickets.ts")).inspectTicket)),
       command("invite", inspecting, "create an invite to the network; invites do not expire")
         .option("--with-secret", "include the network secret: anyone who has the invite can join")
         .option(
           "--with-read-key",
           "include the read key: anyone who has the invite can inspect nodes",
         )
-        .action(run(async () => (await import("../tickets.ts")).writeInvite)),
+        .action(run(async () => (await import("./tickets.ts")).writeInvite)),
     ]),
 
     area("peers", "inspect the peers of a network", [
@@ -222,47 +222,47 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "after",
           examples("mosaik peers ls", "mosaik peers ls --with-tag sensor --watch"),
         )
-        .action(run(async () => (await import("../peers/list.ts")).listPeers)),
+        .action(run(async () => (await import("./peers/list.ts")).listPeers)),
       command(
         "show",
         inspecting,
         "show a peer's catalog entry, its signature, and which nodes dialled it",
       )
         .argument("<id>", "peer's name, id or id prefix")
-        .action(run(async () => (await import("../peers/show.ts")).showPeer)),
+        .action(run(async () => (await import("./peers/show.ts")).showPeer)),
       command("ping", inspecting, "measure the round-trip time to a peer")
         .argument("<id>", "peer's name, id or id prefix")
         .option("--count <number>", "number of requests (default: 5)", parseCount)
-        .action(run(async () => (await import("../peers/connections.ts")).pingPeer)),
+        .action(run(async () => (await import("./peers/connections.ts")).pingPeer)),
       command(
         "watch",
         joining,
         "print peers as they join, change and leave (Ctrl-C to stop)",
-      ).action(run(async () => (await import("../peers/watch.ts")).watchPeers)),
+      ).action(run(async () => (await import("./peers/watch.ts")).watchPeers)),
       command("graph", inspecting, "print the connections between peers for Graphviz or Mermaid")
         .addOption(
           new Option("--as <language>", "graph format")
             .choices(["dot", "mermaid"] as const)
             .default("dot" as const),
         )
-        .action(run(async () => (await import("../peers/connections.ts")).printGraph)),
+        .action(run(async () => (await import("./peers/connections.ts")).printGraph)),
       command("why", inspecting, "explain why two peers are not connected")
         .argument("<id>", "first peer's name, id or id prefix")
         .argument("<other>", "second peer's name, id or id prefix")
         .option("--stream <name>", "stream that should flow between the two peers (default: any)")
         .addHelpText("after", examples("mosaik peers why sensor-1 recorder-1"))
-        .action(run(async () => (await import("../peers/connections.ts")).why)),
+        .action(run(async () => (await import("./peers/connections.ts")).why)),
       command("dismiss", acting, "stop reporting a peer that disappeared and will not come back")
         .argument("<id>", "peer's name, id or id prefix")
-        .action(run(async () => (await import("../peers/dismiss.ts")).dismissPeer)),
+        .action(run(async () => (await import("./peers/dismiss.ts")).dismissPeer)),
       command("ban", revoking, "ban a peer from the network on all nodes")
         .argument("<id>", "peer's name, id or id prefix")
-        .action(run(async () => (await import("../revoke.ts")).banPeer)),
+        .action(run(async () => (await import("./revoke.ts")).banPeer)),
     ]).alias("catalog"),
 
     area("streams", "inspect streams, publish and subscribe", [
       command("ls", listing, "list the streams and their rates").action(
-        run(async () => (await import("../streams/list.ts")).listStreams),
+        run(async () => (await import("./streams/list.ts")).listStreams),
       ),
       command(
         "show",
@@ -270,7 +270,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "print the producers and consumers of a stream, and refused subscriptions",
       )
         .argument("<name>", "stream's name or id prefix")
-        .action(run(async () => (await import("../streams/list.ts")).showStream)),
+        .action(run(async () => (await import("./streams/list.ts")).showStream)),
       command("sub", inspecting, "subscribe to a stream and print its items")
         .argument("<name>", "name of the stream")
         .option("--peer <id>", "only from the peer with this name, id or id prefix")
@@ -291,7 +291,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
             "mosaik streams sub sensor.reading --peer sensor-1 --limit 10",
           ),
         )
-        .action(run(async () => (await import("../streams/sub.ts")).subscribe)),
+        .action(run(async () => (await import("./streams/sub.ts")).subscribe)),
       command("pub", inspecting, "publish items to a stream")
         .argument("<name>", "name of the stream")
         .argument("[item]", "item as JSON, or - to read one item per line from stdin", "-")
@@ -306,7 +306,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--stream-version <number>", streamVersionText, parseCount)
         .addOption(codecOption())
         .addHelpText("after", examples('mosaik streams pub sensor.command \'{"do":"reset"}\''))
-        .action(run(async () => (await import("../streams/pub.ts")).publish)),
+        .action(run(async () => (await import("./streams/pub.ts")).publish)),
     ]),
 
     area("functions", "list, call, serve and benchmark functions", [
@@ -314,7 +314,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "ls",
         listing,
         "list the functions with their servers, call rates, errors and latencies",
-      ).action(run(async () => (await import("../functions/list.ts")).listFunctions)),
+      ).action(run(async () => (await import("./functions/list.ts")).listFunctions)),
       command("call", calling, "call a function and print its result")
         .argument("<name>", "name of the function")
         .argument(
@@ -323,7 +323,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--all", "call it on all nodes that serve it")
         .addHelpText("after", examples('mosaik functions call pricing.quote \'{"sku":"A1"}\''))
-        .action(run(async () => (await import("../functions/call.ts")).callFunction)),
+        .action(run(async () => (await import("./functions/call.ts")).callFunction)),
       command(
         "serve",
         joining,
@@ -341,18 +341,18 @@ export function createCommands(environment: Environment): AnyCommand[] {
           ] as const),
         )
         .addHelpText("after", examples("mosaik functions serve text.length -- wc -c"))
-        .action(run(async () => (await import("../functions/serve.ts")).serveFunction)),
+        .action(run(async () => (await import("./functions/serve.ts")).serveFunction)),
       command("bench", calling, "call a function repeatedly, and print its throughput and latency")
         .argument("<name>", "name of the function; the calls are real and have their usual effects")
         .argument("[input]", "input of every call as JSON, or - for stdin")
         .option("--pending <number>", "number of concurrent calls (default: 64)", parseCount)
         .option("--duration <duration>", "how long to measure (default: 10s)", parseDuration)
-        .action(run(async () => (await import("../functions/bench.ts")).benchFunction)),
+        .action(run(async () => (await import("./functions/bench.ts")).benchFunction)),
     ]),
 
     area("groups", "inspect and control replicated groups", [
       command("ls", listing, "list the groups with their leaders and fault tolerance").action(
-        run(async () => (await import("../groups/show.ts")).listGroups),
+        run(async () => (await import("./groups/show.ts")).listGroups),
       ),
       command(
         "status",
@@ -362,14 +362,14 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<group>", groupText)
         .option("--check", "exit with 7 if the group is not healthy")
         .addHelpText("after", examples("mosaik groups status ledger --watch"))
-        .action(run(async () => (await import("../groups/show.ts")).groupStatus)),
+        .action(run(async () => (await import("./groups/show.ts")).groupStatus)),
       command("leader", listing, "print the leader of a group")
         .argument("<group>", groupText)
-        .action(run(async () => (await import("../groups/leader.ts")).printLeader)),
+        .action(run(async () => (await import("./groups/leader.ts")).printLeader)),
       command("step-down", acting, "transfer the leadership of a group")
         .argument("<group>", groupText)
         .option("--to <id>", "peer to transfer to (default: the most up-to-date voter)")
-        .action(run(async () => (await import("../groups/leader.ts")).stepDown)),
+        .action(run(async () => (await import("./groups/leader.ts")).stepDown)),
       command("configure", acting, "show or change a group's timings and number of voters")
         .argument("<group>", groupText)
         .addOption(
@@ -384,7 +384,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "minimum number of voters, even if members stop answering",
           parseCount,
         )
-        .action(run(async () => (await import("../groups/configure.ts")).configureGroup)),
+        .action(run(async () => (await import("./groups/configure.ts")).configureGroup)),
       command("log", inspecting, "print decoded entries of a group's log")
         .argument("<group>", groupText)
         .option(
@@ -394,11 +394,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--limit <number>", "number of entries (default: 50)", parseCount)
         .addHelpText("after", examples("mosaik groups log ledger --limit 10"))
-        .action(run(async () => (await import("../groups/show.ts")).printLog)),
+        .action(run(async () => (await import("./groups/show.ts")).printLog)),
       command("snapshot", inspecting, "write a snapshot of a group's state to a file")
         .argument("<group>", groupText)
         .option("--out <file>", "output file; must not exist yet")
-        .action(run(async () => (await import("../groups/snapshot.ts")).writeSnapshot)),
+        .action(run(async () => (await import("./groups/snapshot.ts")).writeSnapshot)),
       command(
         "keep",
         acting,
@@ -407,14 +407,14 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<group>", groupText)
         .argument("<instance>", "id or id prefix of the instance to keep (see mosaik doctor)")
         .option("--save <file>", "file for the state of the other instance; must not exist yet")
-        .action(run(async () => (await import("../groups/keep.ts")).keepInstance)),
+        .action(run(async () => (await import("./groups/keep.ts")).keepInstance)),
       command(
         "recover",
         acting,
         "recover a group that has permanently lost a majority of its voters",
       )
         .argument("<group>", groupText)
-        .action(run(async () => (await import("../groups/recover.ts")).recoverGroup)),
+        .action(run(async () => (await import("./groups/recover.ts")).recoverGroup)),
       command(
         "restore",
         acting,
@@ -423,20 +423,20 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<group>", groupText)
         .argument("<file>", "file with the snapshot")
         .option("--save <file>", "file to save the current state to (default: <file>.before)")
-        .action(run(async () => (await import("../groups/recover.ts")).restoreGroup)),
+        .action(run(async () => (await import("./groups/recover.ts")).restoreGroup)),
     ]),
 
     area("data", "inspect, back up and restore the shared data", [
       command("status", listing, "list the data nodes and show how many failures they tolerate")
         .option("--check", "exit with 7 if the data nodes have a problem")
-        .action(run(async () => (await import("../data/status.ts")).dataStatus)),
+        .action(run(async () => (await import("./data/status.ts")).dataStatus)),
       command(
         "locks",
         listing,
         "list the locks and elections with their holders and waiters",
-      ).action(run(async () => (await import("../data/coordination.ts")).listLocks)),
+      ).action(run(async () => (await import("./data/coordination.ts")).listLocks)),
       command("schedules", listing, "list the schedules with their last and next runs").action(
-        run(async () => (await import("../data/coordination.ts")).printSchedules),
+        run(async () => (await import("./data/coordination.ts")).printSchedules),
       ),
       command(
         "backup",
@@ -445,7 +445,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<file>", "file to create; must not exist yet")
         .addHelpText("after", examples("mosaik data backup shop-2026-01-31.backup"))
-        .action(run(async () => (await import("../data/backup.ts")).backUp)),
+        .action(run(async () => (await import("./data/backup.ts")).backUp)),
       command("restore", acting, "replace all shared data with a backup")
         .argument("<file>", "file created by mosaik data backup")
         .option("--save <file>", "file to save the current data to (default: <file>.before)")
@@ -453,28 +453,28 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "after",
           examples("mosaik data restore shop-2026-01-31.backup --authority-key keys/admin"),
         )
-        .action(run(async () => (await import("../data/backup.ts")).restore)),
+        .action(run(async () => (await import("./data/backup.ts")).restore)),
       command(
         "recover",
         acting,
         "recover from a surviving data node after a majority was permanently lost",
-      ).action(run(async () => (await import("../data/backup.ts")).recover)),
+      ).action(run(async () => (await import("./data/backup.ts")).recover)),
     ]),
 
     area("collections", "inspect and edit the shared collections", [
       command("ls", listing, "list the collections and queues with their sizes").action(
-        run(async () => (await import("../collections/list.ts")).printCollections),
+        run(async () => (await import("./collections/list.ts")).printCollections),
       ),
       command("get", inspecting, "print a value; exits with 3 if there is none")
         .argument("<name>", collectionText)
         .argument("[key]", keyText)
         .addHelpText("after", examples("mosaik collections get prices apple"))
-        .action(run(async () => (await import("../collections/read.ts")).printEntry)),
+        .action(run(async () => (await import("./collections/read.ts")).printEntry)),
       command("keys", inspecting, "print the keys of a collection")
         .argument("<name>", collectionText)
         .option("--prefix <text>", "only keys that start with this")
         .option("--limit <number>", "maximum number of entries to print", parseCount)
-        .action(run(async () => (await import("../collections/read.ts")).printKeys)),
+        .action(run(async () => (await import("./collections/read.ts")).printKeys)),
       command(
         "export",
         inspecting,
@@ -483,7 +483,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", collectionText)
         .option("--prefix <text>", "only keys that start with this")
         .option("--limit <number>", "maximum number of entries to print", parseCount)
-        .action(run(async () => (await import("../collections/read.ts")).exportEntries)),
+        .action(run(async () => (await import("./collections/read.ts")).exportEntries)),
       command(
         "watch",
         inspecting,
@@ -500,7 +500,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
             "mosaik collections watch prices apple -- ./changed.sh",
           ),
         )
-        .action(run(async () => (await import("../collections/read.ts")).watchCollection)),
+        .action(run(async () => (await import("./collections/read.ts")).watchCollection)),
       command("set", acting, "write an entry, without checking it against any schema")
         .argument("<name>", collectionText)
         .argument("<key>", `${keyText}; for a cell, or to append to a list, give only the value`)
@@ -511,21 +511,21 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "after",
           examples("mosaik collections set prices apple 3 --ttl 1h --authority-key keys/admin"),
         )
-        .action(run(async () => (await import("../collections/edit.ts")).setEntry)),
+        .action(run(async () => (await import("./collections/edit.ts")).setEntry)),
       command("delete", acting, "delete an entry")
         .argument("<name>", collectionText)
         .argument("[key]", keyText)
-        .action(run(async () => (await import("../collections/edit.ts")).deleteCollectionEntry)),
+        .action(run(async () => (await import("./collections/edit.ts")).deleteCollectionEntry)),
       command(
         "import",
         acting,
         "read entries from stdin, in the format of export, and write them to a collection",
       )
         .argument("<name>", collectionText)
-        .action(run(async () => (await import("../collections/edit.ts")).importEntries)),
+        .action(run(async () => (await import("./collections/edit.ts")).importEntries)),
       command("drop", acting, "delete a collection or a queue and everything in it")
         .argument("<name>", collectionText)
-        .action(run(async () => (await import("../collections/edit.ts")).dropWholeCollection)),
+        .action(run(async () => (await import("./collections/edit.ts")).dropWholeCollection)),
     ]),
 
     area("queue", "inspect job queues and workflows, and add, signal, cancel or retry jobs", [
@@ -533,7 +533,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "ls",
         listing,
         "list the queues with their workers and the number of jobs by state",
-      ).action(run(async () => (await import("../queues/show.ts")).listQueues)),
+      ).action(run(async () => (await import("./queue/show.ts")).listQueues)),
       command(
         "jobs",
         inspecting,
@@ -552,11 +552,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
           ] as const),
         )
         .option("--limit <number>", "maximum number of jobs to print (default: 64)", parseCount)
-        .action(run(async () => (await import("../queues/show.ts")).listJobs)),
+        .action(run(async () => (await import("./queue/show.ts")).listJobs)),
       command("show", inspecting, "show a job with the timeline of its steps, waits and children")
         .argument("<name>", queueText)
         .argument("<job>", "id of the job")
-        .action(run(async () => (await import("../queues/timeline.ts")).showJob)),
+        .action(run(async () => (await import("./queue/timeline.ts")).showJob)),
       command(
         "add",
         acting,
@@ -572,7 +572,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           parsePriority,
         )
         .option("--delay <duration>", "delay the job by this long, such as 30s", parseDuration)
-        .action(run(async () => (await import("../queues/change.ts")).addJobToQueue)),
+        .action(run(async () => (await import("./queue/change.ts")).addJobToQueue)),
       command(
         "signal",
         acting,
@@ -582,32 +582,32 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<job>", "id of the job")
         .argument("<signal>", "name of the signal")
         .argument("[value]", "value of the signal as JSON")
-        .action(run(async () => (await import("../queues/change.ts")).sendSignal)),
+        .action(run(async () => (await import("./queue/change.ts")).sendSignal)),
       command("retry", acting, "retry failed or cancelled jobs with a fresh set of attempts")
         .argument("<name>", queueText)
         .argument("[jobs...]", "ids of the jobs (default: all failed jobs)")
-        .action(run(async () => (await import("../queues/change.ts")).changeJobs("retry"))),
+        .action(run(async () => (await import("./queue/change.ts")).changeJobs("retry"))),
       command("promote", acting, "make delayed jobs ready to run now")
         .argument("<name>", queueText)
         .argument("<jobs...>", "ids of the jobs")
-        .action(run(async () => (await import("../queues/change.ts")).changeJobs("promote"))),
+        .action(run(async () => (await import("./queue/change.ts")).changeJobs("promote"))),
       command("cancel", acting, "cancel jobs but keep their records; running jobs are aborted")
         .argument("<name>", queueText)
         .argument("<jobs...>", "ids of the jobs")
-        .action(run(async () => (await import("../queues/change.ts")).changeJobs("cancel"))),
+        .action(run(async () => (await import("./queue/change.ts")).changeJobs("cancel"))),
       command("remove", acting, "remove jobs from a queue; running jobs are aborted")
         .argument("<name>", queueText)
         .argument("<jobs...>", "ids of the jobs")
-        .action(run(async () => (await import("../queues/change.ts")).changeJobs("remove"))),
+        .action(run(async () => (await import("./queue/change.ts")).changeJobs("remove"))),
       command("pause", acting, "pause a queue: no new jobs start, and running jobs continue")
         .argument("<name>", queueText)
-        .action(run(async () => (await import("../queues/change.ts")).changeMode("pause"))),
+        .action(run(async () => (await import("./queue/change.ts")).changeMode("pause"))),
       command("drain", acting, "drain a queue: new jobs are refused, and queued jobs still run")
         .argument("<name>", queueText)
-        .action(run(async () => (await import("../queues/change.ts")).changeMode("drain"))),
+        .action(run(async () => (await import("./queue/change.ts")).changeMode("drain"))),
       command("resume", acting, "resume a paused or draining queue")
         .argument("<name>", queueText)
-        .action(run(async () => (await import("../queues/change.ts")).changeMode("resume"))),
+        .action(run(async () => (await import("./queue/change.ts")).changeMode("resume"))),
     ]),
 
     command("lock", joining, "run a command while holding a distributed lock")
@@ -630,7 +630,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "mosaik lock migration --wait 0 -- ./migrate.sh",
         ),
       )
-      .action(run(async () => (await import("../data/lock.ts")).runLocked)),
+      .action(run(async () => (await import("./data/lock.ts")).runLocked)),
 
     command(
       "status",
@@ -657,7 +657,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .option("--old", "also print the recent events that the nodes have kept")
       .addHelpText("after", examples("mosaik events --kind peer.departed"))
-      .action(run(async () => (await import("../events.ts")).followEvents)),
+      .action(run(async () => (await import("./events.ts")).followEvents)),
 
     command(
       "doctor",
@@ -672,7 +672,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       .option("--port <address>", "local address to serve it on (default: 127.0.0.1:4181)")
       .option("--page <folder>", "serve a different build of the inspector from this folder")
       .option("--no-open", "print the URL without opening a browser")
-      .action(run(async () => (await import("../inspector/inspect.ts")).inspect)),
+      .action(run(async () => (await import("./inspect.ts")).inspect)),
 
     area("debug", "collect data for bug reports", [
       command("bundle", inspecting, "write the diagnostics of all nodes to a file, without secrets")
@@ -688,48 +688,48 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "print a dashboard definition instead of the metrics",
         ).choices(["grafana"] as const),
       )
-      .action(run(async () => (await import("../metrics/scrape.ts")).scrape)),
+      .action(run(async () => (await import("./metrics/scrape.ts")).scrape)),
 
     area("context", "manage contexts, which are saved settings for a network", [
       command("add", acting, "save the given options as a context")
         .argument("<name>", "name of the context")
-        .action(run(async () => (await import("../config/show.ts")).addContext)),
+        .action(run(async () => (await import("./settings.ts")).addContext)),
       command("ls", printing, "list the contexts").action(
-        run(async () => (await import("../config/show.ts")).listContexts),
+        run(async () => (await import("./settings.ts")).listContexts),
       ),
       command("select", printing, "make a context the default")
         .argument("<name>", "name of the context")
         .action(run(async () => (await import("../config/sources.ts")).selectContext)),
       command("show", printing, "print a context, without its secrets")
         .argument("[name]", "name of the context (default: the selected context)")
-        .action(run(async () => (await import("../config/show.ts")).showContext)),
+        .action(run(async () => (await import("./settings.ts")).showContext)),
       command("edit", printing, "open a context in $VISUAL or $EDITOR")
         .argument("<name>", "name of the context")
-        .action(run(async () => (await import("../config/show.ts")).editContext)),
+        .action(run(async () => (await import("./settings.ts")).editContext)),
       command("rm", printing, "delete a context")
         .argument("<name>", "name of the context")
         .option("-y, --yes", "do not ask for confirmation")
-        .action(run(async () => (await import("../config/show.ts")).forgetContext)),
+        .action(run(async () => (await import("./settings.ts")).forgetContext)),
       command("validate", printing, "check the fields of a context")
         .argument("[name]", "name of the context (default: the selected context)")
         .option("--connect", "also check that its network can be joined")
-        .action(run(async () => (await import("../config/show.ts")).validateContext)),
+        .action(run(async () => (await import("./settings.ts")).validateContext)),
     ]),
 
     area("config", "show the effective settings", [
       command("show", acting, "print the effective settings")
         .option("--sources", "also print where each setting comes from")
-        .action(run(async () => (await import("../config/show.ts")).showConfig)),
+        .action(run(async () => (await import("./settings.ts")).showConfig)),
     ]),
 
     createCommand("completion")
       .description("print the completion script for a shell")
       .argument("<shell>", "bash, zsh or fish")
-      .action(run(async () => (await import("../completion.ts")).printCompletion)),
+      .action(run(async () => (await import("./completion.ts")).printCompletion)),
 
     command("explain", printing, "explain an error code and what to do about it")
       .argument("[code]", "error code (default: list all codes)")
-      .action(run(async () => (await import("../explain.ts")).explain)),
+      .action(run(async () => (await import("./explain.ts")).explain)),
 
     command("version", printing, "print the versions of mosaik and Node.js").action(
       run(async () => (await import("./version.ts")).printVersion),
@@ -737,7 +737,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
 
     command("names", inspecting, "print the names of all peers, groups, streams or collections")
       .addArgument(createArgument("<kind>", "what to list").choices(namedThings))
-      .action(run(async () => (await import("../names.ts")).printNames)),
+      .action(run(async () => (await import("./names.ts")).printNames)),
   ];
 }
 

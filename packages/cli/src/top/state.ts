@@ -1,8 +1,8 @@
 import type { PeerId } from "@mosaik/primitives";
 import { nameFrom } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, NodeReport } from "mosaik/operations";
-import { type GroupView, toGroupViews } from "../groups/views.ts";
-import { type StreamFacts, type StreamRow, streamRows } from "../streams/list.ts";
+import { type GroupView, toGroupViews } from "../commands/groups/views.ts";
+import { type StreamFacts, type StreamRow, streamRows } from "../commands/streams/list.ts";
 
 /** The tables that `top` can show. */
 export const tabs = ["overview", "peers", "streams", "groups"] as const;

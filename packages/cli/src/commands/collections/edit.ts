@@ -1,0 +1,173 @@
+import { createInterface } from "node:readline";
+import { DropCollectionAction, EditEntriesAction, type EntryEdit } from "@mosaik/store";
+import type { ActFlags } from "../../config/options.ts";
+import { readInput } from "../../config/secrets.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { withNode } from "../../network/join.ts";
+import { confirm } from "../../output/confirm.ts";
+import { notice, Printer } from "../../output/printer.ts";
+import { openToWrite } from "../data/data-nodes.ts";
+import { paced } from "../data/paced.ts";
+import { parseLine } from "./lines.ts";
+import { findCollectionReport, getCollectionReport, noCollection } from "./list.ts";
+
+/**
+ * An import writes batches of at most this many entries and characters. A longer line is written by
+ * itself.
+ */
+const batchEntries = 256;
+const batchLength = 64 * 1_024;
+
+/** Sets one entry. For a cell, and to append to a list, `first` is the value and there is no `second`. */
+export async function setEntry(
+  environment: Environment,
+  name: string,
+  first: string,
+  second: string | undefined,
+  options: ActFlags & { readonly ttl?: number | undefined; readonly priority?: number | undefined },
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    const { kind } = await getCollectionReport(session, dataNode, name);
+    const isValueOnly = second === undefined && ["cell", "once", "list"].includes(kind);
+    const given = isValueOnly ? first : second;
+    const value = given === "-" ? (await readInput(environment)).trim() : given;
+    const entry: EntryEdit = {
+      ...(!isValueOnly && { key: first }),
+      ...(value !== undefined && { value }),
+      ...(options.priority !== undefined && { priority: options.priority }),
+      ...(options.ttl !== undefined && { ttlMs: options.ttl }),
+    };
+    const input = { collection: name, change: "set" as const, entries: [entry] };
+    const { changed, version } = await dataNode.act(EditEntriesAction, input, {
+      signal: session.deadline,
+    });
+    if (changed === 0)
+      throw new CliError(
+        "ALREADY_EXISTS",
+        `'${name}' can be set only once, and already has a value`,
+      );
+    printer.one({ collection: name, version }, () => [[{ text: "set" }]]);
+  });
+}
+
+/** Deletes one entry. */
+export async function deleteCollectionEntry(
+  environment: Environment,
+  name: string,
+  key: string | undefined,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    await getCollectionReport(session, dataNode, name);
+    const what = key === undefined ? "the value" : `'${key}'`;
+    await confirm(environment, options, `delete ${what} from '${name}'?`);
+    const input = {
+      collection: name,
+      change: "delete" as const,
+      entries: [key === undefined ? {} : { key }],
+    };
+    const { changed, version } = await dataNode.act(EditEntriesAction, input, {
+      signal: session.deadline,
+    });
+    if (changed === 0)
+      throw new CliError(
+        "NOT_FOUND",
+        `'${name}' ${key === undefined ? "is empty" : `has no entry ${what}`}`,
+      );
+    printer.one({ collection: name, version }, () => [[{ text: "deleted" }]]);
+  });
+}
+
+/** Removes a collection or a job queue with everything in it. */
+export async function dropWholeCollection(
+  environment: Environment,
+  name: string,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    const found = await findCollectionReport(session, dataNode, name);
+    if (found === undefined) throw noCollection(name);
+    const { kind, size } = found;
+    await confirm(
+      environment,
+      options,
+      `drop the ${kind} '${name}' and everything in it (${size})? This cannot be undone`,
+    );
+    const { version } = await dataNode.act(
+      DropCollectionAction,
+      { collection: name },
+      { signal: session.deadline },
+    );
+    printer.one({ collection: name, version }, () => [[{ text: `dropped ${name}` }]]);
+  });
+}
+
+/**
+ * Writes the entries from stdin, one per line in the format of `export`. For a list, they are
+ * appended.
+ */
+export async function importEntries(
+  environment: Environment,
+  name: string,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    const { kind } = await getCollectionReport(session, dataNode, name);
+    let written = 0;
+    let expired = 0;
+    try {
+      for await (const batch of batchesOf(
+        createInterface({ input: environment.stdin }),
+        () => expired++,
+      )) {
+        const entries = kind === "list" ? batch.map(({ key: _index, ...entry }) => entry) : batch;
+        const input = { collection: name, change: "set" as const, entries };
+        const { changed } = await paced(session.deadline, (signal) =>
+          dataNode.act(EditEntriesAction, input, { signal }),
+        );
+        written += changed;
+      }
+    } catch (error) {
+      if (written > 0)
+        notice(environment, options, `${written} entries were written before the error`);
+      throw error;
+    }
+    const text = `${written} ${written === 1 ? "entry" : "entries"} written${expired > 0 ? `, ${expired} had expired` : ""}`;
+    printer.one({ collection: name, entries: written, expired }, () => [[{ text }]]);
+  });
+}
+
+async function* batchesOf(
+  lines: AsyncIterable<string>,
+  expired: () => void,
+): AsyncGenerator<EntryEdit[]> {
+  let batch: EntryEdit[] = [];
+  let length = 0;
+  let number = 0;
+  for await (const line of lines) {
+    number++;
+    if (line.trim() === "") continue;
+    const entry = parseLine(line, number, Date.now());
+    if (entry === undefined) {
+      expired();
+      continue;
+    }
+    if (batch.length === batchEntries || (batch.length > 0 && length + line.length > batchLength)) {
+      yield batch;
+      batch = [];
+      length = 0;
+    }
+    batch.push(entry);
+    length += line.length;
+  }
+  if (batch.length > 0) yield batch;
+}

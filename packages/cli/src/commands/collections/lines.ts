@@ -1,0 +1,59 @@
+import type { EntryEdit, EntryReport } from "@mosaik/store";
+import { CliError } from "../../errors.ts";
+import type { Facts } from "../../output/printer.ts";
+
+/**
+ * An entry as JSON, as `export` prints it and `import` reads it. A key that JSON cannot represent, such as the bigint
+ * `7n`, is in `keyText` instead of `key`.
+ */
+export function factsOf({ key, value, shown, priority, expiresAt }: EntryReport): Facts {
+  return {
+    ...(key !== undefined && keyFacts(key)),
+    ...(value !== undefined && { value: shown === undefined ? JSON.parse(value) : value }),
+    ...(shown !== undefined && { shown }),
+    ...(priority !== undefined && { priority }),
+    ...(expiresAt !== undefined && { expiresAt }),
+  };
+}
+
+function keyFacts(text: string): Facts {
+  try {
+    return { key: JSON.parse(text) };
+  } catch {
+    return { keyText: text };
+  }
+}
+
+/**
+ * Parses a line of `export`. The entry keeps its expiry time, and the result is `undefined` if it
+ * has expired by `now`.
+ *
+ * @throws `USAGE` if the line is malformed or its value was truncated.
+ */
+export function parseLine(line: string, number: number, now: number): EntryEdit | undefined {
+  let facts: unknown;
+  try {
+    facts = JSON.parse(line);
+  } catch (cause) {
+    throw new CliError("USAGE", `line ${number} is not JSON`, { cause });
+  }
+  if (typeof facts !== "object" || facts === null || Array.isArray(facts))
+    throw new CliError("USAGE", `line ${number} is not an object such as {"key":"a","value":1}`);
+  const { key, keyText, value, shown, priority, expiresAt }: Facts = { ...facts };
+  if (shown !== undefined)
+    throw new CliError("USAGE", `the value in line ${number} was not exported completely`);
+  const numberIn = (field: string, given: unknown): number => {
+    if (typeof given === "number") return given;
+    throw new CliError("USAGE", `${field} in line ${number} is not a number`);
+  };
+  const ttlMs =
+    expiresAt === undefined ? undefined : Math.ceil(numberIn("expiresAt", expiresAt) - now);
+  if (ttlMs !== undefined && ttlMs <= 0) return undefined;
+  return {
+    ...(key !== undefined && { key: JSON.stringify(key) }),
+    ...(keyText !== undefined && { key: String(keyText) }),
+    ...(value !== undefined && { value: JSON.stringify(value) }),
+    ...(priority !== undefined && { priority: numberIn("priority", priority) }),
+    ...(ttlMs !== undefined && { ttlMs }),
+  };
+}

@@ -1,0 +1,81 @@
+import { formatBytes } from "@mosaik/primitives";
+import { type CollectionReport, CollectionsSection } from "@mosaik/store";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { ListFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { type CliNode, type NodeSession } from "../../network/join.ts";
+import { showListing } from "../../network/listing.ts";
+import { type Column } from "../../output/printer.ts";
+import { openToRead } from "../data/data-nodes.ts";
+import { pagesOf } from "../data/paced.ts";
+
+/** All collections and job queues of a data node, sorted by name. */
+export async function readCollections(
+  session: NodeSession<CliNode>,
+  dataNode: DiagnosticsClient,
+): Promise<CollectionReport[]> {
+  const all: CollectionReport[] = [];
+  const read = (start: string, signal: AbortSignal) =>
+    dataNode.read(CollectionsSection, { query: { start }, signal });
+  for await (const page of pagesOf(session, read)) all.push(...page.collections);
+  return all;
+}
+
+/** The collection or job queue with a name, if there is one. */
+export async function findCollectionReport(
+  session: NodeSession<CliNode>,
+  dataNode: DiagnosticsClient,
+  name: string,
+): Promise<CollectionReport | undefined> {
+  const query = { start: name };
+  const {
+    collections: [first],
+  } = await dataNode.read(CollectionsSection, { query, signal: session.deadline });
+  return first?.name === name ? first : undefined;
+}
+
+/** A collection that has entries. @throws `NOT_FOUND`, or `USAGE` for a job queue. */
+export async function getCollectionReport(
+  session: NodeSession<CliNode>,
+  dataNode: DiagnosticsClient,
+  name: string,
+): Promise<CollectionReport> {
+  const found = await findCollectionReport(session, dataNode, name);
+  if (found === undefined) throw noCollection(name);
+  if (found.queue === undefined) return found;
+  throw new CliError("USAGE", `'${name}' is a job queue`, { hint: `mosaik queue jobs ${name}` });
+}
+
+/** The error for a name that no collection has. */
+export function noCollection(name: string): CliError {
+  const message = `there is no collection '${name}'; a program creates it with node.open()`;
+  return new CliError("NOT_FOUND", message, { hint: "mosaik collections ls" });
+}
+
+/** Lists the collections and job queues of the network. */
+export async function printCollections(
+  environment: Environment,
+  options: ListFlags,
+): Promise<void> {
+  await showListing(environment, options, async (session, printer) => {
+    await using dataNode = await openToRead(environment, options, session);
+    printer.list("collections", await readCollections(session, dataNode), columns);
+  });
+}
+
+function limitOf({ limit }: CollectionReport): string {
+  if (limit === undefined) return "";
+  const { entries, bytes, evicts } = limit;
+  const parts = [entries && `${entries} entries`, bytes && formatBytes(bytes), evicts && "evicts"];
+  return parts.filter(Boolean).join(", ");
+}
+
+const columns: readonly Column<CollectionReport>[] = [
+  { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
+  { title: "KIND", of: ({ kind }) => kind },
+  { title: "CODEC", of: ({ codec }) => codec },
+  { title: "ENTRIES", of: ({ size }) => String(size), align: "right" },
+  { title: "SIZE", of: ({ bytes }) => formatBytes(bytes), align: "right" },
+  { title: "LIMIT", of: limitOf },
+];

@@ -1,0 +1,213 @@
+import type { CommandUnknownOpts } from "@commander-js/extra-typings";
+import { onAbort } from "@mosaik/primitives";
+import { EntriesSection, type EntryReport } from "@mosaik/store";
+import { behindDashes, type InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { withNode } from "../../network/join.ts";
+import { type Column, type Facts, notice, Printer } from "../../output/printer.ts";
+import { openToRead } from "../data/data-nodes.ts";
+import { pagesOf } from "../data/paced.ts";
+import { startCommand } from "../node/child-command.ts";
+import { factsOf } from "./lines.ts";
+import { getCollectionReport } from "./list.ts";
+
+/**
+ * The maximum number of entries that a data node returns at a time. This also limits how many can
+ * be watched.
+ */
+const pageEntries = 256;
+
+/** Prints the value of a key, of an index or of a cell. */
+export async function printEntry(
+  environment: Environment,
+  name: string,
+  key: string | undefined,
+  options: InspectFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options, "value");
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToRead(environment, options, session);
+    const { kind } = await getCollectionReport(session, dataNode, name);
+    const isSingle = kind === "cell" || kind === "once";
+    if (isSingle !== (key === undefined))
+      throw new CliError(
+        "USAGE",
+        `'${name}' is a ${kind}, so it ${isSingle ? "has no keys" : "needs a key"}`,
+      );
+    const query = { collection: name, whole: true, ...(key !== undefined && { key }) };
+    const { entries } = await dataNode.read(EntriesSection, { query, signal: session.deadline });
+    const [entry] = entries;
+    if (entry === undefined) {
+      const what = key === undefined ? "is empty" : `has no entry '${key}'`;
+      throw new CliError("NOT_FOUND", `'${name}' ${what}`, {
+        hint: `mosaik collections keys ${name}`,
+      });
+    }
+    const { value = "", version, expiresAt, shown } = entry;
+    printer.whole({ ...factsOf(entry), version }, value);
+    if (printer.format === "table" && expiresAt !== undefined)
+      notice(environment, options, `expires at ${new Date(expiresAt).toISOString()}`);
+    if (shown !== undefined) throw incomplete(1);
+  });
+}
+
+/** Which entries are printed. */
+export interface EntryFilter {
+  readonly prefix?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+/** Prints the keys of a collection. */
+export function printKeys(
+  environment: Environment,
+  name: string,
+  options: InspectFlags & EntryFilter,
+): Promise<void> {
+  return printEntries(environment, name, "keys", options);
+}
+
+/** Prints the entries of a collection, in the format that `import` reads. */
+export function exportEntries(
+  environment: Environment,
+  name: string,
+  options: InspectFlags & EntryFilter,
+): Promise<void> {
+  return printEntries(environment, name, "entries", options);
+}
+
+/** Prints the keys of a collection, or its whole entries in the format of `import`. */
+async function printEntries(
+  environment: Environment,
+  name: string,
+  what: "keys" | "entries",
+  options: InspectFlags & EntryFilter,
+): Promise<void> {
+  const printer = new Printer(environment, options, what === "keys" ? "value" : "ndjson");
+  const texts = new WeakMap<Facts, EntryReport>();
+  const column = (field: "key" | "value"): Column<Facts> => ({
+    title: field.toUpperCase(),
+    of: (facts) => texts.get(facts)?.[field] ?? "",
+  });
+  const columns = what === "keys" ? [column("key")] : [column("key"), column("value")];
+  // Formats with one line for each entry are printed as the pages arrive, so their size has no limit.
+  const isStreamed = printer.format === "ndjson" || printer.format === "value";
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToRead(environment, options, session);
+    await getCollectionReport(session, dataNode, name);
+    const { prefix } = options;
+    const rows: Facts[] = [];
+    let left = options.limit ?? Number.POSITIVE_INFINITY;
+    let incompleteCount = 0;
+    const query = {
+      collection: name,
+      whole: what === "entries",
+      ...(prefix !== undefined && { prefix }),
+    };
+    const read = (start: string, signal: AbortSignal) =>
+      dataNode.read(EntriesSection, {
+        query: { ...query, start, limit: Math.min(left, pageEntries) },
+        signal,
+      });
+    for await (const page of pagesOf(session, read)) {
+      for (const entry of page.entries) {
+        const facts = factsOf(what === "keys" ? { key: entry.key, version: entry.version } : entry);
+        if (facts["shown"] !== undefined) incompleteCount++;
+        texts.set(facts, entry);
+        rows.push(facts);
+      }
+      if (isStreamed) printer.list(what, rows.splice(0), columns);
+      left -= page.entries.length;
+      if (left === 0) break;
+    }
+    if (!isStreamed) printer.list(what, rows, columns);
+    if (incompleteCount > 0) throw incomplete(incompleteCount);
+  });
+}
+
+function incomplete(count: number): CliError {
+  const values = count === 1 ? "1 value was" : `${count} values were`;
+  const message = `${values} not printed completely, because of their size or a custom codec`;
+  return new CliError("UNREADABLE_VALUE", message, {
+    hint: "read them in a program; mosaik data backup saves all values",
+  });
+}
+
+type Change = "set" | "delete";
+
+/**
+ * Prints the current entries and then each change, or runs a command for each, until interrupted.
+ * Changes that happen while the command is running are combined.
+ */
+export async function watchCollection(
+  environment: Environment,
+  name: string,
+  rest: readonly string[],
+  options: InspectFlags & { readonly prefix?: string | undefined },
+  parsed: CommandUnknownOpts,
+): Promise<void> {
+  // `rest` has the key, if there is one, and then the command to run for each change.
+  const command = behindDashes(parsed);
+  const [key, ...more] = rest.slice(0, rest.length - command.length);
+  if (more.length > 0) throw new CliError("USAGE", `unexpected arguments: ${more.join(" ")}`);
+  const printer = new Printer(environment, options, "ndjson");
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToRead(environment, options, session);
+    await getCollectionReport(session, dataNode, name);
+    const { signal } = session;
+    const query = {
+      collection: name,
+      limit: pageEntries,
+      whole: key !== undefined,
+      ...(key !== undefined && { key }),
+      ...(options.prefix !== undefined && { prefix: options.prefix }),
+    };
+    const handle = async (change: Change, entry: EntryReport): Promise<void> => {
+      if (command.length === 0) return print(printer, change, entry);
+      const exitCode = await run(environment, command, change, entry, signal);
+      if (exitCode !== 0) notice(environment, options, `${command[0]} exited with ${exitCode}`);
+    };
+    let before = new Map<string | undefined, EntryReport>();
+    for await (const page of dataNode.follow(EntriesSection, { query, signal })) {
+      // An entry that no longer fits into the page would look as if it had been deleted.
+      if (page.next !== undefined) {
+        const message = `cannot watch more than ${pageEntries} entries, or very large values`;
+        throw new CliError("TOO_LARGE", message, { hint: "watch a single key, or use --prefix" });
+      }
+      const now = new Map(page.entries.map((entry) => [entry.key, entry]));
+      for (const entry of now.values()) {
+        if (before.get(entry.key)?.version !== entry.version) await handle("set", entry);
+      }
+      for (const entry of before.values()) if (!now.has(entry.key)) await handle("delete", entry);
+      before = now;
+    }
+  });
+}
+
+/** Runs the command with the change in its environment, and returns its exit code. */
+async function run(
+  environment: Environment,
+  command: readonly string[],
+  change: Change,
+  { key = "", value = "", shown }: EntryReport,
+  signal: AbortSignal,
+): Promise<number> {
+  signal.throwIfAborted();
+  const running = startCommand(environment, command, {
+    MOSAIK_CHANGE: change,
+    MOSAIK_KEY: key,
+    ...(change === "set" && shown === undefined && { MOSAIK_VALUE: value }),
+  });
+  using _stopping = onAbort(signal, running.end);
+  return await running.exit;
+}
+
+function print(printer: Printer, change: Change, entry: EntryReport): void {
+  const { key, value = "", version } = entry;
+  const isSet = change === "set";
+  const facts = isSet ? { version, ...factsOf(entry) } : factsOf({ key, version });
+  printer.item({ change, ...facts }, () => [
+    { text: change.padEnd(8), style: isSet ? "green" : "red" },
+    { text: isSet ? `${key ?? ""}  ${value}` : (key ?? "") },
+  ]);
+}

@@ -1,0 +1,76 @@
+import type { PeerId } from "@mosaik/primitives";
+import { type DataNodeReport, DataNodeSection, dataNodeOffer } from "@mosaik/store";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { ActFlags, InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { inspectNodes, inspectToRead, inspectToWrite, readKeyOf } from "../../network/inspect.ts";
+import type { CliNode, NodeSession } from "../../network/join.ts";
+import { notice } from "../../output/printer.ts";
+
+type Reporting = readonly [peer: PeerId, report: DataNodeReport];
+
+/**
+ * The reports of the data nodes that can be inspected. The leader comes first, and those that cannot serve requests last.
+ *
+ * @throws `UNAVAILABLE` if the network has no data node, or the error of the first data node if none can be inspected.
+ */
+export async function readDataNodes(
+  environment: Environment,
+  options: InspectFlags,
+  { node, deadline: signal }: NodeSession<CliNode>,
+): Promise<[Reporting, ...Reporting[]]> {
+  const offering = node.discovery.catalog.value.offering(dataNodeOffer.kind, dataNodeOffer.id);
+  if (offering.length === 0) {
+    throw new CliError("UNAVAILABLE", "the network has no running data node", {
+      hint: "start one with mosaik node --dir FOLDER, or pass `dir` to createNode",
+    });
+  }
+  const peers = offering.map(({ peer }) => peer);
+  const init = { key: await readKeyOf(environment, options), signal };
+  const results = await inspectNodes(node, peers, init, (inspection) =>
+    inspection.read(DataNodeSection, { signal }),
+  );
+  const reports: Reporting[] = [];
+  let failure: unknown;
+  for (const [peer, result] of results) {
+    if (result.ok) reports.push([peer, result.value]);
+    else failure ??= result.error;
+  }
+  const [best, ...others] = reports.sort(
+    ([, a], [, b]) => rank(b) - rank(a) || b.version - a.version,
+  );
+  if (best === undefined) throw failure;
+  return [best, ...others];
+}
+
+function rank({ problem, role }: DataNodeReport): number {
+  return (problem === undefined ? 2 : 0) + (role === "leader" ? 1 : 0);
+}
+
+/** Connects to the diagnostics of the most up-to-date data node. It warns if that node may be behind. */
+export async function openToRead(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+): Promise<DiagnosticsClient> {
+  const [[peer, { problem }]] = await readDataNodes(environment, options, session);
+  if (problem !== undefined) notice(environment, options, `this may be out of date: ${problem}`);
+  return inspectToRead(environment, options, session, peer);
+}
+
+/**
+ * Connects to the diagnostics of a data node to run actions there.
+ *
+ * @throws `NO_QUORUM` if no data node can serve requests.
+ */
+export async function openToWrite(
+  environment: Environment,
+  options: ActFlags,
+  session: NodeSession<CliNode>,
+): Promise<DiagnosticsClient> {
+  const [[peer, { problem }]] = await readDataNodes(environment, options, session);
+  if (problem !== undefined)
+    throw new CliError("NO_QUORUM", problem, { hint: "mosaik data status" });
+  return inspectToWrite(environment, options, session, peer);
+}

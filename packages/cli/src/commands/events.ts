@@ -1,0 +1,99 @@
+import { MosaikError, type PeerId } from "@mosaik/primitives";
+import type { DiagnosticEvent, EventFact, MissedEvents } from "@mosaik/transport/advanced";
+import type { InspectFlags } from "../config/options.ts";
+import type { Environment } from "../environment.ts";
+import { readKeyOf } from "../network/inspect.ts";
+import { type CliNode, withNode } from "../network/join.ts";
+import { peerLabel } from "../output/peer-label.ts";
+import { notice, Printer } from "../output/printer.ts";
+import { whenAborted } from "../output/repeat.ts";
+import type { Line } from "../terminal/text.ts";
+
+/** Options of `events`. */
+export type EventsOptions = InspectFlags & {
+  readonly kind?: readonly string[] | undefined;
+  readonly old?: true | undefined;
+};
+
+/** Prints the events of all nodes that allow inspection, until interrupted. */
+export async function followEvents(
+  environment: Environment,
+  options: EventsOptions,
+): Promise<void> {
+  const printer = new Printer(environment, options, "ndjson");
+  await withNode(environment, options, async ({ node, signal }) => {
+    const key = await readKeyOf(environment, options);
+    const following = new Set<PeerId>();
+    const follow = (peer: PeerId): void => {
+      if (following.has(peer)) return;
+      following.add(peer);
+      followNode(node, peer, { key, signal, old: options.old === true }, (event) => {
+        if (isWanted(event, options.kind ?? [])) print(printer, peer, event);
+      })
+        .catch((error: unknown) => {
+          if (signal.aborted) return;
+          const reason = error instanceof MosaikError ? error.code : String(error);
+          notice(environment, options, `cannot read events of ${peerLabel(peer)}: ${reason}`);
+        })
+        .finally(() => following.delete(peer));
+    };
+    const { catalog } = node.discovery;
+    for (const peer of catalog.value.peers.keys()) follow(peer);
+    const newcomers = catalog.subscribe(({ peers }) => {
+      for (const peer of peers.keys()) follow(peer);
+    });
+    await whenAborted(signal).finally(() => newcomers[Symbol.dispose]());
+  });
+}
+
+interface EventsRequest {
+  readonly key: string | undefined;
+  readonly signal: AbortSignal;
+  readonly old: boolean;
+}
+
+async function followNode(
+  node: CliNode,
+  peer: PeerId,
+  { key, signal, old }: EventsRequest,
+  each: (event: DiagnosticEvent | MissedEvents) => void,
+): Promise<void> {
+  const options = { signal, ...(key === undefined ? {} : { key }) };
+  await using inspection = await node.diagnostics.inspect(peer, options);
+  const after = old ? 0 : Number.MAX_SAFE_INTEGER; // no event has that number yet, so only new ones are sent
+  for await (const event of inspection.events({ after, signal })) each(event);
+}
+
+function isWanted(event: DiagnosticEvent | MissedEvents, kinds: readonly string[]): boolean {
+  return (
+    event.kind === "missed" ||
+    kinds.length === 0 ||
+    kinds.some((kind) => event.name.startsWith(kind))
+  );
+}
+
+function print(printer: Printer, peer: PeerId, event: DiagnosticEvent | MissedEvents): void {
+  if (event.kind === "missed") {
+    const line = (): Line => [
+      { text: `${event.count} events of ${peerLabel(peer)} were missed`, style: "yellow" },
+    ];
+    return printer.item({ event: "missed", peer, count: event.count }, line);
+  }
+  const { at, name, facts } = event;
+  printer.item({ event: name, peer, at, facts }, () => [
+    { text: `${new Date(at).toISOString().slice(11, 23)} `, style: "dim" },
+    { text: `${peerLabel(peer)} `, style: "cyan" },
+    { text: name, style: "bold" },
+    {
+      text: Object.entries(facts)
+        .map(([key, fact]) => ` ${key}=${named(fact)}`)
+        .join(""),
+    },
+  ]);
+}
+
+/** Formats a fact, and replaces the id of a peer or a member with the peer's name. */
+function named(fact: EventFact): string {
+  const [, peer] = /^([0-9a-f]{64})(?:#.*)?$/.exec(String(fact)) ?? [];
+  return peer === undefined ? String(fact) : peerLabel(peer);
+}

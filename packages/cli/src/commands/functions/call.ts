@@ -1,0 +1,183 @@
+import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
+import { discovery, type PeerInfo } from "@mosaik/discovery";
+import {
+  defineFunction,
+  type FunctionDefinition,
+  type Functions,
+  functions,
+  itemsOf,
+} from "@mosaik/functions";
+import { isMosaikError } from "@mosaik/primitives";
+import { composeNode, diagnostics } from "@mosaik/transport";
+import type { CallFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import {
+  type BaseInit,
+  type CliNode,
+  type NodeSession,
+  withCustomNode,
+} from "../../network/join.ts";
+import { isCalled, peerLabel } from "../../output/peer-label.ts";
+import { type Column, jsonOf, Printer } from "../../output/printer.ts";
+import { codecOf } from "../streams/definition.ts";
+import { readFunctions } from "./list.ts";
+
+/** A node that can also call and serve functions. */
+export type FunctionNode = CliNode & { readonly functions: Functions };
+
+/** Starts a node with functions. */
+export function startFunctionNode(init: BaseInit): Promise<FunctionNode> {
+  return composeNode({
+    ...init,
+    services: { discovery: discovery(), diagnostics: diagnostics(), functions: functions() },
+  });
+}
+
+/** Calls a function and prints its answer, or the answers of all nodes that serve it. */
+export async function callFunction(
+  environment: Environment,
+  name: string,
+  given: string | undefined,
+  options: CallFlags & { readonly all?: true | undefined },
+): Promise<void> {
+  const printer = new Printer(environment, options, "value");
+  if (given !== undefined && given !== "-") parseJson(given); // fails early if it is not valid
+  await withCustomNode(environment, options, startFunctionNode, async (session) => {
+    const definition = await findDefinition(environment, name, options, session);
+    const input = await inputOf(environment, definition, given);
+    const call = {
+      signal: session.deadline,
+      timeoutMs: Number.POSITIVE_INFINITY,
+      peers: (peer: PeerInfo) => isWanted(peer, options),
+    };
+    if (options.all) {
+      const results = await session.node.functions.callAll(definition, input, call);
+      const rows = results.map((result) =>
+        result.ok
+          ? { peer: result.peer, output: result.value }
+          : { peer: result.peer, error: String(result.error) },
+      );
+      return printer.list("answers", rows, answerColumns);
+    }
+    const output = await session.node.functions.call(definition, input, call).catch(explained);
+    if (!isIterable(output)) return print(printer, output);
+    for await (const item of output) print(printer, item);
+  });
+}
+
+/** True if the options select a node. */
+export function isWanted(
+  { peer, tags }: Pick<PeerInfo, "peer" | "tags">,
+  { peer: wanted = "", withTag = [] }: CallFlags,
+): boolean {
+  return isCalled({ peer, tags }, wanted) && withTag.every((tag) => tags.has(tag));
+}
+
+function print(printer: Printer, output: unknown): void {
+  const json = jsonOf(output);
+  printer.item(
+    { output },
+    () => [{ text: json }],
+    () => json,
+  );
+}
+
+interface AnswerRow {
+  readonly [name: string]: unknown;
+  readonly peer: string;
+  readonly output?: unknown;
+  readonly error?: string;
+}
+
+const answerColumns: readonly Column<AnswerRow>[] = [
+  { title: "NODE", of: ({ peer }) => peerLabel(peer), full: ({ peer }) => peer },
+  { title: "ANSWER", of: ({ output, error }) => error ?? jsonOf(output) },
+];
+
+/** Builds the same function definition that the serving nodes use, without its schemas. */
+export async function findDefinition(
+  environment: Environment,
+  name: string,
+  options: CallFlags,
+  session: NodeSession<CliNode>,
+): Promise<FunctionDefinition<unknown, unknown>> {
+  const { served, silent } = await readFunctions(environment, options, session);
+  const { functionVersion } = options;
+  const { peers } = session.node.discovery.catalog.value;
+  const [newest] = served
+    .filter((one) => one.name === name && (functionVersion ?? one.version) === one.version)
+    .filter(({ by }) => isWanted(peers.get(by) ?? { peer: by, tags: new Set() }, options))
+    .sort((a, b) => b.version - a.version);
+  if (newest === undefined) {
+    const which = functionVersion === undefined ? "" : ` version ${functionVersion}`;
+    const isFiltered = options.peer !== undefined || options.withTag !== undefined;
+    const selected = isFiltered ? " among those that --peer and --with-tag select" : "";
+    const unseen = silent === 0 ? "" : `; nodes that could not be inspected: ${silent}`;
+    const message = `no node serves the function '${name}'${which}${selected}${unseen}`;
+    const hint = silent === 0 ? "mosaik functions ls" : "add the read key: --read-key-file";
+    throw new CliError("NOT_FOUND", message, { hint });
+  }
+  const { version, codec, streamed } = newest;
+  return defineFunction<unknown, unknown>(name, {
+    version,
+    codec: codecOf(codec),
+    ...(streamed.includes("input") && { input: itemsOf() }),
+    ...(streamed.includes("output") && { output: itemsOf() }),
+  });
+}
+
+/** The input that was given as an argument or on standard input. */
+export async function inputOf(
+  environment: Environment,
+  definition: FunctionDefinition<unknown, unknown>,
+  given: string | undefined,
+): Promise<unknown> {
+  if (definition.input !== undefined) return itemsFrom(environment, given);
+  if (given === undefined) return undefined;
+  return parseJson(given === "-" ? await text(environment.stdin) : given);
+}
+
+/** The items of a streamed input: lines of standard input, or the one that was given. */
+async function* itemsFrom(
+  environment: Environment,
+  given: string | undefined,
+): AsyncGenerator<unknown> {
+  if (given !== undefined && given !== "-") return yield parseJson(given);
+  for await (const line of createInterface({ input: environment.stdin })) {
+    if (line.trim() !== "") yield parseJson(line);
+  }
+}
+
+function parseJson(input: string): unknown {
+  try {
+    return JSON.parse(input);
+  } catch (cause) {
+    const hint = `JSON strings need quotes: '"${input.slice(0, 16)}"'`;
+    throw new CliError("USAGE", `'${input}' is not JSON`, { cause, hint });
+  }
+}
+
+/** True if a function's result is a stream. */
+export function isIterable(value: unknown): value is AsyncIterable<unknown> {
+  return typeof value === "object" && value !== null && Symbol.asyncIterator in value;
+}
+
+/**
+ * Rethrows the error of a call in terms of its input, because the command line does not know the
+ * schemas.
+ */
+export function explained(error: unknown): never {
+  const { declared, refusals } = isMosaikError(error) ? error.data : {};
+  if (Object.values(refusals ?? {}).includes("incompatible")) {
+    const hint = "compare it with the schema in the definition of the function";
+    throw new CliError("USAGE", "the input does not match the function's schema", {
+      hint,
+      cause: error,
+    });
+  }
+  if (declared === undefined) throw error;
+  const message = `the function returned an error: ${jsonOf(declared)}`;
+  throw new CliError("HANDLER_FAILED", message, { hint: "correct the input", cause: error });
+}

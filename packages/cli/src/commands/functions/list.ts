@@ -1,0 +1,131 @@
+import {
+  type CalledFunctionInfo,
+  FunctionsSection,
+  type ServedFunctionInfo,
+} from "@mosaik/functions";
+import type { PeerId } from "@mosaik/primitives";
+import type { InspectFlags, ListFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
+import { type CliNode, type NodeSession } from "../../network/join.ts";
+import { showListing } from "../../network/listing.ts";
+import { type Column, formatDuration, notice, shortenId } from "../../output/printer.ts";
+import { pause } from "../../output/repeat.ts";
+
+/** The functions of the nodes that allow inspection. */
+export interface FunctionFacts {
+  readonly served: readonly (ServedFunctionInfo & { readonly by: PeerId })[];
+  readonly called: readonly (CalledFunctionInfo & { readonly by: PeerId })[];
+  /** Time at which they were read, milliseconds. */
+  readonly at: number;
+  /** Number of nodes that could not be inspected. */
+  readonly silent: number;
+}
+
+/** Reads the functions of all nodes. */
+export async function readFunctions(
+  environment: Environment,
+  options: InspectFlags,
+  { node, deadline }: NodeSession<CliNode>,
+): Promise<FunctionFacts> {
+  const peers = inspectablePeers(node);
+  const init = { key: await readKeyOf(environment, options), signal: deadline };
+  const results = await inspectNodes(node, peers, init, async (inspection) => {
+    if (!inspection.sections.has(FunctionsSection.name)) return { served: {}, called: {} };
+    return inspection.read(FunctionsSection, { signal: deadline });
+  });
+  const reported = [...results].flatMap(([by, result]) =>
+    result.ok ? [{ by, ...result.value }] : [],
+  );
+  const withNodeOf = <Info>(by: PeerId, all: Readonly<Record<string, Info>>) =>
+    Object.values(all).map((one) => ({ ...one, by }));
+  return {
+    served: reported.flatMap(({ by, served }) => withNodeOf(by, served)),
+    called: reported.flatMap(({ by, called }) => withNodeOf(by, called)),
+    at: performance.now(),
+    silent: results.size - reported.length,
+  };
+}
+
+/** A function of the network. */
+interface FunctionRow {
+  readonly [name: string]: unknown;
+  readonly name: string;
+  readonly function: string;
+  readonly codec: string;
+  readonly version: number;
+  /** Nodes that serve it, and nodes that have called it. */
+  readonly handlers: number;
+  readonly callers: number;
+  /** Calls that run now. */
+  readonly running: number;
+  readonly callsPerSecond: number;
+  /** Calls since the handlers started, and how many of them failed or were refused. */
+  readonly calls: number;
+  readonly failed: number;
+  readonly refused: number;
+  /** Mean duration of a call at its handler; missing without calls. */
+  readonly meanMs?: number;
+}
+
+function functionRows(before: FunctionFacts, now: FunctionFacts): FunctionRow[] {
+  const ids = new Set([...now.served, ...now.called].map((one) => one.function));
+  const rows = [...ids].map((id): FunctionRow => {
+    const served = now.served.filter((one) => one.function === id);
+    const called = now.called.filter((one) => one.function === id);
+    const { name = "", codec = "", version = 0 } = served[0] ?? called[0] ?? {};
+    const calls = sumOf(served, "calls");
+    const then = before.served.filter((one) => one.function === id);
+    const recent = Math.max(0, calls - sumOf(then, "calls"));
+    return {
+      name,
+      function: id,
+      codec,
+      version,
+      calls,
+      handlers: served.length,
+      callers: called.length,
+      running: sumOf(served, "running"),
+      callsPerSecond: Math.round((recent * 1_000) / Math.max(1, now.at - before.at)),
+      failed: sumOf(served, "failed"),
+      refused: sumOf(served, "refused"),
+      ...(calls > 0 && { meanMs: sumOf(served, "totalMs") / calls }),
+    };
+  });
+  return rows.sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : a.version - b.version));
+}
+
+function sumOf(
+  served: readonly ServedFunctionInfo[],
+  figure: "calls" | "running" | "failed" | "refused" | "totalMs",
+): number {
+  return served.reduce((sum, one) => sum + one[figure], 0);
+}
+
+/** Time between the two samples for a rate, ms. */
+const rateOverMs = 500;
+
+/** Lists the functions of the network. */
+export async function listFunctions(environment: Environment, options: ListFlags): Promise<void> {
+  await showListing(environment, options, async (session, printer) => {
+    const before = await readFunctions(environment, options, session);
+    await pause(rateOverMs, session.signal);
+    const now = await readFunctions(environment, options, session);
+    printer.list("functions", functionRows(before, now), functionColumns);
+    if (now.silent > 0) notice(environment, options, `${now.silent} nodes could not be inspected`);
+  });
+}
+
+const functionColumns: readonly Column<FunctionRow>[] = [
+  { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
+  { title: "ID", of: (row) => shortenId(row.function), full: (row) => row.function },
+  { title: "CODEC", of: ({ codec, version }) => `${codec} v${version}` },
+  { title: "HANDLERS", of: ({ handlers }) => String(handlers), align: "right" },
+  { title: "CALLERS", of: ({ callers }) => String(callers), align: "right" },
+  { title: "RUNNING", of: ({ running }) => String(running), align: "right" },
+  { title: "CALLS/S", of: ({ callsPerSecond }) => String(callsPerSecond), align: "right" },
+  { title: "CALLS", of: ({ calls }) => String(calls), align: "right" },
+  { title: "FAILED", of: ({ failed }) => String(failed), align: "right" },
+  { title: "REFUSED", of: ({ refused }) => String(refused), align: "right" },
+  { title: "MEAN", of: ({ meanMs }) => formatDuration(meanMs), align: "right" },
+];

@@ -1,0 +1,71 @@
+import { ConfigureAction, type GroupSettings, groupTimings, lanTimings } from "@mosaik/groups";
+import { MosaikError } from "@mosaik/primitives";
+import type { ActFlags, InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { inspectToWrite } from "../../network/inspect.ts";
+import { withNode } from "../../network/join.ts";
+import { confirm } from "../../output/confirm.ts";
+import { Printer, shortenId } from "../../output/printer.ts";
+import { findGroup, type GroupView, leaderOf, readGroupViews } from "./views.ts";
+
+interface ConfigureFlags extends ActFlags, InspectFlags {
+  readonly timings?: "lan" | "default" | undefined;
+  readonly voters?: number | undefined;
+  readonly minVoters?: number | undefined;
+}
+
+/**
+ * Changes a group's settings on all its members, and prints the settings. Without options, it only
+ * prints them.
+ */
+export async function configureGroup(
+  environment: Environment,
+  nameOrId: string,
+  options: ConfigureFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  const wanted = settingsOf(options);
+  await withNode(environment, options, async (session) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    if (Object.keys(wanted).length === 0) return print(printer, group, knownSettings(group));
+    await confirm(environment, options, `change the settings of ${shortenId(group.id)}?`);
+    const peer = leaderOf(group) ?? group.best.peer;
+    await using inspection = await inspectToWrite(environment, options, session, peer);
+    const request = { group: group.id, settings: wanted };
+    print(
+      printer,
+      group,
+      await inspection.act(ConfigureAction, request, { signal: session.deadline }),
+    );
+  });
+}
+
+function settingsOf({ timings, voters, minVoters }: ConfigureFlags): Partial<GroupSettings> {
+  return {
+    ...(timings === "lan" && lanTimings),
+    ...(timings === "default" && groupTimings),
+    ...(voters !== undefined && { votersMax: voters }),
+    ...(minVoters !== undefined && { minVoters }),
+  };
+}
+
+function knownSettings({ id, best }: GroupView): GroupSettings {
+  const { settings } = best.view;
+  if (settings !== undefined) return settings;
+  const message = `the members of ${shortenId(id)} have not agreed on settings yet`;
+  throw new MosaikError("TIMEOUT", message, { detail: "settings" });
+}
+
+function print(printer: Printer, { id }: GroupView, settings: GroupSettings): void {
+  const { heartbeatMs, electionMinMs, electionMaxMs, demoteAfterMs, promoteAfterMs } = settings;
+  printer.one({ group: id, ...settings }, () => [
+    [{ text: `voters      ${settings.votersMax}, at least ${settings.minVoters}` }],
+    [{ text: `heartbeats  every ${heartbeatMs} ms` }],
+    [{ text: `elections   after ${electionMinMs} to ${electionMaxMs} ms without a heartbeat` }],
+    [
+      {
+        text: `votes       lost after ${demoteAfterMs} ms of silence, given after ${promoteAfterMs} ms`,
+      },
+    ],
+  ]);
+}

@@ -1,0 +1,262 @@
+import { createReadStream, existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { resolve } from "node:path";
+import {
+  downloadSnapshot,
+  type GroupMembership,
+  RecoverAction,
+  type SnapshotHead,
+  uploadSnapshot,
+  verifySnapshot,
+} from "@mosaik/groups";
+import { formatBytes, type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import type { ActFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { inspectToWrite } from "../../network/inspect.ts";
+import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { confirm } from "../../output/confirm.ts";
+import { peerLabel } from "../../output/peer-label.ts";
+import { notice, Printer } from "../../output/printer.ts";
+import { pause } from "../../output/repeat.ts";
+import { saveFile } from "./snapshot.ts";
+import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.ts";
+
+/**
+ * Recovers a group from the member with the longest log, after a majority of its voters was
+ * permanently lost.
+ */
+export async function recoverGroup(
+  environment: Environment,
+  nameOrId: string,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const { peer, view } = longestLogOf(group);
+    const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
+    // A node that has lost its data is still connected, but under a new member id. Its old member
+    // never votes again.
+    const isEmptied = (id: string, node: string): boolean =>
+      [...group.views].some(([reporter, { me }]) => reporter === node && me !== id);
+    const lost = voters
+      .filter(([id, one]) => one.peer !== peer && (!one.bonded || isEmptied(id, one.peer)))
+      .map(([, one]) => one);
+    if (view.online || lost.length * 2 < voters.length) {
+      const there = voters.length - lost.length;
+      const message = `${group.name} has a majority: ${there} of ${voters.length} voters are present`;
+      throw new CliError("USAGE", message, { hint: "mosaik groups status" });
+    }
+    const names = lost.map((one) => peerLabel(one.peer)).join(", ");
+    const question =
+      `are the disks of ${names} permanently lost? ${group.name} will continue with the log of ` +
+      `${peerLabel(peer)} up to position ${view.lastIndex}; commands that were only on those disks will be lost`;
+    await confirm(environment, options, question);
+    await using client = await inspectToWrite(environment, options, session, peer);
+    const request = { group: group.id };
+    const { instance, position } = await client.act(RecoverAction, request, {
+      signal: session.deadline,
+    });
+    const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
+    printer.one(facts, () => [
+      [{ text: `${peerLabel(peer)} continues ${group.name} from position ${position}` }],
+      [{ text: "start new members, so that the group can survive another failure" }],
+    ]);
+  });
+}
+
+/** The member with the longest log among those that keep the state. */
+function longestLogOf(group: GroupView): GroupView["best"] {
+  const keepers = [...group.views].filter(([, { me, members }]) => members[me]?.kind === "data");
+  const [first] = keepers.sort(([, a], [, b]) => b.lastIndex - a.lastIndex);
+  if (first) return { peer: first[0], view: first[1] };
+  const message = `no member of ${group.name} that allows inspection has its log`;
+  throw new CliError("NOT_FOUND", message);
+}
+
+/** The options of a restore. `save` is the file for the present state. */
+export type RestoreFlags = ActFlags & { readonly save?: string | undefined };
+
+/** A snapshot file that was found to be complete. */
+export interface VerifiedFile {
+  readonly path: string;
+  readonly head: SnapshotHead;
+}
+
+/** The result of a restore. */
+export interface Restored {
+  /** The member that restored the state, and the new instance of the group. */
+  readonly peer: PeerId;
+  readonly instance: string;
+  /** The file with the former state; absent if the group had none. */
+  readonly saved?: { readonly file: string; readonly bytes: number };
+  /**
+   * The running members and observers that did not have the restored state when `--timeout`
+   * expired.
+   */
+  readonly behind: readonly PeerId[];
+}
+
+/** How often to check whether the members have the restored state, in milliseconds. */
+const followEveryMs = 250;
+
+/** Replaces the state of a group by the state in a snapshot file. */
+export async function restoreGroup(
+  environment: Environment,
+  nameOrId: string,
+  file: string,
+  options: RestoreFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  const verified = await verifyFile(environment, file);
+  await withNode(environment, options, async (session) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const restored = await restoreSnapshot(environment, options, session, group, verified);
+    const { peer, instance, saved, behind } = restored;
+    const facts = { group: group.id, peer, instance, ...(saved && { saved: saved.file }), behind };
+    printer.one(facts, () => [
+      ...(saved ? [[{ text: `${formatBytes(saved.bytes)} saved to ${saved.file}` }]] : []),
+      [{ text: `${group.name} continues with the state of ${verified.path}` }],
+    ]);
+  });
+}
+
+/**
+ * Reads a snapshot file to its end, to check that it is complete and undamaged.
+ *
+ * @throws `FILE_ERROR` or `CORRUPT_DATA`.
+ */
+export async function verifyFile(environment: Environment, file: string): Promise<VerifiedFile> {
+  const path = resolve(environment.cwd, file);
+  if (!existsSync(path)) throw new CliError("FILE_ERROR", `${path} does not exist`);
+  try {
+    return { path, head: await verifySnapshot(createReadStream(path)) };
+  } catch (cause) {
+    const message = `${path} cannot be restored: ${cause instanceof Error ? cause.message : cause}`;
+    throw new CliError(isMosaikError(cause) ? cause.code : "FILE_ERROR", message, { cause });
+  }
+}
+
+/**
+ * Asks for confirmation, saves a group's current state, restores a file, and waits for the other
+ * members to catch up. After any error except `UNKNOWN_OUTCOME`, the group is unchanged and no file
+ * is left behind.
+ */
+export async function restoreSnapshot(
+  environment: Environment,
+  options: RestoreFlags,
+  session: NodeSession<CliNode>,
+  group: GroupView,
+  { path, head }: VerifiedFile,
+): Promise<Restored> {
+  if (head.machine !== group.machine) {
+    throw new CliError(
+      "USAGE",
+      `${path} is a snapshot of '${head.machine}', not '${group.machine}'`,
+      {
+        hint: "mosaik groups ls",
+      },
+    );
+  }
+  if (instancesOf(group).length > 1) {
+    const message = `${group.name} has several instances, and a restore replaces only one`;
+    throw new CliError("UNHEALTHY", message, { hint: "choose one with mosaik groups keep" });
+  }
+  await using client = await openKeeper(environment, options, session, group);
+  const { peer } = client;
+  const isBlank = group.views.get(peer)?.instance === "";
+  const file = options.save ? resolve(environment.cwd, options.save) : freeName(`${path}.before`);
+  const saving = isBlank ? "" : `, and save the current state to ${file}`;
+  await confirm(environment, options, `replace the state of ${group.name} with ${path}${saving}?`);
+
+  const id = group.id as GroupId;
+  const { signal } = session;
+  const download = isBlank ? undefined : downloadSnapshot(client, id, { signal });
+  const saved = download && { file, bytes: (await saveFile(file, download, session)).size };
+  let instance: string;
+  try {
+    instance = await uploadSnapshot(client, id, createReadStream(path), { signal });
+  } catch (cause) {
+    if (!isMosaikError(cause, "UNKNOWN_OUTCOME")) {
+      if (saved) await rm(file, { force: true });
+      throw cause;
+    }
+    const former = saved ? `; the previous state was saved to ${file}` : "";
+    const message = `the state of ${group.name} may have been replaced: ${cause.message}${former}`;
+    throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint: "run this command again" });
+  }
+
+  const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
+  for (const other of behind) {
+    const text = `${peerLabel(other)} does not have the restored state yet, and will get it once it reaches ${peerLabel(peer)}`;
+    notice(environment, options, text);
+  }
+  return { peer, instance, ...(saved && { saved }), behind };
+}
+
+/** Connects to a member that has the state and grants write access, preferably the leader. */
+async function openKeeper(
+  environment: Environment,
+  options: ActFlags,
+  session: NodeSession<CliNode>,
+  { views, best, name }: GroupView,
+): Promise<DiagnosticsClient> {
+  const isAble = ({ preference, state, instance }: GroupMembership): boolean =>
+    preference !== "observer" &&
+    preference !== "witness" &&
+    state === "running" &&
+    instance === best.view.instance;
+  let refusal: unknown;
+  for (const [peer, view] of new Map([[best.peer, best.view], ...views])) {
+    if (!isAble(view)) continue;
+    try {
+      return await inspectToWrite(environment, options, session, peer);
+    } catch (error) {
+      session.signal.throwIfAborted();
+      refusal ??= error;
+    }
+  }
+  const message = `no running member of ${name} that allows inspection has its state`;
+  throw refusal ?? new CliError("NOT_FOUND", message);
+}
+
+/**
+ * Adds a number to the name if the file exists, so that an earlier restore does not block this
+ * restore.
+ */
+function freeName(name: string): string {
+  let free = name;
+  for (let number = 2; existsSync(free); number++) free = `${name}.${number}`;
+  return free;
+}
+
+/**
+ * Waits until the nodes of a group are online in its new instance, and returns those that are not. It
+ * never fails, because the state has been replaced already.
+ */
+async function awaitFollowers(
+  environment: Environment,
+  options: ActFlags,
+  session: NodeSession<CliNode>,
+  group: GroupView,
+  { peer, instance }: Pick<Restored, "peer" | "instance">,
+): Promise<PeerId[]> {
+  let behind = [...group.views.keys()].filter((other) => other !== peer);
+  const limited = { ...session, deadline: session.deadline }; // one deadline for all attempts
+  try {
+    while (behind.length > 0) {
+      await pause(followEveryMs, limited.deadline);
+      limited.deadline.throwIfAborted();
+      const { views } = findGroup(await readGroupViews(environment, options, limited), group.id);
+      behind = behind.filter((other) => {
+        const view = views.get(other);
+        return view?.instance !== instance || !view.online;
+      });
+    }
+  } catch {
+    // The time is over, or the nodes cannot be asked: the caller names those that are behind.
+  }
+  return behind;
+}

@@ -1,0 +1,228 @@
+import { type GroupLogEntry, GroupLogSection, type GroupMembership } from "@mosaik/groups";
+import type { PeerId } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives";
+import { formatMargin } from "mosaik/internal";
+import type { InspectFlags, ListFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { inspectToRead } from "../../network/inspect.ts";
+import { withNode } from "../../network/join.ts";
+import { showListing } from "../../network/listing.ts";
+import { readDisappeared } from "../../network/names.ts";
+import { peerLabel, writerLabel } from "../../output/peer-label.ts";
+import { type Column, notice, Printer, shortenId } from "../../output/printer.ts";
+import { marginStyle } from "../../terminal/overview.ts";
+import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
+import { findGroup, type GroupView, observersOf, readGroupViews } from "./views.ts";
+
+interface GroupRow {
+  readonly [name: string]: unknown;
+  readonly group: string;
+  readonly name: string;
+  readonly machine: string;
+  readonly members: number;
+  readonly voters: number;
+  readonly observers: number;
+  readonly leader: string | undefined;
+  readonly leaderName: string | undefined;
+  readonly term: number;
+  readonly commit: number;
+  /**
+   * How many more voters can fail before writes stop. It is negative if writes have already
+   * stopped.
+   */
+  readonly mayLose: number;
+  readonly canCommit: boolean;
+}
+
+/** Lists the groups of the network. */
+export async function listGroups(environment: Environment, options: ListFlags): Promise<void> {
+  await showListing(environment, options, async (session, printer) => {
+    const groups = await readGroupViews(environment, options, session);
+    printer.list("groups", groups.map(groupRow), groupColumns);
+  });
+}
+
+function groupRow(group: GroupView): GroupRow {
+  const { view } = group.best;
+  const members = Object.values(view.members);
+  return {
+    group: group.id,
+    name: group.name,
+    machine: group.machine,
+    members: members.length,
+    voters: members.filter(({ voting }) => voting).length,
+    observers: observersOf(group),
+    leader: group.health.leader,
+    leaderName: group.health.leaderName,
+    term: view.term,
+    commit: view.commit,
+    mayLose: group.health.mayLose,
+    canCommit: group.health.canCommit,
+  };
+}
+
+const groupColumns: readonly Column<GroupRow>[] = [
+  {
+    title: "ID",
+    of: ({ group }) => shortenId(group),
+    full: ({ group }) => group,
+    style: () => "cyan",
+  },
+  { title: "NAME", of: ({ name }) => name },
+  { title: "MEMBERS", of: ({ members }) => String(members), align: "right" },
+  { title: "VOTERS", of: ({ voters }) => String(voters), align: "right" },
+  { title: "OBSERVERS", of: ({ observers }) => String(observers), align: "right" },
+  { title: "LEADER", of: ({ leaderName }) => leaderName ?? "", full: ({ leader }) => leader ?? "" },
+  { title: "TERM", of: ({ term }) => String(term), align: "right" },
+  { title: "COMMIT", of: ({ commit }) => String(commit), align: "right" },
+  { title: "FAULT TOLERANCE", of: formatMargin, style: marginStyle },
+];
+
+interface MemberRow extends CatchingUp {
+  readonly [name: string]: unknown;
+  readonly peer: string;
+  readonly name: string;
+  readonly role: string;
+  readonly voting: boolean;
+  readonly bonded: boolean;
+  /** How many log entries the member is behind, as reported by the leader. */
+  readonly trails?: number;
+  /** Reported only by the member itself. */
+  readonly term?: number;
+  readonly lastIndex?: number;
+  readonly commit?: number;
+  readonly applied?: number;
+  readonly checkpoint?: { readonly position: number; readonly hash: string };
+  /** Number of observers that receive committed entries from it. */
+  readonly observers?: number;
+}
+
+/** Prints the members of a group, the observers that allow inspection, and the progress of each. */
+export async function groupStatus(
+  environment: Environment,
+  nameOrId: string,
+  options: ListFlags & { readonly check?: true | undefined },
+): Promise<void> {
+  await showListing(environment, options, async (session, printer) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    await readDisappeared(environment, options, session);
+    const rows = memberRows(group);
+    printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
+    const { health, problems } = group;
+    const text = [formatMargin(health), ...problems.map(({ title }) => title)].join("; ");
+    if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
+    notice(environment, options, text);
+  });
+}
+
+function memberRows({ best: { view }, views }: GroupView): MemberRow[] {
+  const members = Object.entries(view.members).map(([id, member]) =>
+    memberRow(member, views.get(member.peer as PeerId), id === view.leader),
+  );
+  const observers = [...views]
+    .filter(([, { preference }]) => preference === "observer")
+    .map(([peer, own]) => {
+      const bonded = own.source !== undefined;
+      return memberRow({ peer, kind: "observer", voting: false, bonded, lag: own.lag }, own, false);
+    });
+  return [...members, ...observers].sort((a, b) => (a.peer < b.peer ? -1 : 1));
+}
+
+function memberRow(
+  { peer, kind, voting, bonded, lag }: GroupMembership["members"][string],
+  own: GroupMembership | undefined,
+  leads: boolean,
+): MemberRow {
+  const role =
+    kind === "observer" ? kind : (own?.role ?? (leads ? "leader" : kind === "data" ? "?" : kind));
+  const inside = own && {
+    term: own.term,
+    lastIndex: own.lastIndex,
+    commit: own.commit,
+    applied: own.applied,
+    observers: own.observers,
+    ...(own.catchUp === undefined ? {} : { catchUp: own.catchUp }),
+    ...(own.checkpoint === undefined ? {} : { checkpoint: own.checkpoint }),
+  };
+  return {
+    peer,
+    name: peerLabel(peer),
+    role,
+    voting,
+    bonded,
+    ...(lag === undefined ? {} : { trails: lag }),
+    ...inside,
+  };
+}
+
+const memberColumns: readonly Column<MemberRow>[] = [
+  {
+    title: "PEER",
+    of: ({ name }) => name,
+    full: ({ peer }) => peer,
+    style: () => "cyan",
+  },
+  { title: "ROLE", of: ({ role }) => role },
+  { title: "VOTER", of: ({ voting }) => (voting ? "yes" : "no") },
+  { title: "BOND", of: ({ bonded }) => (bonded ? "yes" : "no") },
+  { title: "TERM", of: ({ term }) => figure(term), align: "right" },
+  { title: "LAST", of: ({ lastIndex }) => figure(lastIndex), align: "right" },
+  { title: "COMMIT", of: ({ commit }) => figure(commit), align: "right" },
+  { title: "APPLIED", of: ({ applied }) => figure(applied), align: "right" },
+  { title: "BEHIND LEADER", of: ({ trails }) => figure(trails), align: "right" },
+  { title: "OBSERVERS", of: ({ observers }) => figure(observers), align: "right" },
+  {
+    title: "HASH",
+    of: ({ checkpoint: at, applied }) => {
+      if (at === undefined) return applied === undefined ? "" : "not yet"; // every 256 positions
+      return `${at.hash.slice(0, 8)} at ${at.position}`;
+    },
+  },
+];
+
+function figure(value: number | undefined): string {
+  return value === undefined ? "" : String(value);
+}
+
+/** The maximum number of entries that a node returns per request. */
+const pageMax = 64;
+
+/** Prints entries of a group's log that are not yet replaced by a snapshot. */
+export async function printLog(
+  environment: Environment,
+  nameOrId: string,
+  options: InspectFlags & {
+    readonly start?: number | undefined;
+    readonly limit?: number | undefined;
+  },
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const { peer, view } = group.best;
+    const limit = options.limit ?? 50;
+    const signal = session.deadline;
+    await using inspection = await inspectToRead(environment, options, session, peer);
+    const entries: GroupLogEntry[] = [];
+    let from = options.start ?? Math.max(1, view.lastIndex - limit + 1);
+    while (entries.length < limit) {
+      const query = { group: group.id, from };
+      const page = await inspection.read(GroupLogSection, { query, signal });
+      entries.push(...page.entries);
+      const last = page.entries.at(-1)?.index;
+      if (last === undefined || last >= page.lastIndex || page.entries.length > pageMax) break;
+      from = last + 1;
+    }
+    printer.list("entries", entries.slice(0, limit), entryColumns);
+  });
+}
+
+const entryColumns: readonly Column<GroupLogEntry>[] = [
+  { title: "INDEX", of: ({ index }) => String(index), align: "right" },
+  { title: "TERM", of: ({ term }) => String(term), align: "right" },
+  { title: "KIND", of: ({ kind }) => kind },
+  { title: "SIZE", of: (entry) => formatBytes(entry.bytes), align: "right" },
+  { title: "BY", of: ({ by }) => (by === undefined ? "" : writerLabel(by)) },
+  { title: "COMMANDS", of: ({ commands }) => (commands ?? []).join(" ") },
+];

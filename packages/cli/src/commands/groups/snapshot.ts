@@ -1,0 +1,145 @@
+import { existsSync } from "node:fs";
+import { open, rename, rm } from "node:fs/promises";
+import { resolve } from "node:path";
+import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
+import {
+  abortable,
+  formatBytes,
+  type GroupId,
+  isMosaikError,
+  type PeerId,
+} from "@mosaik/primitives";
+import type { InspectFlags } from "../../config/options.ts";
+import { requireOption } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { inspectToRead } from "../../network/inspect.ts";
+import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { peerLabel } from "../../output/peer-label.ts";
+import { notice, Printer, shortenId } from "../../output/printer.ts";
+import { findGroup, type GroupInstance, type GroupView, readGroupViews } from "./views.ts";
+
+/**
+ * Writes the current state of a group to a file for `readSnapshot` of `@mosaik/groups`. `--timeout`
+ * applies to each chunk. The file appears only after the whole snapshot was received and verified.
+ */
+export async function writeSnapshot(
+  environment: Environment,
+  nameOrId: string,
+  options: InspectFlags & { readonly out?: string | undefined },
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  const file = resolve(environment.cwd, requireOption(options.out, "--out"));
+  await withNode(environment, options, async (session) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const { head, size, peer } = await saveSnapshot(environment, options, session, group, file);
+    const { machine, position } = head;
+    const facts = { file, bytes: size, group: group.id, machine, position, peer };
+    const what = `state of '${machine}' at position ${position}, from ${peerLabel(peer)}`;
+    printer.one(
+      facts,
+      () => [
+        [{ text: `${file}: ${formatBytes(size)}, ${what}` }],
+        [
+          {
+            text: "restore it with mosaik groups restore, or read it with readSnapshot() from @mosaik/groups",
+          },
+        ],
+      ],
+      file,
+    );
+  });
+}
+
+/**
+ * Writes a group's current state to a new file, and returns its header, its size in bytes and the
+ * member that it came from. If a member fails, for example because its files are damaged, the other
+ * members are tried. No file is left after an error.
+ */
+export async function saveSnapshot(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+  group: GroupView,
+  file: string,
+): Promise<{ readonly head: SnapshotHead; readonly size: number; readonly peer: PeerId }> {
+  const saveFrom = async (peer: PeerId) => {
+    await using inspection = await inspectToRead(environment, options, session, peer);
+    const download = downloadSnapshot(inspection, group.id as GroupId, { signal: session.signal });
+    const { result: head, size } = await saveFile(file, download, session);
+    return { head, size, peer };
+  };
+  let peer = keeperOf(group);
+  for (const next of substitutesFor(peer, group)) {
+    try {
+      return await saveFrom(peer);
+    } catch (error) {
+      // Another member cannot help with a file that cannot be written, or with a refused key.
+      if (!isMosaikError(error) || error instanceof CliError || session.signal.aborted) throw error;
+      const text = `${peerLabel(peer)} could not deliver the state (${error.message}); trying ${peerLabel(next)}`;
+      notice(environment, options, text);
+      peer = next;
+    }
+  }
+  return saveFrom(peer);
+}
+
+/** The other members that have the state of the same instance and are up to date. */
+function substitutesFor(first: PeerId, { views }: GroupView): PeerId[] {
+  const instance = views.get(first)?.instance;
+  return [...views]
+    .filter(([peer, view]) => peer !== first && view.instance === instance && view.online)
+    .filter(([, { preference }]) => preference !== "witness")
+    .map(([peer]) => peer);
+}
+
+/** The most up-to-date member that has the state. Witnesses do not have it. */
+export function keeperOf({ best, views, id }: GroupView | GroupInstance): PeerId {
+  const isKeeper = ({ me, members }: typeof best.view): boolean => members[me]?.kind !== "witness";
+  if (isKeeper(best.view)) return best.peer;
+  const [keeper] = [...views].find(([, view]) => isKeeper(view)) ?? [];
+  if (keeper !== undefined) return keeper;
+  throw new CliError(
+    "NOT_FOUND",
+    `no node that allows inspection has the state of ${shortenId(id)}`,
+  );
+}
+
+/**
+ * Writes chunks to a temporary file, which is renamed once it is complete.
+ *
+ * @param replaces - true if the file may exist already.
+ * @throws `FILE_ERROR`.
+ */
+export async function saveFile<Result>(
+  file: string,
+  chunks: AsyncGenerator<Uint8Array, Result>,
+  session: NodeSession<CliNode>,
+  replaces = false,
+): Promise<{ readonly result: Result; readonly size: number }> {
+  const part = `${file}.part`;
+  if (!replaces && existsSync(file)) throw unwritable(file, "the file already exists");
+  const out = await open(part, "w", 0o600).catch((cause: NodeJS.ErrnoException) => {
+    throw unwritable(file, cause.code ?? cause.message, cause);
+  });
+  try {
+    let size = 0;
+    for (;;) {
+      const next = await abortable(chunks.next(), session.deadline);
+      if (next.done) {
+        await out.sync(); // a restore gives up the state that this file holds
+        await rename(part, file);
+        return { result: next.value, size };
+      }
+      await out.appendFile(next.value); // unlike write(), it never writes only a part
+      size += next.value.byteLength;
+    }
+  } finally {
+    await out.close();
+    await rm(part, { force: true });
+  }
+}
+
+function unwritable(file: string, reason: string, cause?: unknown): CliError {
+  return new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
+}

@@ -1,0 +1,61 @@
+import { isCancel, select, text } from "@clack/prompts";
+import type { Environment } from "../../environment.ts";
+import { Interrupted } from "../../errors.ts";
+import { type InitChoices, type PackageTool, type Template, tutorialNames } from "./templates.ts";
+
+/** The choices that were given on the command line. */
+type Known = { readonly [Name in keyof InitChoices]: InitChoices[Name] | undefined };
+
+/** Asks for the choices that were not given on the command line. */
+export async function askChoices(environment: Environment, known: Known): Promise<InitChoices> {
+  const streams = {
+    input: environment.stdin as NodeJS.ReadStream, // a terminal, as checked before
+    output: environment.stdout as NodeJS.WriteStream,
+    signal: environment.signal,
+  };
+  const dir =
+    known.dir ??
+    answered(
+      await text({
+        ...streams,
+        message: "In which folder should the project be created?",
+        placeholder: "hello-mosaik",
+        defaultValue: "hello-mosaik",
+      }),
+    );
+  const template =
+    known.template ??
+    answered(
+      await select<Template>({
+        ...streams,
+        message: "Which example?",
+        options: [
+          { value: "stream", label: "stream", hint: "publish and subscribe" },
+          { value: "group", label: "group", hint: "three members that elect a leader" },
+          { value: "collection", label: "collection", hint: "a map shared by all nodes" },
+          { value: "browser", label: "browser", hint: "a web page that is a node" },
+          { value: "backend", label: "backend", hint: "an HTTP API, workers and data nodes" },
+          ...tutorialNames.map((value) => ({
+            value,
+            label: value,
+            hint: "a tutorial from the documentation",
+          })),
+        ],
+      }),
+    );
+  const pm =
+    known.pm ??
+    answered(
+      await select<PackageTool>({
+        ...streams,
+        message: "Which package manager?",
+        options: (["npm", "pnpm", "yarn", "bun"] as const).map((value) => ({ value })),
+      }),
+    );
+  return { dir, template, pm };
+}
+
+function answered<Answer>(answer: Answer): Exclude<Answer, symbol> {
+  if (isCancel(answer)) throw new Interrupted("SIGINT", 130);
+  return answer as Exclude<Answer, symbol>; // every value other than the cancel symbol is an answer
+}

@@ -1,0 +1,80 @@
+import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import type { ActFlags } from "../config/options.ts";
+import type { Environment } from "../environment.ts";
+import { CliError } from "../errors.ts";
+import { serveInspector } from "../inspector/serve.ts";
+import { readKeyOf } from "../network/inspect.ts";
+import { withNode } from "../network/join.ts";
+import { notice, Printer } from "../output/printer.ts";
+import { whenAborted } from "../output/repeat.ts";
+
+/** Options of `inspect`. */
+export type InspectorOptions = ActFlags & {
+  readonly port?: string | undefined;
+  readonly open: boolean;
+  readonly page?: string | undefined;
+};
+
+const portDefault = 4_181;
+
+/** Joins the network like every other command, and serves the inspector until interrupted. */
+export async function inspect(environment: Environment, options: InspectorOptions): Promise<void> {
+  const printer = new Printer(environment, options, "ndjson");
+  const folder = options.page === undefined ? pageFolder() : resolve(environment.cwd, options.page);
+  const port = options.port === undefined ? portDefault : portOf(options.port);
+  const key = await readKeyOf(environment, options);
+  // Without this tag, the node would count as a member of the network that it only watches.
+  const tag = [...new Set(["inspector", ...(options.tag ?? [])])];
+  await withNode(environment, { ...options, tag }, async ({ node, signal }) => {
+    await using server = await serveInspector(node, { folder: () => folder, port, key });
+    const url = server.oneTimeUrl();
+    if (printer.format === "table") printer.value(`open this URL (it works once): ${url}`);
+    else printer.item({ event: "serving", url }, () => []);
+    if (options.open && environment.stdout.isTTY === true) {
+      open(environment, options, server.oneTimeUrl());
+    }
+    await whenAborted(signal);
+  });
+}
+
+/** The port of `--port`. An address is allowed too, but the inspector is served only to this machine. */
+function portOf(given: string): number {
+  const port = Number(/^(?:(?:127\.0\.0\.1|localhost)?:)?(\d+)$/.exec(given)?.[1]);
+  if (port <= 65_535) return port;
+  throw new CliError("USAGE", `cannot serve on '${given}': expected a port or a loopback address`, {
+    hint: "serve it on 127.0.0.1 and use ssh -L from other machines",
+  });
+}
+
+const openers: Readonly<Record<string, readonly [string, ...string[]]>> = {
+  darwin: ["open"],
+  win32: ["cmd", "/c", "start", ""],
+};
+
+function open(environment: Environment, options: InspectorOptions, url: string): void {
+  const [program, ...args] = openers[process.platform] ?? ["xdg-open"];
+  const child = spawn(program, [...args, url], { stdio: "ignore", detached: true });
+  child.once("error", () =>
+    notice(environment, options, "cannot open a browser: open the URL yourself"),
+  );
+  child.unref();
+}
+
+/** Folders of the page, relative to the built code and to the sources. */
+const places = ["inspector", "../../dist/inspector"];
+
+/**
+ * Finds the folder of the built inspector.
+ *
+ * @throws `NOT_FOUND` if this package was built without it.
+ */
+function pageFolder(): string {
+  const folders = places.map((place) => join(import.meta.dirname, place));
+  const found = folders.find((folder) => existsSync(join(folder, "index.html")));
+  if (found !== undefined) return found;
+  throw new CliError("NOT_FOUND", "this build of @mosaik/cli does not include the inspector", {
+    hint: "build the repository first: npx -y pnpm@12.21.0 build",
+  });
+}

@@ -1,0 +1,43 @@
+import type { InspectFlags, namedThings } from "../config/options.ts";
+import type { Environment } from "../environment.ts";
+import { withNode } from "../network/join.ts";
+import { peerLabel } from "../output/peer-label.ts";
+import { Printer } from "../output/printer.ts";
+import { readCollections } from "./collections/list.ts";
+import { openToRead } from "./data/data-nodes.ts";
+import { readGroupViews } from "./groups/views.ts";
+import { readStreams } from "./streams/list.ts";
+
+/** Prints the names of all things of a kind, one per line, for completion. */
+export async function printNames(
+  environment: Environment,
+  kind: (typeof namedThings)[number],
+  options: InspectFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options, "value");
+  await withNode(environment, options, async (session) => {
+    const named = {
+      peers: async () => [...session.node.discovery.catalog.value.peers.keys()].map(peerLabel),
+      groups: async () => {
+        const groups = await readGroupViews(environment, options, session);
+        return groups.map(({ id, name }) => (name.includes(" ") ? id.slice(0, 8) : name));
+      },
+      streams: async () => {
+        const { produced, consumed } = await readStreams(environment, options, session);
+        return [...produced, ...consumed].map(({ name }) => name);
+      },
+      collections: async () => {
+        await using dataNode = await openToRead(environment, options, session);
+        return (await readCollections(session, dataNode)).map(({ name }) => name);
+      },
+    };
+    // Peers choose these names, and shells would split them at spaces.
+    const names = (await named[kind]()).filter((name) => /^[\w.:/-]+…?$/.test(name));
+    const all = [...new Set(names)].map((name) => name.replace("…", "")).sort();
+    const isId = (name: string): boolean => /^[0-9a-f]{8}$/.test(name);
+    const rows = [...all.filter((name) => !isId(name)), ...all.filter(isId)].map((name) => ({
+      name,
+    }));
+    printer.list("names", rows, [{ title: "NAME", of: ({ name }) => name }]);
+  });
+}

@@ -1,0 +1,173 @@
+import { resolve } from "node:path";
+import { quotaBytesMin } from "@mosaik/store";
+import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
+import { createNode } from "mosaik";
+import { serveHealth, serveMetrics } from "mosaik/operations";
+import type { NodeFlags } from "../../config/options.ts";
+import { readSecret } from "../../config/secrets.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { rememberRevocations } from "../../network/admission.ts";
+import { baseInit, type CliNode } from "../../network/join.ts";
+import { notice, Printer } from "../../output/printer.ts";
+import type { Line } from "../../terminal/text.ts";
+
+type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
+
+/** Options of `node`. */
+type RunFlags = NodeFlags & {
+  readonly relay?: Relay | undefined;
+  readonly data?: "disk" | "memory" | "none" | undefined;
+  readonly founders?: number | readonly string[] | undefined;
+  readonly quota?: number | undefined;
+};
+
+/** Options of `relay`. */
+export type RelayFlags = NodeFlags & {
+  readonly maxReservations?: number | undefined;
+  readonly limitBytes?: number | undefined;
+  readonly limitDuration?: number | undefined;
+  readonly limitHourly?: number | undefined;
+};
+
+/** Runs a relay until interrupted and prints its limits. */
+export async function runRelay(environment: Environment, options: RelayFlags): Promise<void> {
+  const { maxReservations, limitBytes, limitDuration, limitHourly } = options;
+  const relay = {
+    ...(maxReservations === undefined ? {} : { reservationsMax: maxReservations }),
+    ...(limitBytes === undefined ? {} : { bytesMax: limitBytes }),
+    ...(limitDuration === undefined ? {} : { durationMaxMs: limitDuration }),
+    ...(limitHourly === undefined ? {} : { bytesPerHourMax: limitHourly }),
+  };
+  const reservations = maxReservations ?? 1024;
+  const limits = { reservations, bytes: limitBytes, ms: limitDuration, hourlyBytes: limitHourly };
+  const tag = options.tag ?? ["relay"];
+  await runNode(environment, { ...options, tag, relay, limits, data: "none" });
+}
+
+/** Runs a node until interrupted; then it leaves the network and closes. */
+export async function runNode(
+  environment: Environment,
+  options: RunFlags & { readonly limits?: object },
+): Promise<void> {
+  const printer = new Printer(environment, options, "ndjson");
+  const data = placeOfData(options);
+  const node = await startNode(environment, options, data);
+  try {
+    const { health, metrics } = options;
+    await using healthy =
+      health === undefined ? undefined : await serveHealth(node, { listen: health });
+    await using measured =
+      metrics === undefined ? undefined : await serveMetrics(node, { listen: metrics });
+    announce(printer, node, {
+      health: healthy && `${healthy.url}/readyz`,
+      metrics: measured && `${measured.url}/metrics`,
+      limits: options.limits,
+      data: data === "none" ? undefined : data,
+    });
+    await ended(environment.signal);
+  } finally {
+    notice(environment, options, "leaving the network");
+    await node.close();
+  }
+  environment.signal.throwIfAborted();
+}
+
+/** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
+function placeOfData({ dir, data, founders, quota }: RunFlags): NonNullable<RunFlags["data"]> {
+  const place = data ?? (dir === undefined ? "none" : "disk");
+  if (place === "disk" && dir === undefined)
+    throw new CliError("USAGE", "--data disk needs a folder", { hint: "add --dir FOLDER" });
+  if (place === "none" && (founders ?? quota) !== undefined) {
+    const flag = founders === undefined ? "--quota" : "--founders";
+    throw new CliError("USAGE", `${flag} has no effect on a node that keeps no shared data`, {
+      hint: `add --dir FOLDER or --data memory, or leave ${flag} out`,
+    });
+  }
+  if (quota !== undefined && quota < quotaBytesMin) {
+    throw new CliError(
+      "USAGE",
+      `--quota must be at least ${quotaBytesMin / 1_024}k, got ${quota} bytes`,
+      {
+        hint: "add a unit, as in --quota 500M",
+      },
+    );
+  }
+  return place;
+}
+
+async function startNode(
+  environment: Environment,
+  options: RunFlags,
+  data: NonNullable<RunFlags["data"]>,
+): Promise<CliNode> {
+  const { dir, founders, relay = false, readKey, readKeyFile, readKeyEnv } = options;
+  const listen = relay === false ? "for-peers" : "for-peers-and-pages";
+  const init = await baseInit(
+    environment,
+    { ...options, tag: options.tag ?? ["node"] },
+    { listen, relay, logs: options.logFormat ?? "text", origins: options.origin },
+  );
+  const reading = await readSecret(environment, {
+    text: readKey,
+    file: readKeyFile,
+    env: readKeyEnv,
+  });
+  const node = await createNode({
+    ...init,
+    ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
+    ...(data !== "disk" && { data: data === "memory" ? data : false }),
+    ...(founders !== undefined && { founders }),
+    quotaBytes: options.quota,
+    diagnostics: {
+      loopback: options.behindProxy === undefined,
+      ...(reading === undefined ? {} : { readKey: reading }),
+    },
+  });
+  rememberRevocations(environment, init, node);
+  return node;
+}
+
+/** Additional endpoints and limits of the node. */
+interface Service {
+  readonly health: string | undefined;
+  readonly metrics: string | undefined;
+  readonly limits: object | undefined;
+  /** Where it keeps the shared data, if it is a data node. */
+  readonly data: "disk" | "memory" | undefined;
+}
+
+function announce(printer: Printer, node: CliNode, service: Service): void {
+  const { health, metrics, limits, data } = service;
+  const { name: network, peer, addresses } = node;
+  const invite = addresses.length > 0 ? node.invite() : undefined;
+  const facts = {
+    event: "listening",
+    network,
+    peer,
+    addresses: [...addresses],
+    invite,
+    ...service,
+  };
+  if (printer.format !== "table") return printer.item(facts, () => []);
+  const limited = Object.entries(limits ?? {}).map(([what, most]) => `${what} ${most ?? "any"}`);
+  const lines: Line[] = [
+    [{ text: `network  ${network}` }],
+    [{ text: `peer     ${peer}` }],
+    ...addresses.map((address) => [{ text: `address  ${address}` }]),
+    ...(data === undefined ? [] : [[{ text: `data     ${data}` }]]),
+    ...(health === undefined ? [] : [[{ text: `health   ${health}` }]]),
+    ...(metrics === undefined ? [] : [[{ text: `metrics  ${metrics}` }]]),
+    ...(limits === undefined ? [] : [[{ text: `limits   ${limited.join(", ")}` }]]),
+  ];
+  printer.lines(lines);
+  // The invite is never truncated, because people copy it.
+  printer.value(`invite   ${invite ?? "none: this node does not listen"}`);
+}
+
+function ended(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    signal.addEventListener("abort", () => resolve(), { once: true });
+  });
+}

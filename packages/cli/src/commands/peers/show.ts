@@ -1,0 +1,141 @@
+import { CatalogEntrySection } from "@mosaik/discovery";
+import type { Infer, PeerId } from "@mosaik/primitives";
+import { type DialAttempt, DialsSection, NodeSection } from "@mosaik/transport/advanced";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
+import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { findPeer } from "../../network/names.ts";
+import { peerLabel } from "../../output/peer-label.ts";
+import { factLines, formatDuration, Printer } from "../../output/printer.ts";
+import type { Line } from "../../terminal/text.ts";
+
+/** The attempts of one peer to dial another, as it reports them. */
+interface Dials {
+  readonly by: PeerId;
+  readonly attempts: readonly DialAttempt[];
+}
+
+/** Prints everything that the network knows about a peer. */
+export async function showPeer(
+  environment: Environment,
+  digits: string,
+  options: InspectFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    const peer = await findPeer(environment, options, session, digits);
+    const facts = await factsOf(environment, options, session, peer);
+    printer.one(facts, () => linesOf(facts), peer);
+  });
+}
+
+type PeerFacts = Awaited<ReturnType<typeof factsOf>>;
+
+async function factsOf(
+  environment: Environment,
+  options: InspectFlags,
+  { node, deadline }: NodeSession<CliNode>,
+  peer: PeerId,
+) {
+  const entry = node.discovery.catalog.value.peers.get(peer);
+  const others = inspectablePeers(node);
+  const init = { key: await readKeyOf(environment, options), signal: deadline };
+  const results = await inspectNodes(node, others, init, async (inspection) => ({
+    dials: (await inspection.read(DialsSection, { signal: deadline }))[peer] ?? [],
+    entry: await inspection.read(CatalogEntrySection, { query: { peer }, signal: deadline }),
+    self:
+      inspection.peer === peer
+        ? await inspection.read(NodeSection, { signal: deadline })
+        : undefined,
+  }));
+  const own = results.get(peer);
+  const reported = [...results].flatMap(([by, result]) =>
+    result.ok ? [{ by, ...result.value }] : [],
+  );
+  const self = own?.ok ? own.value.self : undefined;
+  return {
+    peer,
+    tags: [...(entry?.tags ?? [])].sort(),
+    addresses: [...(entry?.addresses ?? [])],
+    offers: Object.fromEntries([...(entry?.offers ?? [])].map(([kind, ids]) => [kind, [...ids]])),
+    tickets: entry?.tickets.length ?? 0,
+    version: entry?.version,
+    signedAt: entry?.at,
+    /** Number of nodes that have its entry, by the result of verifying the signature again. */
+    signature: tally(reported.map((one) => one.entry.signature)),
+    inside: self && insideOf(self),
+    refusal: own?.ok === false ? textOf(own.error) : undefined,
+    rttMs: node.connections.value.get(peer)?.rttMs,
+    dials: reported.flatMap(({ by, dials }): Dials[] =>
+      dials.length > 0 ? [{ by, attempts: dials }] : [],
+    ),
+  };
+}
+
+function linesOf(facts: PeerFacts): Line[] {
+  const { version, signedAt } = facts;
+  const rows: (readonly [string, string])[] = [
+    ["name", peerLabel(facts.peer)],
+    ["peer", facts.peer],
+    ["tags", facts.tags.join(" ") || "-"],
+    ["addresses", facts.addresses.join(" ") || "-"],
+    ...Object.entries(facts.offers).map(([kind, ids]) => [kind, ids.join(" ")] as const),
+    ["tickets", String(facts.tickets)],
+    ["entry", version === undefined ? "-" : `${version.epoch}.${version.sequence}`],
+    ["signed", signedAt === undefined ? "-" : new Date(signedAt).toISOString()],
+    [
+      "signature",
+      Object.entries(facts.signature)
+        .map(([is, at]) => `${is} at ${at}`)
+        .join(", "),
+    ],
+    ["rtt", formatDuration(facts.rttMs)],
+    ...insideLines(facts),
+    ...facts.dials.map(({ by, attempts }) => ["dialled", dialText(by, attempts)] as const),
+  ];
+  return factLines(rows);
+}
+
+function insideOf({
+  now,
+  startedAt,
+  services,
+  packages,
+  runtime,
+}: Infer<typeof NodeSection.value>) {
+  const uptimeMs = now - startedAt;
+  return { uptimeMs, clockAheadMs: now - Date.now(), services, packages, runtime };
+}
+
+function insideLines({ inside, refusal }: PeerFacts): (readonly [string, string])[] {
+  if (inside === undefined) return [["inspection", `failed: ${refusal}`]];
+  const { uptimeMs, services, packages, runtime } = inside;
+  return [
+    ["up", formatDuration(uptimeMs)],
+    ["services", services.join(" ")],
+    ["runs on", runtime],
+    [
+      "packages",
+      Object.entries(packages)
+        .map((each) => each.join("@"))
+        .join(" ") || "-",
+    ],
+  ];
+}
+
+function dialText(by: PeerId, attempts: readonly DialAttempt[]): string {
+  const last = attempts.at(-1);
+  const outcome = last?.ok ? "connected" : (last?.reason ?? "failed");
+  return `by ${peerLabel(by)} ${attempts.length} times, last result: ${outcome}`;
+}
+
+function tally(words: readonly string[]): Readonly<Record<string, number>> {
+  const counts: Record<string, number> = {};
+  for (const word of words) counts[word] = (counts[word] ?? 0) + 1;
+  return counts;
+}
+
+function textOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

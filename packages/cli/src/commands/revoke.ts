@@ -1,0 +1,84 @@
+import { issueRevocation } from "@mosaik/discovery/tickets";
+import { isId, type PeerId } from "@mosaik/primitives";
+import { ed25519 } from "@mosaik/primitives/system";
+import { type RevokeFlags, requireOption } from "../config/options.ts";
+import { readInput, readSecretKey } from "../config/secrets.ts";
+import type { Environment } from "../environment.ts";
+import { CliError } from "../errors.ts";
+import { startCliNode, withCustomNode } from "../network/join.ts";
+import { findPeer } from "../network/names.ts";
+import { confirm } from "../output/confirm.ts";
+import { peerLabel } from "../output/peer-label.ts";
+import { Printer } from "../output/printer.ts";
+
+/** Bans a peer from the network, or lifts the ban. */
+export async function banPeer(
+  environment: Environment,
+  named: string,
+  options: RevokeFlags,
+): Promise<void> {
+  await revoke(environment, options, async (session) => {
+    const peer = isId(named)
+      ? (named as PeerId) // checked
+      : await findPeer(environment, options, session, named);
+    const name = peerLabel(peer);
+    if (options.lift) return { of: { peer }, done: `${name} may join again` };
+    await confirm(environment, options, `ban ${name} from the network?`);
+    return { of: { peer }, done: `${name} is banned` };
+  });
+}
+
+/** Revokes a ticket, or makes it valid again. */
+export async function revokeTicket(
+  environment: Environment,
+  given: string,
+  options: RevokeFlags,
+): Promise<void> {
+  const ticket = given === "-" ? (await readInput(environment)).trim() : given;
+  if (!isId(ticket) && ticket.split(".").length !== 3) {
+    throw new CliError("VERIFICATION_FAILED", "this is neither a ticket nor a ticket id", {
+      hint: "decode it: mosaik ticket inspect TOKEN",
+    });
+  }
+  const done = options.lift ? "the ticket is valid again" : "the ticket is revoked";
+  await revoke(environment, options, async () => ({ of: { ticket }, done }));
+}
+
+type Session = Parameters<Parameters<typeof withCustomNode>[3]>[0];
+type Revoked = { readonly peer: PeerId } | { readonly ticket: string };
+
+async function revoke(
+  environment: Environment,
+  options: RevokeFlags,
+  choose: (session: Session) => Promise<{ readonly of: Revoked; readonly done: string }>,
+): Promise<void> {
+  const file = requireOption(options.authorityKey, "--authority-key");
+  const secretKey = readSecretKey(environment, file);
+  const authority = ed25519.identity(secretKey).peer;
+  const withAuthority = {
+    ...options,
+    authority: [...new Set([...(options.authority ?? []), authority])],
+  };
+  await withCustomNode(environment, withAuthority, startCliNode, async (session) => {
+    const { of, done } = await choose(session);
+    const { node } = session;
+    const signed = issueRevocation({
+      secretKey,
+      network: node.name,
+      lift: options.lift === true,
+      ...(options.ttl !== undefined && { lifetimeMs: options.ttl }),
+      ...of,
+    });
+    const answers = [...(await node.revoke(signed))];
+    const obeying = answers.filter(([, obeys]) => obeys).map(([peer]) => peer);
+    if (obeying.length === 0) {
+      const message = "no connected node trusts this key, so nothing has changed";
+      const hint = `start all nodes with --authority ${authority}, or \`authorities\``;
+      throw new CliError("NOT_ALLOWED", message, { hint });
+    }
+    const others = answers.filter(([, obeys]) => !obeys).map(([peer]) => peer);
+    const warning = others.length === 0 ? "" : `, but not at ${others.map(peerLabel).join(", ")}`;
+    const facts = { ...of, lifted: options.lift === true, obeying, others, revocation: signed };
+    new Printer(environment, options).one(facts, () => [[{ text: `${done}${warning}` }]]);
+  });
+}

@@ -1,0 +1,81 @@
+import { discovery } from "@mosaik/discovery";
+import { type Codec, jsonCodec, rawCodec, superjsonCodec } from "@mosaik/primitives";
+import { msgpackCodec } from "@mosaik/primitives/msgpack";
+import { defineStream, type StreamDefinition, type Streams, streams } from "@mosaik/streams";
+import { composeNode, diagnostics } from "@mosaik/transport";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import type { BaseInit, CliNode, NodeSession } from "../../network/join.ts";
+import { readStreams } from "./list.ts";
+
+/** A node that can also produce and consume streams. */
+type StreamNode = CliNode & { readonly streams: Streams };
+
+/** Starts a node with streams. */
+export function startStreamNode(init: BaseInit): Promise<StreamNode> {
+  return composeNode({
+    ...init,
+    services: { discovery: discovery(), diagnostics: diagnostics(), streams: streams() },
+  });
+}
+
+/** The codecs by their names in options. */
+export const codecs = {
+  superjson: superjsonCodec,
+  json: jsonCodec,
+  msgpack: msgpackCodec,
+  raw: rawCodec,
+} as const;
+
+/** The codecs that an option can select. */
+const codecNames = ["superjson", "json", "msgpack", "raw"] as const;
+
+/** Options for the encoding of a stream. */
+export interface StreamFormat {
+  readonly codec?: (typeof codecNames)[number] | undefined;
+  readonly streamVersion?: number | undefined;
+}
+
+/**
+ * Defines a stream by its name, without a schema. Codec and version come from the options, or else
+ * from the nodes that produce or consume it, or else are the defaults.
+ *
+ * @throws `USAGE` if the nodes use an unknown codec.
+ */
+export async function definitionOf(
+  environment: Environment,
+  name: string,
+  options: InspectFlags & StreamFormat,
+  session: NodeSession<CliNode>,
+): Promise<StreamDefinition<unknown>> {
+  const { codec: chosen, streamVersion } = options;
+  const isSaid = chosen !== undefined && streamVersion !== undefined;
+  const reported = isSaid ? undefined : await reportedStream(environment, name, options, session);
+  const codec = chosen === undefined ? codecOf(reported?.codec) : codecs[chosen];
+  const version = streamVersion ?? reported?.version ?? 1;
+  // Only the program that defines the stream knows the type of its items.
+  return defineStream<unknown>(name, { codec: codec as Codec<unknown>, version });
+}
+
+async function reportedStream(
+  environment: Environment,
+  name: string,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+): Promise<{ readonly codec: string; readonly version: number } | undefined> {
+  const { produced, consumed } = await readStreams(environment, options, session);
+  return [...produced, ...consumed].find((one) => one.name === name);
+}
+
+/**
+ * The codec with an id. Default: superjson.
+ *
+ * @throws `USAGE` if the command line does not know it.
+ */
+export function codecOf(id: string | undefined): (typeof codecs)[keyof typeof codecs] {
+  if (id === undefined) return superjsonCodec;
+  const found = Object.values(codecs).find((codec) => codec.id === id);
+  if (found !== undefined) return found;
+  throw new CliError("USAGE", `unknown codec '${id}': the values cannot be read or written here`);
+}

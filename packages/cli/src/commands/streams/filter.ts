@@ -1,0 +1,54 @@
+import { CliError } from "../../errors.ts";
+
+/** A predicate on items. */
+export type Where = (item: unknown) => boolean;
+
+const form = /^\s*(\.|[\w$-]+(?:\.[\w$-]+)*)\s*(==|!=|>=|<=|>|<)\s*(.+?)\s*$/s;
+
+/**
+ * Parses a condition on items, such as `celsius >= 21`, `sensor.id == "a"` or `. != 3`: the path of
+ * a field or `.` for the item itself, a comparison, and a value as JSON or plain text. Numbers are
+ * only ordered with numbers, strings only with strings.
+ *
+ * @throws `USAGE` if the text is not a condition.
+ */
+export function parseFilter(text: string): Where {
+  const [, path, comparison, value] = form.exec(text) ?? [];
+  if (path === undefined || comparison === undefined || value === undefined) {
+    const hint = "--filter 'celsius >= 21'";
+    throw new CliError("USAGE", `'${text}' is not a condition: expected PATH COMPARISON VALUE`, {
+      hint,
+    });
+  }
+  const names = path === "." ? [] : path.split(".");
+  const expected = parseValue(value);
+  return (item) => holds(fieldOf(item, names), comparison, expected);
+}
+
+function parseValue(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+function fieldOf(item: unknown, names: readonly string[]): unknown {
+  let field = item;
+  for (const name of names) {
+    if (typeof field !== "object" || field === null || !Object.hasOwn(field, name))
+      return undefined;
+    field = (field as Record<string, unknown>)[name]; // the field exists
+  }
+  return field;
+}
+
+function holds(field: unknown, comparison: string, expected: unknown): boolean {
+  if (comparison === "==") return field === expected;
+  if (comparison === "!=") return field !== expected;
+  const areNumbers = typeof field === "number" && typeof expected === "number";
+  const areTexts = typeof field === "string" && typeof expected === "string";
+  if (!areNumbers && !areTexts) return false;
+  if (field === expected) return comparison === ">=" || comparison === "<=";
+  return field > expected === comparison.startsWith(">");
+}

@@ -1,0 +1,85 @@
+import { createInterface } from "node:readline";
+import type { Producer } from "@mosaik/streams";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { withCustomNode } from "../../network/join.ts";
+import { Printer } from "../../output/printer.ts";
+import { pause } from "../../output/repeat.ts";
+import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
+
+/** Options of `streams pub`. */
+export type PubOptions = InspectFlags &
+  StreamFormat & {
+    readonly size?: number | undefined;
+    readonly count?: number | undefined;
+    readonly interval?: number | undefined;
+    readonly waitSubscribers?: number | undefined;
+  };
+
+/** Publishes an item, or one for each line of standard input. */
+export async function publish(
+  environment: Environment,
+  name: string,
+  given: string,
+  options: PubOptions,
+): Promise<void> {
+  const item = options.size === undefined ? given : fillOf(options.size, options);
+  const printer = new Printer(environment, options);
+  if (item !== "-") itemOf(item, options); // fails early if the item is not valid
+  const defaults = { listen: "for-peers" } as const;
+  const start = startStreamNode;
+  await withCustomNode(
+    environment,
+    options,
+    start,
+    async (session) => {
+      const definition = await definitionOf(environment, name, options, session);
+      await using producer = session.node.streams.produce(definition);
+      const atLeast = options.waitSubscribers ?? 1;
+      await producer.when.subscribed({ atLeast, signal: session.deadline });
+      const consumers = producer.consumers.length;
+      const sent = await sendAll(environment, item, options, producer, session.signal);
+      await producer.flush({ signal: session.deadline });
+      printer.one({ stream: name, sent, consumers }, () => [
+        [{ text: `${sent} items sent to ${consumers} consumers` }],
+      ]);
+    },
+    defaults,
+  );
+}
+
+async function sendAll(
+  environment: Environment,
+  item: string,
+  options: PubOptions,
+  producer: Producer<unknown>,
+  signal: AbortSignal,
+): Promise<number> {
+  const { count = 1, interval = 0 } = options;
+  let sent = 0;
+  const lines =
+    item === "-" ? createInterface({ input: environment.stdin }) : Array(count).fill(item);
+  for await (const line of lines) {
+    if (line.trim() === "") continue;
+    if (sent > 0 && interval > 0) await pause(interval, signal);
+    await producer.send(itemOf(line, options), { signal });
+    sent += 1;
+  }
+  return sent;
+}
+
+/** A text of the given size, as JSON unless the codec is raw. */
+function fillOf(size: number, { codec }: PubOptions): string {
+  return codec === "raw" ? "x".repeat(size) : `"${"x".repeat(Math.max(0, size - 2))}"`;
+}
+
+function itemOf(text: string, { codec }: PubOptions): unknown {
+  if (codec === "raw") return Buffer.from(text, "utf8");
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    const hint = `JSON strings need quotes: '"${text.slice(0, 16)}"'`;
+    throw new CliError("USAGE", `'${text}' is not JSON`, { cause, hint });
+  }
+}

@@ -1,0 +1,185 @@
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
+import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
+import { type PeerId, type Schema, validate } from "@mosaik/primitives";
+import type { Consumer, Delivery } from "@mosaik/streams";
+import { roleFrom } from "mosaik/internal";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
+import { isCalled, peerLabel } from "../../output/peer-label.ts";
+import { type Facts, jsonOf, notice, Printer } from "../../output/printer.ts";
+import { pause } from "../../output/repeat.ts";
+import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
+import { parseFilter } from "./filter.ts";
+import { readStreams } from "./list.ts";
+
+/** Options of `streams sub`. */
+export type SubOptions = InspectFlags &
+  StreamFormat & {
+    readonly peer?: string | undefined;
+    readonly withTag?: readonly string[] | undefined;
+    readonly limit?: number | undefined;
+    readonly filter?: readonly string[] | undefined;
+    readonly schema?: string | undefined;
+  };
+
+/** Prints the matching items of a stream as they arrive, and gaps where items were lost. */
+export async function subscribe(
+  environment: Environment,
+  name: string,
+  options: SubOptions,
+): Promise<void> {
+  const printer = new Printer(environment, options, "ndjson");
+  const conditions = (options.filter ?? []).map(parseFilter);
+  const schema = options.schema === undefined ? undefined : schemaOf(environment, options.schema);
+  await withCustomNode(environment, options, startStreamNode, async (session) => {
+    const { node, signal } = session;
+    const definition = await definitionOf(environment, name, options, session);
+    await using consumer = node.streams.consume(definition, { peers: filterOf(options) });
+    await Promise.race([
+      consumer.when.subscribed({ signal: session.deadline }),
+      whenRefused(consumer, session.deadline, () =>
+        acceptedRoles(environment, options, session, name),
+      ),
+    ]);
+    notice(
+      environment,
+      options,
+      `subscribed to '${name}' from ${consumer.producers.length} producers`,
+    );
+    let left = options.limit ?? Number.POSITIVE_INFINITY;
+    const close = (): void => void consumer.close();
+    signal.addEventListener("abort", close, { once: true });
+    for await (const delivery of consumer.deliveries()) {
+      if (delivery.kind === "item") {
+        const schemaError = schemaErrorOf(delivery.item, schema);
+        if (schemaError !== undefined)
+          notice(environment, options, `${peerLabel(delivery.producer)}: ${schemaError}`);
+        if (schemaError !== undefined || !conditions.every((holds) => holds(delivery.item)))
+          continue;
+      }
+      print(printer, delivery);
+      if (delivery.kind === "item") left -= 1;
+      if (left <= 0) break;
+    }
+    signal.throwIfAborted();
+  });
+}
+
+/** How long to wait for another producer to accept after the first refusals, in milliseconds. */
+const otherProducersMs = 500;
+
+/**
+ * Fails once all known producers have refused the subscription.
+ *
+ * @throws `NOT_ALLOWED`, which says what they would accept.
+ */
+async function whenRefused(
+  consumer: Pick<Consumer<unknown>, "refusals" | "producers" | "definition">,
+  signal: AbortSignal,
+  accepted: () => Promise<readonly string[]>,
+): Promise<never> {
+  for (;;) {
+    await pause(otherProducersMs, signal);
+    const { refusals, producers, definition } = consumer;
+    const reasons = new Set(refusals.values());
+    if (producers.length > 0 || refusals.size === 0) continue;
+    const names = [...refusals.keys()].map(peerLabel).join(", ");
+    const message = `${names} refused the subscription to '${definition.name}': ${[...reasons].join(", ")}`;
+    const roles = reasons.has("not-allowed") ? await accepted() : [];
+    const hint =
+      roles.length === 0
+        ? `mosaik streams show ${definition.name}`
+        : `they accept ${roles.join(", ")}: add --tag ${roles[0]}`;
+    throw new CliError("NOT_ALLOWED", message, { hint });
+  }
+}
+
+/** The roles of the present consumers of a stream. */
+async function acceptedRoles(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+  name: string,
+): Promise<readonly string[]> {
+  const { produced } = await readStreams(environment, options, session);
+  const { peers } = session.node.discovery.catalog.value;
+  const consumers = produced.flatMap((one) =>
+    one.name === name ? Object.keys(one.consumers) : [],
+  );
+  const roles = consumers.flatMap((peer) => {
+    const entry = peers.get(peer as PeerId); // the section has peer ids
+    return entry === undefined ? [] : [roleFrom(entry.tags)];
+  });
+  return [...new Set(roles)].sort();
+}
+
+/** The reason why an item does not match the schema, if it does not. */
+function schemaErrorOf(item: unknown, schema: Schema | undefined): string | undefined {
+  const fitting = schema === undefined ? undefined : validate(schema, item);
+  return fitting?.ok === false ? fitting.error.message : undefined;
+}
+
+function filterOf({ peer: wanted, withTag = [] }: SubOptions): PeerPredicate {
+  return (peer: PeerInfo) =>
+    (wanted === undefined || isCalled(peer, wanted)) && withTag.every((tag) => peer.tags.has(tag));
+}
+
+function print(printer: Printer, delivery: Delivery<unknown>): void {
+  const { producer } = delivery;
+  if (delivery.kind === "gap") {
+    const gap = delivery.count;
+    const facts = { producer, gap: gap ?? "unknown" };
+    if (printer.format === "value") return;
+    return printer.item(facts, () => [
+      { text: `${peerLabel(producer)}  `, style: "dim" },
+      gapText(gap),
+    ]);
+  }
+  const { item, sequence } = delivery;
+  if (printer.format === "value" && item instanceof Uint8Array) return printer.value(item);
+  const text = (): string => jsonOf(item) || "undefined";
+  const facts: Facts = { producer, sequence, item };
+  printer.item(
+    facts,
+    () => [{ text: `${peerLabel(producer)}  `, style: "dim" }, { text: text() }],
+    text,
+  );
+}
+
+function gapText(count: number | undefined) {
+  return { text: `${count ?? "some"} items lost`, style: "yellow" } as const;
+}
+
+/**
+ * Loads the schema that a module exports as its default: of zod, valibot or any other library with
+ * Standard Schema. The code of the module is run.
+ *
+ * @throws `FILE_ERROR` if it cannot be loaded, `USAGE` if it does not export a
+ * schema.
+ */
+function schemaOf(environment: Environment, file: string): Schema {
+  const exported: unknown = load(resolve(environment.cwd, file), file);
+  if (isSchema(exported)) return exported;
+  const hint = "export default z.object({ celsius: z.number() })";
+  throw new CliError("USAGE", `${file} does not have a schema as its default export`, { hint });
+}
+
+function load(path: string, file: string): unknown {
+  try {
+    const module: unknown = createRequire(path)(path);
+    return typeof module === "object" && module !== null && "default" in module
+      ? module.default
+      : undefined;
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    throw new CliError("FILE_ERROR", `${file} cannot be loaded: ${reason}`, { cause });
+  }
+}
+
+function isSchema(value: unknown): value is Schema {
+  const isObject = (typeof value === "object" && value !== null) || typeof value === "function";
+  return isObject && "~standard" in value;
+}

@@ -1,0 +1,287 @@
+import { issueTicket } from "@mosaik/discovery/tickets";
+import { decodeHex, isId, type PeerId } from "@mosaik/primitives";
+import { formatInvite, type Grant, isInvite, parseInvite } from "@mosaik/transport";
+import { checkGrants, parseSecretKey } from "@mosaik/transport/advanced";
+import {
+  type CryptoKey,
+  createRemoteJWKSet,
+  decodeJwt,
+  decodeProtectedHeader,
+  errors,
+  importJWK,
+  type JWK,
+  type JWTPayload,
+  jwtVerify,
+} from "jose";
+import {
+  type InspectFlags,
+  type PrintFlags,
+  requireOption,
+  timeoutDefaultMs,
+} from "../config/options.ts";
+import { readInput, readSecret, readText } from "../config/secrets.ts";
+import type { Environment } from "../environment.ts";
+import { CliError } from "../errors.ts";
+import { readKeyOf } from "../network/inspect.ts";
+import { type Facts, factLines, Printer } from "../output/printer.ts";
+
+/** Tickets are signed with Ed25519 keys, like those of peers. */
+const algorithm = "EdDSA";
+
+/** Reads the key of an issuer from a file or standard input. */
+async function secretKeyOf(environment: Environment, file: string): Promise<Uint8Array> {
+  const text = file === "-" ? await readInput(environment) : readText(environment, file);
+  const bytes = parseSecretKey(text);
+  if (bytes !== undefined) return bytes;
+  const message = `${file} is not a node key: expected 32 bytes in hex or base64`;
+  throw new CliError("USAGE", message);
+}
+
+/** The public key of an issuer, from its peer id or a file with it. */
+export async function issuerKey(environment: Environment, named: string): Promise<CryptoKey> {
+  const peer = isId(named) ? named : readText(environment, named).trim();
+  if (isId(peer)) return imported(publicJwk(peer));
+  throw new CliError("USAGE", `'${named}' is neither a peer id nor a file that contains a peer id`);
+}
+
+function publicJwk(peer: string): JWK {
+  return { kty: "OKP", crv: "Ed25519", alg: algorithm, x: base64url(decodeHex(peer)) };
+}
+
+async function imported(jwk: JWK): Promise<CryptoKey> {
+  const key = await importJWK(jwk, algorithm);
+  if (key instanceof Uint8Array) throw new CliError("USAGE", "not a valid node key");
+  return key;
+}
+
+function base64url(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64url");
+}
+
+/** Options of `ticket issue`. */
+export type IssueOptions = PrintFlags & {
+  readonly issuerKey?: string | undefined;
+  readonly network?: string | undefined;
+  readonly grant?: readonly string[] | undefined;
+  readonly sub?: string | undefined;
+  readonly any?: true | undefined;
+  readonly class?: string | undefined;
+  readonly ttl?: number | undefined;
+  readonly claims?: string | undefined;
+};
+
+const reserved = ["iss", "sub", "iat", "exp", "jti", "network", "class", "grants"];
+
+/** Issues a ticket and prints it. */
+export async function printNewTicket(
+  environment: Environment,
+  options: IssueOptions,
+): Promise<void> {
+  const { sub, any, ttl } = options;
+  if ((sub === undefined) === (any === undefined)) {
+    throw new CliError("USAGE", "expected either --sub PEER or --any");
+  }
+  if (sub !== undefined && !isId(sub)) throw new CliError("USAGE", `'${sub}' is not a peer id`);
+  const permission = requireOption(options.class, "--class");
+  const file = requireOption(options.issuerKey, "--issuer-key");
+  const network = requireOption(options.network, "--network");
+  const issued = await issueTicket({
+    network: isInvite(network) ? parseInvite(network).network : network,
+    ...(options.grant !== undefined && { grants: grantsOf(options.grant) }),
+    secretKey: await secretKeyOf(environment, file),
+    peer: sub === undefined ? "any" : (sub as PeerId), // checked
+    class: permission,
+    claims: claimsOf(options.claims),
+    ...(ttl !== undefined && { lifetimeMs: ttl }),
+  });
+  const { ticket, id, issuer, expiresAt } = issued;
+  new Printer(environment, options, "value").whole({ ticket, id, issuer, expiresAt }, ticket);
+}
+
+function grantsOf(texts: readonly string[]): readonly Grant[] {
+  try {
+    checkGrants("--grant", texts);
+    return texts;
+  } catch (cause) {
+    throw new CliError("USAGE", cause instanceof Error ? cause.message : String(cause), { cause });
+  }
+}
+
+function claimsOf(text: string | undefined): Readonly<Record<string, unknown>> {
+  if (text === undefined) return {};
+  let claims: unknown;
+  try {
+    claims = JSON.parse(text);
+  } catch (cause) {
+    throw new CliError("USAGE", "the claims are not JSON", { cause });
+  }
+  if (typeof claims !== "object" || claims === null || Array.isArray(claims)) {
+    throw new CliError("USAGE", "the claims are not a JSON object");
+  }
+  const taken = Object.keys(claims).find((name) => reserved.includes(name));
+  if (taken !== undefined) throw new CliError("USAGE", `the claim '${taken}' is reserved`);
+  return { ...claims };
+}
+
+/** Options of `ticket verify`. */
+export type VerifyOptions = PrintFlags & {
+  readonly key?: string | undefined;
+  readonly jwks?: string | undefined;
+  readonly peer?: string | undefined;
+  readonly class?: string | undefined;
+  readonly timeout?: number | undefined;
+};
+
+/**
+ * Verifies a ticket and prints its claims.
+ *
+ * @throws `VERIFICATION_FAILED`.
+ */
+export async function verifyTicket(
+  environment: Environment,
+  given: string,
+  options: VerifyOptions,
+): Promise<void> {
+  const token = await tokenOf(environment, given);
+  const claims = await checked(environment, token, options);
+  const { peer, class: permission } = options;
+  const { class: named } = claims as { readonly class?: unknown };
+  if (peer !== undefined && claims.sub !== undefined && claims.sub !== peer) {
+    throw bad("the ticket is for another peer");
+  }
+  if (permission !== undefined && named !== permission)
+    throw bad(`the ticket does not permit '${permission}'`);
+  print(environment, options, { valid: true, claims });
+}
+
+/** Prints the content of a ticket or invite without verifying it. Secrets in invites are hidden. */
+export async function inspectTicket(
+  environment: Environment,
+  given: string,
+  options: PrintFlags,
+): Promise<void> {
+  const token = await tokenOf(environment, given);
+  if (isInvite(token)) {
+    const { network, seeds, secret, readKey } = parseInvite(token);
+    const carries = Object.entries({ secret, readKey })
+      .filter(([, value]) => value !== undefined)
+      .map(([name]) => name);
+    return print(environment, options, { kind: "invite", network, seeds, carries });
+  }
+  try {
+    const facts = { header: decodeProtectedHeader(token), claims: decodeJwt(token) };
+    print(environment, options, { kind: "ticket", ...facts });
+  } catch (cause) {
+    throw new CliError("VERIFICATION_FAILED", "this is neither a ticket nor an invite", {
+      cause,
+      hint: "decode it: mosaik ticket inspect TOKEN",
+    });
+  }
+}
+
+async function checked(
+  environment: Environment,
+  token: string,
+  { key, jwks, timeout = timeoutDefaultMs }: VerifyOptions,
+): Promise<JWTPayload> {
+  if ((key === undefined) === (jwks === undefined)) {
+    throw new CliError("USAGE", "expected either --key or --jwks");
+  }
+  const rules = { algorithms: [algorithm], requiredClaims: ["exp", "class"] };
+  try {
+    if (key !== undefined)
+      return (await jwtVerify(token, await issuerKey(environment, key), rules)).payload;
+    const url = URL.parse(jwks ?? "");
+    if (url === null) throw new CliError("USAGE", `'${jwks}' is not a URL`);
+    const keys = createRemoteJWKSet(url, { timeoutDuration: timeout });
+    return (await jwtVerify(token, keys, rules)).payload;
+  } catch (cause) {
+    if (cause instanceof errors.JWKSTimeout) {
+      const message = `no JWK set received after ${timeout / 1_000} s`;
+      throw new CliError("TIMEOUT", message, { cause });
+    }
+    if (jwks !== undefined && cause instanceof TypeError) {
+      throw new CliError("UNAVAILABLE", `no answer from ${jwks}`, {
+        cause,
+        hint: "check its address and that it is running",
+      });
+    }
+    if (!(cause instanceof errors.JOSEError)) throw cause;
+    throw bad(reasonOf(cause), cause);
+  }
+}
+
+function reasonOf(error: errors.JOSEError): string {
+  if (error instanceof errors.JWTExpired) return "the ticket has expired";
+  if (error instanceof errors.JWSSignatureVerificationFailed)
+    return "the signature does not match the key";
+  return error.message;
+}
+
+function bad(reason: string, cause?: unknown): CliError {
+  return new CliError("VERIFICATION_FAILED", reason, {
+    cause,
+    hint: "decode it: mosaik ticket inspect TOKEN",
+  });
+}
+
+async function tokenOf(environment: Environment, given: string): Promise<string> {
+  return given === "-" ? (await readInput(environment)).trim() : given;
+}
+
+function print(environment: Environment, options: PrintFlags, facts: Facts): void {
+  new Printer(environment, options).one(facts, () => {
+    const flat = Object.entries(facts).flatMap(([name, value]) => linesOf(name, value));
+    return factLines(flat);
+  });
+}
+
+function linesOf(name: string, value: unknown): (readonly [string, string])[] {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) {
+    return [[name, textOf(name, value)]];
+  }
+  return Object.entries(value).map(([key, inner]) => [key, textOf(key, inner)]);
+}
+
+function textOf(name: string, value: unknown): string {
+  if (/^(exp|iat|nbf)$/.test(name)) return new Date(Number(value) * 1_000).toISOString();
+  return typeof value === "string" ? value : JSON.stringify(value);
+}
+
+/** Prints an invite to a network, with the seeds of the options. */
+export async function writeInvite(
+  environment: Environment,
+  options: InspectFlags & {
+    readonly withSecret?: true | undefined;
+    readonly withReadKey?: true | undefined;
+  },
+): Promise<void> {
+  const { network, seed = [], secret: text, secretFile: file, secretEnv: env } = options;
+  if (network === undefined || isInvite(network)) {
+    throw new CliError("INVALID_CONFIG", "no network name given for the invite", {
+      hint: "add --network NAME, or an invite",
+    });
+  }
+  const seeds = seed.flatMap((each) => (isInvite(each) ? parseInvite(each).seeds : [each]));
+  if (seeds.length === 0)
+    throw new CliError("INVALID_CONFIG", "an invite needs at least one seed", {
+      hint: "check the name of the network, or add --seed ADDRESS or the invite that a node prints",
+    });
+  const secret = options.withSecret
+    ? await readSecret(environment, { text, file, env })
+    : undefined;
+  if (options.withSecret && secret === undefined) {
+    throw new CliError("USAGE", "--with-secret needs the secret: add --secret-file");
+  }
+  const readKey = options.withReadKey ? await readKeyOf(environment, options) : undefined;
+  if (options.withReadKey && readKey === undefined) {
+    throw new CliError("USAGE", "--with-read-key needs the key: add --read-key-file");
+  }
+  const invite = formatInvite({
+    network,
+    seeds,
+    ...(secret === undefined ? {} : { secret }),
+    ...(readKey === undefined ? {} : { readKey }),
+  });
+  new Printer(environment, options, "value").whole({ invite, network, seeds }, invite);
+}
