@@ -32,7 +32,7 @@ export interface LogStorageSuite {
 }
 
 /** The environment of one test. */
-export interface LogStorageEnvironment {
+interface LogStorageEnvironment {
   /** An empty storage. */
   readonly storage: LogStorage;
   /** Frees the environment, after every log is closed. */

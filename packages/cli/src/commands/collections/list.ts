@@ -4,9 +4,9 @@ import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { type CliNode, type NodeSession } from "../../network/join.ts";
+import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
-import { type Column } from "../../output/printer.ts";
+import type { Column } from "../../output/printer.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";
 

@@ -4,7 +4,7 @@ import { formatMargin } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { type CliNode, type NodeSession } from "../../network/join.ts";
+import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";

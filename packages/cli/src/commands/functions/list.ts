@@ -7,7 +7,7 @@ import type { PeerId } from "@mosaik/primitives";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
-import { type CliNode, type NodeSession } from "../../network/join.ts";
+import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { type Column, formatDuration, notice, shortenId } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";

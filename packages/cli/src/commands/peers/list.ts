@@ -5,7 +5,7 @@ import { assessNetwork, type ObservedNode } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { type InspectResult, inspectNodes, readKeyOf } from "../../network/inspect.ts";
-import { type CliNode, type NodeSession } from "../../network/join.ts";
+import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
