@@ -1,119 +1,110 @@
-import { createCommand, Option } from "@commander-js/extra-typings";
-import { collect, inspecting, parseDuration, printing, revoking } from "../config/options.ts";
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { resolve } from "node:path";
+import { decodeHex, networkId, streamId } from "@mosaik/primitives";
+import { ed25519 } from "@mosaik/primitives/system";
+import { libp2pKeyHead, parseSecretKey } from "@mosaik/transport/advanced";
+import type { PrintFlags } from "../config/options.ts";
+import { readInput, readSecretKey, readText } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
+import { CliError } from "../errors.ts";
+import { Printer } from "../output/printer.ts";
 
-/** The `keygen` command. */
-export function keygenCommand(environment: Environment) {
-  return printing(createCommand("keygen"))
-    .description("generate a node key, a group key or a network secret")
-    .option("--out <path>", "file to write the key to (mode 600); prints the peer id")
-    .option("--group", "generate a group key")
-    .option("--renew <path>", "generate a group's next key from the file with its current key")
-    .option("--network-secret", "generate a network secret; also suitable as a read key")
-    .addOption(
-      new Option("--format <format>", "format of a node key")
-        .choices(["hex", "base64", "libp2p"] as const)
-        .default("hex" as const),
-    )
-    .action(async (options) => {
-      const { keygen } = await import("../keys.ts");
-      await keygen(environment, options);
-    });
+/** Text format of a node's key. `libp2p` is the format of other libp2p programs. */
+export type KeyFormat = "hex" | "base64" | "libp2p";
+
+/** Formats a node's key as text. */
+export function formatSecretKey(key: Uint8Array, format: KeyFormat): string {
+  if (format !== "libp2p") return Buffer.from(key).toString(format);
+  const peer = decodeHex(ed25519.identity(key).peer);
+  return Buffer.concat([libp2pKeyHead, key, peer]).toString("base64");
 }
 
-/** The `id` command. */
-export function idCommand(environment: Environment) {
-  return printing(createCommand("id"))
-    .description("print the id of a network, a stream or a peer")
-    .argument("<kind>", "network, stream or peer")
-    .argument("<name>", "the name; for a peer, its key file, or - for stdin")
-    .action(async (kind, name, options) => {
-      const { printId } = await import("../keys.ts");
-      await printId(environment, { kind, name }, options);
-    });
+/** Options of `keygen`. */
+export type KeygenOptions = PrintFlags & {
+  readonly out?: string | undefined;
+  readonly group?: true | undefined;
+  /** The file with the present key of a group, to generate the next one. */
+  readonly renew?: string | undefined;
+  readonly networkSecret?: true | undefined;
+  readonly format: KeyFormat;
+};
+
+interface FreshKey {
+  readonly kind: "node" | "group" | "secret";
+  readonly text: string;
+  readonly peer?: string;
 }
 
-/** The `ticket` command. */
-export function ticketCommand(environment: Environment) {
-  return createCommand("ticket")
-    .description("issue, revoke and verify tickets (EdDSA JWTs), and create invites")
-    .addCommand(issue(environment))
-    .addCommand(revoke(environment))
-    .addCommand(verify(environment))
-    .addCommand(inspect(environment))
-    .addCommand(invite(environment));
+/** Generates a key and prints it, or writes it to a file and prints the peer id. */
+export async function keygen(environment: Environment, options: KeygenOptions): Promise<void> {
+  const { out } = options;
+  const { kind, text, peer } = await freshKey(environment, options);
+  const printer = new Printer(environment, options, "value");
+  if (out !== undefined) writeNew(resolve(environment.cwd, out), text);
+  const facts = {
+    kind,
+    ...(out === undefined ? { key: text } : { file: out }),
+    ...(peer === undefined ? {} : { peer }),
+  };
+  const shown = out === undefined ? text : (peer ?? out);
+  printer.one(
+    facts,
+    () => Object.entries(facts).map(([name, value]) => [{ text: `${name.padEnd(4)}  ${value}` }]),
+    shown,
+  );
 }
 
-function issue(environment: Environment) {
-  return printing(createCommand("issue"))
-    .description("issue a ticket to a peer")
-    .option("--issuer-key <path>", "issuer's key file, created by keygen, or - for stdin")
-    .option("-n, --network <name>", "name or invite of the network in which the ticket is valid")
-    .option("--context <name>", "use the network of this saved context")
-    .option("--sub <peer>", "peer that may use the ticket")
-    .option("--any", "let any peer use the ticket")
-    .option("--class <name>", "ticket class that access rules check, such as join")
-    .option(
-      "--grant <grant>",
-      "permission for shared data, such as add:queue:emails; repeatable",
-      collect,
-    )
-    .option("--ttl <duration>", "how long the ticket is valid (default: 1h)", parseDuration)
-    .option("--claims <json>", "additional claims as a JSON object")
-    .action(async (options) => {
-      const { printNewTicket } = await import("../tickets.ts");
-      await printNewTicket(environment, options);
-    });
+async function freshKey(
+  environment: Environment,
+  { group, renew, networkSecret, format }: KeygenOptions,
+): Promise<FreshKey> {
+  if (renew !== undefined) {
+    const { formatGroupKey, parseGroupKey, renewGroupKey } = await import("@mosaik/groups");
+    const present = parseGroupKey(readText(environment, renew));
+    return { kind: "group", text: formatGroupKey(renewGroupKey(present)) };
+  }
+  if (group) {
+    const { createGroupKey, formatGroupKey } = await import("@mosaik/groups");
+    return { kind: "group", text: formatGroupKey(createGroupKey()) };
+  }
+  const bytes = randomBytes(32);
+  if (networkSecret) return { kind: "secret", text: bytes.toString("hex") };
+  return { kind: "node", text: formatSecretKey(bytes, format), peer: ed25519.identity(bytes).peer };
 }
 
-function revoke(environment: Environment) {
-  return revoking(createCommand("revoke"))
-    .description("revoke a ticket on all nodes before it expires")
-    .argument("<ticket>", "the ticket or its id, or - for stdin")
-    .action(async (ticket, options) => {
-      const { revokeTicket } = await import("../revoke.ts");
-      await revokeTicket(environment, ticket, options);
-    });
+function writeNew(file: string, text: string): void {
+  try {
+    writeFileSync(file, `${text}\n`, { mode: 0o600, flag: "wx" });
+  } catch (cause) {
+    const exists = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
+    const reason = exists ? "the file already exists, and keys are not overwritten" : String(cause);
+    throw new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
+  }
 }
 
-function verify(environment: Environment) {
-  return printing(createCommand("verify"))
-    .description(
-      "check the signature, lifetime, class and peer of a ticket; exits with 6 if it is not valid",
-    )
-    .argument("<token>", "the ticket, or - for stdin")
-    .option("--key <id>", "issuer's peer id, or a file that contains it")
-    .option("--jwks <url>", "URL of the issuers' JWK set")
-    .option("--peer <id>", "peer that presents the ticket")
-    .option("--class <name>", "class that the ticket must have")
-    .option(
-      "-t, --timeout <duration>",
-      "time limit for fetching the JWK set (default: 10s)",
-      parseDuration,
-    )
-    .action(async (token, options) => {
-      const { verifyTicket } = await import("../tickets.ts");
-      await verifyTicket(environment, token, options);
-    });
+/** Prints the id of a network, stream or peer. */
+export async function printId(
+  environment: Environment,
+  kind: string,
+  name: string,
+  options: PrintFlags,
+): Promise<void> {
+  const id = await idOf(environment, kind, name);
+  new Printer(environment, options, "value").whole({ kind, id }, id);
 }
 
-function inspect(environment: Environment) {
-  return printing(createCommand("inspect"))
-    .description("decode a ticket or an invite without verifying it")
-    .argument("<token>", "the ticket or invite, or - for stdin")
-    .action(async (token, options) => {
-      const { inspectTicket } = await import("../tickets.ts");
-      await inspectTicket(environment, token, options);
-    });
-}
-
-function invite(environment: Environment) {
-  return inspecting(createCommand("invite"))
-    .description("create an invite to the network; invites do not expire")
-    .option("--with-secret", "include the network secret: anyone who has the invite can join")
-    .option("--with-read-key", "include the read key: anyone who has the invite can inspect nodes")
-    .action(async (options) => {
-      const { writeInvite } = await import("../tickets.ts");
-      await writeInvite(environment, options);
-    });
+async function idOf(environment: Environment, kind: string, name: string): Promise<string> {
+  if (kind === "network") return networkId(name);
+  if (kind === "stream") return streamId(name);
+  if (kind !== "peer")
+    throw new CliError("USAGE", `unknown kind '${kind}': expected network, stream or peer`);
+  if (name !== "-") return ed25519.identity(readSecretKey(environment, name)).peer;
+  const key = parseSecretKey(await readInput(environment));
+  if (key === undefined)
+    throw new CliError(
+      "USAGE",
+      "standard input is not a node key: expected 32 bytes in hex or base64",
+    );
+  return ed25519.identity(key).peer;
 }

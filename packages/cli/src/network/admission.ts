@@ -4,10 +4,9 @@ import { digest } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import type { ComposeNodeOptions, NodeHandle } from "@mosaik/transport";
 import type { JoinFlags } from "../config/options.ts";
-import { readText } from "../config/secrets.ts";
+import { readSecretKey, readText } from "../config/secrets.ts";
 import { configFolder } from "../config/sources.ts";
 import type { Environment } from "../environment.ts";
-import { readSecretKey } from "../keys.ts";
 
 /** The options that set a node's identity and which peers it admits. */
 type Admission = Pick<
@@ -31,7 +30,7 @@ export async function admissionOf(
 ): Promise<Admission> {
   const { admit: issuer, authority: authorities = [] } = options;
   const { secretKey, tickets } = await credentialsOf(environment, options, network);
-  // Without a given key, a node takes the key in its folder, and each node of a benchmark makes its own.
+  // Without a given key, a node takes the key in its folder.
   const isKeyFixed = options.keyFile !== undefined || options.authorityKey !== undefined;
   return {
     ...(isKeyFixed && { secretKey }),
