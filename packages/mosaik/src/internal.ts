@@ -10,19 +10,8 @@ export {
   compareStates,
   formatCatchUp,
   formatMargin,
-} from "./operations/health/group-health.ts";
-export { assessNetwork, type RoleHealth } from "./operations/health/network-health.ts";
-export {
-  accessAfter,
-  type DisappearedNode,
-  isObserver,
-  type NetworkState,
-  nameFrom,
-  type ObservedEvent,
-  type ObservedNode,
-  queueCapacity,
-  roleFrom,
-} from "./operations/health/network-state.ts";
+} from "./operations/health/problems/groups.ts";
+export { assessNetwork, type RoleHealth } from "./operations/health/verdict.ts";
 export type { WatchingNode, WatchNetworkOptions } from "./operations/network-watch.ts";
 export { formatMetrics, metricsByArea, type NodeMetrics } from "./operations/prometheus.ts";
 export type { ReadReportOptions } from "./operations/report.ts";
@@ -40,3 +29,14 @@ export type {
   ServeMetricsOptions,
   ServeVerdictOptions,
 } from "./operations/serve/metrics.ts";
+export {
+  accessAfter,
+  type DisappearedNode,
+  isObserver,
+  type NetworkState,
+  nameFrom,
+  type ObservedEvent,
+  type ObservedNode,
+  queueCapacity,
+  roleFrom,
+} from "./operations/snapshot/network-snapshot.ts";

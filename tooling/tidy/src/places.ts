@@ -40,8 +40,9 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
   "packages/mosaik/src/operations/health/": [],
   // These two use the names by which the key space appears in the catalog and among the groups.
-  "packages/mosaik/src/operations/health/data-health.ts": ["@mosaik/store", "@mosaik/primitives"],
-  "packages/mosaik/src/operations/health/group-health.ts": ["@mosaik/store"],
+  "packages/mosaik/src/operations/health/problems/data.ts": ["@mosaik/store", "@mosaik/primitives"],
+  "packages/mosaik/src/operations/health/problems/groups.ts": ["@mosaik/store"],
+  "packages/mosaik/src/operations/snapshot/": [],
   "packages/store/src/history/frames.ts": [
     "@mosaik/streams/advanced",
     "@mosaik/transport/advanced",

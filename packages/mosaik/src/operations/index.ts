@@ -8,9 +8,9 @@
  */
 
 export { type ConnectivityCause, explainDisconnect } from "./connectivity.ts";
-export type { GroupHealth } from "./health/group-health.ts";
-export type { NetworkHealth } from "./health/network-health.ts";
 export type { Problem } from "./health/problem.ts";
+export type { GroupHealth } from "./health/problems/groups.ts";
+export type { NetworkHealth } from "./health/verdict.ts";
 export { type NetworkWatch, watchNetwork } from "./network-watch.ts";
 export { type NodeReport, readReport } from "./report.ts";
 export { drainOnClose } from "./serve/drain.ts";

@@ -19,10 +19,10 @@ import {
   NodeSection,
 } from "@mosaik/transport/advanced";
 import { networkWatchLimits } from "./config.ts";
-import { assessNetwork, type NetworkHealth } from "./health/network-health.ts";
-import { accessAfter, type ObservedEvent, type ObservedNode } from "./health/network-state.ts";
+import { assessNetwork, type NetworkHealth } from "./health/verdict.ts";
 import { checkNode } from "./node.ts";
 import { type NodeReport, readBriefReport } from "./report.ts";
+import { accessAfter, type ObservedEvent, type ObservedNode } from "./snapshot/network-snapshot.ts";
 
 /** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
 export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {

@@ -7,7 +7,7 @@ import { historyMetrics } from "@mosaik/store/history";
 import { streamsMetrics } from "@mosaik/streams";
 import { topicsMetrics } from "@mosaik/streams/topics";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
-import type { NetworkHealth } from "./health/network-health.ts";
+import type { NetworkHealth } from "./health/verdict.ts";
 
 /** Returns the definitions of all metrics that a node can have, by area. */
 export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {

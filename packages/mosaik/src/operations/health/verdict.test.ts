@@ -1,8 +1,8 @@
 import type { GroupMembership } from "@mosaik/groups";
 import { expect, test } from "vitest";
+import type { ObservedEvent, ObservedNode } from "../snapshot/network-snapshot.ts";
 import { consumedStream, producedStream } from "../test/sections.ts";
-import { assessNetwork, type NetworkHealth } from "./network-health.ts";
-import type { ObservedEvent, ObservedNode } from "./network-state.ts";
+import { assessNetwork, type NetworkHealth } from "./verdict.ts";
 
 const now = 1_000_000;
 

@@ -1,6 +1,6 @@
-import { explainNoSubscription } from "../connectivity.ts";
-import { type Look, type ObservedNode, queueCapacity } from "./network-state.ts";
-import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
+import { explainNoSubscription } from "../../connectivity.ts";
+import { type Look, type ObservedNode, queueCapacity } from "../../snapshot/network-snapshot.ts";
+import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** A consumer is too slow if its send queue is at least this full. */
 const fullShare = 0.8;

@@ -1,16 +1,16 @@
-import { dataProblems, isDataInMemory } from "./data-health.ts";
-import { diskProblems } from "./disk-health.ts";
-import { findGroups, formatMargin, type GroupHealth, groupProblems } from "./group-health.ts";
 import {
   type DisappearedNode,
   type Look,
   lookAt,
   type NetworkState,
   roleFrom,
-} from "./network-state.ts";
-import { lostReader, nodeFaults, nodesAway } from "./node-health.ts";
+} from "../snapshot/network-snapshot.ts";
 import { countOf, type FoundProblem, type Problem } from "./problem.ts";
-import { streamProblems } from "./stream-health.ts";
+import { dataProblems, isDataInMemory } from "./problems/data.ts";
+import { diskProblems } from "./problems/disks.ts";
+import { findGroups, formatMargin, type GroupHealth, groupProblems } from "./problems/groups.ts";
+import { lostReader, nodeFaults, nodesAway } from "./problems/nodes.ts";
+import { streamProblems } from "./problems/streams.ts";
 
 /**
  * The verdict on a network: its overall state, its problems, and how many failures its groups

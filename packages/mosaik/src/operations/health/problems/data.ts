@@ -1,8 +1,8 @@
 import { formatBytes } from "@mosaik/primitives";
 import { dataNodeOffer } from "@mosaik/store";
-import type { ObservedGroup } from "./group-health.ts";
-import type { Look, ObservedNode } from "./network-state.ts";
-import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
+import type { Look, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
+import type { ObservedGroup } from "./groups.ts";
 
 /**
  * How long a starting or restarting data node may take to appear in the catalog, in milliseconds.

@@ -1,5 +1,5 @@
-import type { Look, ObservedNode } from "./network-state.ts";
-import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
+import type { Look, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** A damaged log is reported for this long after its member has set it aside, ms. */
 const damageMs = 120_000;

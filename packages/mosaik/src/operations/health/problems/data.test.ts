@@ -1,7 +1,7 @@
 import type { DataNodeReport } from "@mosaik/store";
 import { expect, test } from "vitest";
-import { assessNetwork } from "./network-health.ts";
-import type { ObservedNode } from "./network-state.ts";
+import type { ObservedNode } from "../../snapshot/network-snapshot.ts";
+import { assessNetwork } from "../verdict.ts";
 
 function node(name: string, of: Partial<ObservedNode> = {}): ObservedNode {
   return { peer: name, tags: [`name=${name}`], offers: {}, access: "open", groups: {}, ...of };

@@ -1,6 +1,6 @@
-import { formatMargin, type ObservedGroup } from "./group-health.ts";
-import type { DisappearedNode, Look, ObservedNode } from "./network-state.ts";
-import { countOf, durationOf, type FoundProblem, found, listOf } from "./problem.ts";
+import type { DisappearedNode, Look, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import { countOf, durationOf, type FoundProblem, found, listOf } from "../problem.ts";
+import { formatMargin, type ObservedGroup } from "./groups.ts";
 
 /** Catalog entries are refused if two clocks differ by more than this, in milliseconds. */
 const driftMs = 10_000;

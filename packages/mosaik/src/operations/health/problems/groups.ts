@@ -1,7 +1,7 @@
 import type { CatchUpProgress, GroupMembership } from "@mosaik/groups";
 import { keyspaceMachineName } from "@mosaik/store";
-import { type Look, type ObservedNode, withNames } from "./network-state.ts";
-import { countOf, type FoundProblem, found, listOf } from "./problem.ts";
+import { type Look, type ObservedNode, withNames } from "../../snapshot/network-snapshot.ts";
+import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** The health of a group, as its members report it. */
 export interface GroupHealth {
