@@ -67,12 +67,12 @@ function members(names: readonly string[], away: readonly string[] = [], of: obj
 
 const trio = ["aggregator-1", "aggregator-2", "aggregator-3"];
 
-const look = (nodes: readonly ObservedNode[], events: readonly ObservedEvent[] = []) =>
+const assess = (nodes: readonly ObservedNode[], events: readonly ObservedEvent[] = []) =>
   assessNetwork({ at: now, nodes, events });
 const titles = ({ problems }: NetworkHealth) => problems.map(({ title }) => title);
 
 test("a healthy network has no problem, and says how many losses it survives", () => {
-  const healthy = look([
+  const healthy = assess([
     ...members(trio),
     producer("sensor-1", "readings", { waitingItems: 3 }),
     consumer("reader-1", "readings", { producers: { "sensor-1": {} } }),
@@ -81,12 +81,14 @@ test("a healthy network has no problem, and says how many losses it survives", (
   expect(healthy.summary).toBe(
     "5 nodes, 1 group healthy, 1 stream active, no problems; survives 1 more loss",
   );
-  expect(look(members(trio.slice(1))).summary).toContain("no problems; the next loss stops writes");
+  expect(assess(members(trio.slice(1))).summary).toContain(
+    "no problems; the next loss stops writes",
+  );
 });
 
 test("a node that disappeared without a goodbye is one problem, with what it means for its group", () => {
   const [first, second] = members(trio, ["aggregator-3"]);
-  const { state, problems } = look([
+  const { state, problems } = assess([
     { ...first, ...gone("aggregator-3") },
     second,
   ] as ObservedNode[]);
@@ -104,9 +106,9 @@ test("a node that disappeared without a goodbye is one problem, with what it mea
 
 test("a node that disappeared is forgotten when it is back, also with another key", () => {
   const seed = node("seed", gone("sensor-1"));
-  expect(titles(look([seed]))).toEqual(["sensor-1 disappeared"]);
-  expect(titles(look([seed, node("sensor-1")]))).toEqual([]);
-  expect(titles(look([seed, { ...node("sensor-1"), peer: "another key" }]))).toEqual([]);
+  expect(titles(assess([seed]))).toEqual(["sensor-1 disappeared"]);
+  expect(titles(assess([seed, node("sensor-1")]))).toEqual([]);
+  expect(titles(assess([seed, { ...node("sensor-1"), peer: "another key" }]))).toEqual([]);
 });
 
 test("a node without a name is replaced by one with the same tags that started since", () => {
@@ -119,8 +121,8 @@ test("a node without a name is replaced by one with the same tags that started s
       readAt: now,
       node: { now, startedAt, packages: {} },
     }) as unknown as ObservedNode;
-  expect(titles(look([seed, worker(now - 90_000)]))).toEqual(["old… disappeared"]);
-  expect(titles(look([seed, worker(now - 30_000)]))).toEqual([]);
+  expect(titles(assess([seed, worker(now - 90_000)]))).toEqual(["old… disappeared"]);
+  expect(titles(assess([seed, worker(now - 30_000)]))).toEqual([]);
 });
 
 test("a sibling that started shortly before a crash does not replace the crashed node", () => {
@@ -132,7 +134,7 @@ test("a sibling that started shortly before a crash does not replace the crashed
   const seed = node("seed", { disappeared: { old }, readAt: now, node: running(there, 0) });
   const reported = (startedAt: number): boolean => {
     const worker = node("new", { tags: ["worker"], readAt: now, node: running(now, startedAt) });
-    return titles(look([seed, worker])).includes("old… disappeared");
+    return titles(assess([seed, worker])).includes("old… disappeared");
   };
   expect(reported(now - 45_000)).toBe(true);
   expect(reported(now - 41_000)).toBe(false);
@@ -142,7 +144,9 @@ test("commands and inspectors come and go without a problem", () => {
   const disappeared = { x: { tags: ["cli"], offers: {}, at: now } };
   const slow = { waitingItems: 32 };
   const watcher = { ...consumer("reader-1", "readings"), tags: ["cli"] };
-  expect(titles(look([{ ...producer("a", "readings", slow), disappeared }, watcher]))).toEqual([]);
+  expect(titles(assess([{ ...producer("a", "readings", slow), disappeared }, watcher]))).toEqual(
+    [],
+  );
 });
 
 test("a lost quorum names who is missing and what to do, once", () => {
@@ -151,7 +155,7 @@ test("a lost quorum names who is missing and what to do, once", () => {
     ...gone("aggregator-2", now - 9_000).disappeared,
     ...gone("aggregator-3").disappeared,
   };
-  const { state, problems, summary } = look([{ ...only, disappeared: dead } as ObservedNode]);
+  const { state, problems, summary } = assess([{ ...only, disappeared: dead } as ObservedNode]);
   expect(state).toBe("failing");
   expect(problems).toMatchObject([
     {
@@ -167,7 +171,7 @@ test("a lost quorum names who is missing and what to do, once", () => {
 test.each([1, 3])("a reader that reaches none of %i nodes blames none of them", (count) => {
   const silent = trio.slice(0, count).map((name) => node(name, { access: "silent" }));
   const reader = node("reader", { ...gone("aggregator-1"), tags: ["cli"] });
-  for (const health of [look(silent), look([reader, ...silent.slice(1)])]) {
+  for (const health of [assess(silent), assess([reader, ...silent.slice(1)])]) {
     expect(titles(health)).toEqual(["No node can be reached from here"]);
     expect(health.summary).toBe("State unknown: no node can be reached from here");
   }
@@ -175,31 +179,31 @@ test.each([1, 3])("a reader that reaches none of %i nodes blames none of them", 
 
 test("a voter that is cut off from its group is missing, although the catalog has it", () => {
   const nodes = [...members(trio, ["aggregator-3"]), node("aggregator-3")];
-  expect(titles(look(nodes))).toEqual(["aggregator-3 is missing from ledger"]);
+  expect(titles(assess(nodes))).toEqual(["aggregator-3 is missing from ledger"]);
 });
 
 test("a dead member that the catalog still has is not also a node that cannot be inspected", () => {
   const [only] = members(trio, ["aggregator-2", "aggregator-3"]);
   const dead = ["aggregator-2", "aggregator-3"].map((name) => node(name, { access: "silent" }));
-  expect(titles(look([only as ObservedNode, ...dead]))).toEqual(["ledger cannot commit"]);
+  expect(titles(assess([only as ObservedNode, ...dead]))).toEqual(["ledger cannot commit"]);
 });
 
 test("members that have not answered yet are not missing", () => {
   const [first] = members(trio.slice(1), [], { online: false });
   const silent = node("aggregator-3", { access: "opening", groups: undefined });
-  expect(titles(look([first as ObservedNode, silent]))).toEqual([]);
+  expect(titles(assess([first as ObservedNode, silent]))).toEqual([]);
 });
 
 test("different states, two instances and halted members are errors", () => {
   const at = (hash: string) => ({ checkpoint: { position: 8, hash } });
   const [first, second] = [members(trio, [], at("x"))[0], members(trio, [], at("y"))[1]];
-  expect(titles(look([first, second] as ObservedNode[]))).toEqual(["ledger has diverged"]);
-  expect(titles(look(members(trio, [], { conflicts: ["j"] })))).toEqual([
+  expect(titles(assess([first, second] as ObservedNode[]))).toEqual(["ledger has diverged"]);
+  expect(titles(assess(members(trio, [], { conflicts: ["j"] })))).toEqual([
     "ledger has split in two (split brain)",
   ]);
   const halt = { state: "halted", reason: "the disk is full", haltedBy: "full-disk" } as const;
   const halted = members(trio.slice(2), [], halt);
-  expect(look(halted).problems).toMatchObject([
+  expect(assess(halted).problems).toMatchObject([
     {
       title: "aggregator-3 halted in ledger",
       evidence: "the disk is full; ledger: the next loss stops writes",
@@ -210,7 +214,7 @@ test("different states, two instances and halted members are errors", () => {
 
 test("the remedy for a halt or an alarm does not depend on the words of its reason", () => {
   const remedies = (of: Partial<GroupMembership>) =>
-    look(members(trio.slice(2), [], of)).problems.map(({ remedy }) => remedy);
+    assess(members(trio.slice(2), [], of)).problems.map(({ remedy }) => remedy);
   const reason = "the state machine 'disk-space' threw an error";
   expect(remedies({ state: "halted", reason, haltedBy: "check" })).toContain(
     "fix the cause, then restart the node",
@@ -223,11 +227,11 @@ test("the remedy for a halt or an alarm does not depend on the words of its reas
 
 test("a stream that lost its last producers is an error, and one that waits for the first a warning", () => {
   const reader = consumer("reader-1", "readings");
-  expect(look([reader]).problems).toMatchObject([
+  expect(assess([reader]).problems).toMatchObject([
     { severity: "warning", title: "readings has no producer", evidence: "1 consumer waits" },
   ]);
   const offers = { "stream.producer": ["readings"] };
-  const { problems } = look([{ ...reader, ...gone("sensor-1", now - 5_000, offers) }]);
+  const { problems } = assess([{ ...reader, ...gone("sensor-1", now - 5_000, offers) }]);
   expect(problems).toMatchObject([
     {
       severity: "error",
@@ -246,7 +250,7 @@ test("a slow consumer of several producers is one problem, with its rates", () =
     return { ...sensor, streamsBefore: { value, elapsedMs: 2_000 } } as ObservedNode;
   });
   const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
-  expect(look([...sensors, reader]).problems).toMatchObject([
+  expect(assess([...sensors, reader]).problems).toMatchObject([
     {
       severity: "warning",
       title: "reader-1 cannot keep up with readings",
@@ -260,7 +264,7 @@ test("a consumer for which its producer waits is slow, also if the bytes of its 
   const problemsAt = (waitingItems: number, policy: string) => {
     const load = { waitingItems, waitingBytes: waitingItems * 1_028 };
     const lag = { policy, itemsMax: 65_536, bytesMax: 8 * 1024 * 1024 };
-    return look([producer("sensor-1", "readings", load, lag), reader]).problems;
+    return assess([producer("sensor-1", "readings", load, lag), reader]).problems;
   };
   expect(problemsAt(4_081, "disconnect")).toMatchObject([
     { evidence: "4081 of at most 8161 items are queued, 0 were dropped" },
@@ -277,19 +281,19 @@ test("a consumer that takes nothing for a while is slow, and has stopped only if
     streamsBefore: { value, elapsedMs: 2_000 },
   } as ObservedNode;
   const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
-  expect(titles(look([sensor, reader]))).toEqual(["reader-1 cannot keep up with readings"]);
+  expect(titles(assess([sensor, reader]))).toEqual(["reader-1 cannot keep up with readings"]);
   const silent = node("reader-1", { access: "silent" });
-  expect(titles(look([sensor, silent]))).toEqual(["reader-1 has stopped reading readings"]);
+  expect(titles(assess([sensor, silent]))).toEqual(["reader-1 has stopped reading readings"]);
 });
 
 test("refusals are a problem only for a consumer that no producer is left for", () => {
   const producers = ["sensor-1", "sensor-2"].map((name) => producer(name, "readings"));
   const refusals = { "sensor-1": "not-wanted" };
   const served = consumer("reader-1", "readings", { refusals, producers: { "sensor-2": {} } });
-  expect(titles(look([...producers, served]))).toEqual([]);
+  expect(titles(assess([...producers, served]))).toEqual([]);
   const all = { "sensor-1": "not-allowed", "sensor-2": "not-allowed" };
   const starved = consumer("reader-1", "readings", { refusals: all });
-  expect(look([...producers, starved]).problems).toMatchObject([
+  expect(assess([...producers, starved]).problems).toMatchObject([
     {
       title: "reader-1 receives nothing from readings",
       evidence: expect.stringMatching(/^no subscription to 2 producers: .*`allow` rule/),
@@ -305,9 +309,9 @@ test("a leader that changes often is one problem, and a single election none", (
       name: "group.leader-changed",
       facts: { group: "g", term },
     }));
-  expect(titles(look(members(trio), changes(1)))).toEqual([]);
+  expect(titles(assess(members(trio), changes(1)))).toEqual([]);
   for (const count of [8, 11]) {
-    expect(look(members(trio), changes(count)).problems).toMatchObject([
+    expect(assess(members(trio), changes(count)).problems).toMatchObject([
       {
         title: "ledger keeps changing its leader", // alerts tell problems apart by their titles
         evidence: expect.stringContaining(`${count} changes in the last minute`),
@@ -323,10 +327,10 @@ test("one wrong clock is that of the node, many are that of the reader", () => {
       readAt: now,
       node: { now: now + aheadMs, startedAt: 0, packages: {} },
     }) as unknown as ObservedNode;
-  expect(titles(look([withClock("a", 0), withClock("b", 60_000)]))).toEqual([
+  expect(titles(assess([withClock("a", 0), withClock("b", 60_000)]))).toEqual([
     "The clock of b is wrong",
   ]);
-  expect(titles(look(["a", "b", "c"].map((name) => withClock(name, -60_000))))).toEqual([
+  expect(titles(assess(["a", "b", "c"].map((name) => withClock(name, -60_000))))).toEqual([
     "The clock of this machine is wrong",
   ]);
 });
@@ -373,7 +377,7 @@ test("twice as many nodes take twice as many steps, also if many are silent or c
         dials,
       };
     }) as unknown as ObservedNode[];
-    expect(look(nodes.map(counted)).problems).toHaveLength(1 + count / 2);
+    expect(assess(nodes.map(counted)).problems).toHaveLength(1 + count / 2);
     return reads;
   };
   expect(steps(200)).toBeLessThanOrEqual(2 * steps(100));
@@ -392,17 +396,17 @@ test("a disk that fails under a history, or damages files, is a problem of its n
     runs: {},
   } as const;
   const recorder = (of: object) => node("recorder-1", { histories: { s: { ...history, ...of } } });
-  expect(look([recorder({})]).state).toBe("healthy");
-  const failed = look([recorder({ state: "failed" })]);
+  expect(assess([recorder({})]).state).toBe("healthy");
+  const failed = assess([recorder({ state: "failed" })]);
   expect(failed.state).toBe("failing");
   expect(titles(failed)).toEqual(["recorder-1 no longer keeps the history of orders"]);
   const damaged = { at: now - 60_000, peer: "recorder-1", name: "group.log-damaged", facts: {} };
-  const { problems } = look([recorder({ damagedBlocks: 2 })], [damaged]);
+  const { problems } = assess([recorder({ damagedBlocks: 2 })], [damaged]);
   expect(problems).toMatchObject([
     {
       title: "The disk of recorder-1 damaged files",
       evidence: expect.stringMatching(/^1 log and 2 blocks of the history of orders could not/),
     },
   ]);
-  expect(look([recorder({})], [{ ...damaged, at: now - 130_000 }]).state).toBe("healthy");
+  expect(assess([recorder({})], [{ ...damaged, at: now - 130_000 }]).state).toBe("healthy");
 });

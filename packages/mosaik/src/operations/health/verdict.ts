@@ -1,9 +1,9 @@
 import {
   type DisappearedNode,
-  type Look,
-  lookAt,
+  type NetworkSnapshot,
   type NetworkState,
   roleFrom,
+  snapshotOf,
 } from "../snapshot/network-snapshot.ts";
 import { countOf, type FoundProblem, type Problem } from "./problem.ts";
 import { dataProblems, isDataInMemory } from "./problems/data.ts";
@@ -94,9 +94,9 @@ const pastMs = 3_600_000;
  * interruptions such as elections are ignored, and a problem stays listed for ten seconds after its end.
  */
 export function assessNetwork(network: NetworkState, before?: NetworkHealth): NetworkHealth {
-  const look = lookAt(network);
-  const groups = findGroups(look);
-  const history = remember(findProblems(look, groups), look.at, before?.history);
+  const snapshot = snapshotOf(network);
+  const groups = findGroups(snapshot);
+  const history = remember(findProblems(snapshot, groups), snapshot.at, before?.history);
   const problems = history.seen
     .filter((one) => before === undefined || hasLasted(one))
     .map(problemOf)
@@ -104,12 +104,12 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
   const [worst] = problems;
   return {
     state: worst === undefined ? "healthy" : worst.severity === "error" ? "failing" : "degraded",
-    summary: summaryOf(look, groups, problems.length),
+    summary: summaryOf(snapshot, groups, problems.length),
     problems,
     past: history.past,
     groups: groups.map(({ reports, best, missing, gone, ...health }) => health),
-    missing: look.gone,
-    roles: rolesOf(look),
+    missing: snapshot.gone,
+    roles: rolesOf(snapshot),
     inDoubt: history.seen.some((one) => !hasLasted(one)),
     history,
   };
@@ -119,14 +119,17 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
  * Each step skips the nodes that earlier steps have blamed, so that one cause is reported as one
  * problem.
  */
-function findProblems(look: Look, groups: ReturnType<typeof findGroups>): FoundProblem[] {
-  const lost = lostReader(look);
+function findProblems(
+  snapshot: NetworkSnapshot,
+  groups: ReturnType<typeof findGroups>,
+): FoundProblem[] {
+  const lost = lostReader(snapshot);
   if (lost !== undefined) return [lost];
   const found: FoundProblem[] = [];
   const steps = [nodeFaults, groupProblems, dataProblems, diskProblems, streamProblems, nodesAway];
   for (const step of steps) {
     const blamed = new Set(found.flatMap(({ causedBy }) => causedBy));
-    found.push(...step(look, groups, blamed));
+    found.push(...step(snapshot, groups, blamed));
   }
   return found;
 }
@@ -165,7 +168,7 @@ function remember(
   return { from, seen: [...current, ...ended.filter(isHeld)], past: past.slice(0, pastMax) };
 }
 
-function rolesOf({ nodes, gone }: Look): RoleHealth[] {
+function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
   const roles = new Map<string, { now: number; usual: number }>();
   const count = (tags: readonly string[], now: number): void => {
     const known = roles.get(roleFrom(tags)) ?? { now: 0, usual: 0 };
@@ -178,9 +181,13 @@ function rolesOf({ nodes, gone }: Look): RoleHealth[] {
     .sort((a, b) => (a.role < b.role ? -1 : 1));
 }
 
-function summaryOf(look: Look, groups: readonly GroupHealth[], problems: number): string {
-  const { nodes } = look;
-  if (lostReader(look) !== undefined) return "State unknown: no node can be reached from here";
+function summaryOf(
+  snapshot: NetworkSnapshot,
+  groups: readonly GroupHealth[],
+  problems: number,
+): string {
+  const { nodes } = snapshot;
+  if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
   const writable = groups.filter(({ canCommit }) => canCommit);
   const healthy = writable.length === groups.length ? "" : `${writable.length} of `;
@@ -196,7 +203,7 @@ function summaryOf(look: Look, groups: readonly GroupHealth[], problems: number)
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
     // Keeping data in memory is a deliberate choice. As a problem, it would raise an alert that
     // never ends.
-    ...(isDataInMemory(look) ? ["shared data in memory only"] : []),
+    ...(isDataInMemory(snapshot) ? ["shared data in memory only"] : []),
     problems === 0 ? "no problems" : countOf(problems, "problem"),
   ];
   const [weakest] = [...writable].sort((a, b) => a.mayLose - b.mayLose);

@@ -83,7 +83,7 @@ const observerTags: readonly string[] = ["inspector", "cli", "bench"];
  * A network as the checks see it. Observers are left out, but what they report about other nodes is
  * used.
  */
-export interface Look {
+export interface NetworkSnapshot {
   readonly at: number;
   readonly nodes: readonly ObservedNode[];
   /** Peers that offer to produce a stream, by its id. */
@@ -101,7 +101,7 @@ export interface Look {
 }
 
 /** Prepares the state of a network for the checks. */
-export function lookAt({ at, nodes, events = [] }: NetworkState): Look {
+export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSnapshot {
   const { gone, departures } = findGone(nodes);
   const tags = new Map([...gone, ...nodes].map((node) => [node.peer, node.tags]));
   const producers = new Map<string, string[]>();
@@ -127,7 +127,7 @@ export function nameFrom(tags: Iterable<string>, peer: string): string {
 }
 
 /** Replaces the ids of peers in a text by their names. */
-export function withNames({ nameOf }: Look, text: string): string {
+export function withNames({ nameOf }: NetworkSnapshot, text: string): string {
   return text.replaceAll(/\b[0-9a-f]{64}\b(?:#[0-9a-f]+)?/g, (id) => nameOf(id.slice(0, 64)));
 }
 
@@ -151,7 +151,7 @@ function nameTagOf(tags: readonly string[]): string | undefined {
   return tags.find((tag) => tag.startsWith("name=") && tag.length > 5);
 }
 
-function findGone(nodes: readonly ObservedNode[]): Pick<Look, "gone" | "departures"> {
+function findGone(nodes: readonly ObservedNode[]): Pick<NetworkSnapshot, "gone" | "departures"> {
   const present = new Set(nodes.map(({ peer }) => peer));
   const first = new Map<string, DisappearedNode>();
   const reports = nodes.flatMap((node) => Object.entries(node.disappeared ?? {}));

@@ -15,12 +15,12 @@ function dataNode(name: string, of: Partial<DataNodeReport> = {}): ObservedNode 
   });
 }
 
-const look = (...nodes: ObservedNode[]) => assessNetwork({ at: 1_000_000, nodes });
+const assess = (...nodes: ObservedNode[]) => assessNetwork({ at: 1_000_000, nodes });
 const waiting = node("web-1", { dataClient: { state: "waiting" } });
 
 test("a network without data nodes has a problem only if a client waits for one", () => {
-  expect(look(node("web-1", { dataClient: { state: "unused" } })).problems).toEqual([]);
-  expect(look(waiting).problems).toMatchObject([
+  expect(assess(node("web-1", { dataClient: { state: "unused" } })).problems).toEqual([]);
+  expect(assess(waiting).problems).toMatchObject([
     {
       severity: "error",
       title: "The network has no data node",
@@ -32,23 +32,23 @@ test("a network without data nodes has a problem only if a client waits for one"
 
 test("a data node that cannot be inspected still counts", () => {
   const closed = node("db-1", { access: "opening", offers: { keyspace: ["id"] } });
-  expect(look(waiting, closed).problems).toEqual([]);
+  expect(assess(waiting, closed).problems).toEqual([]);
 });
 
 test("the only data node's disappearance and its waiting clients are one problem", () => {
   const gone = { "db-1": { tags: ["name=db-1"], offers: { keyspace: ["id"] }, at: 900_000 } };
-  expect(look({ ...waiting, disappeared: gone }).problems).toMatchObject([
+  expect(assess({ ...waiting, disappeared: gone }).problems).toMatchObject([
     { title: "The network has no data node", remedy: "start db-1 again" },
   ]);
 });
 
 test("data in memory is in the summary, and is a problem only beside data on disk", () => {
   const inMemory = dataNode("db-1", { durable: false });
-  expect(look(inMemory)).toMatchObject({
+  expect(assess(inMemory)).toMatchObject({
     state: "healthy",
     summary: "1 node, shared data in memory only, no problems",
   });
-  expect(look(inMemory, dataNode("db-2")).problems).toMatchObject([
+  expect(assess(inMemory, dataNode("db-2")).problems).toMatchObject([
     {
       title: "Data nodes in memory and on disk run in one network",
       remedy: expect.stringContaining("db-1"),
@@ -57,7 +57,7 @@ test("data in memory is in the summary, and is a problem only beside data on dis
 });
 
 test("a client that has lost its key space is an error, even if the data nodes are healthy", () => {
-  const { problems } = look(
+  const { problems } = assess(
     dataNode("db-1"),
     node("web-1", { dataClient: { state: "data-lost" } }),
   );
@@ -69,7 +69,7 @@ test("a client that has lost its key space is an error, even if the data nodes a
 test("a key space warns near its quota, and is an error at it", () => {
   const quota = { limitBytes: 1e9, setBy: "db-1", capacityBytes: 1e9, areJobsHeld: false };
   const at = (usedBytes: number, level: "ok" | "nearly-full" | "full") =>
-    look(dataNode("db-1", { quota: { ...quota, usedBytes, level } })).problems;
+    assess(dataNode("db-1", { quota: { ...quota, usedBytes, level } })).problems;
   expect(at(7e8, "ok")).toEqual([]);
   expect(at(8e8, "nearly-full")).toMatchObject([
     { severity: "warning", evidence: "it uses 800 MB of 1000 MB, the quota of db-1" },
@@ -82,7 +82,7 @@ test("dead letters, stuck handlers and jobs without a worker are warnings", () =
     { name: "mails", deadLetters: 2, stuck: 1, unserved: 0 },
     { name: "reports", deadLetters: 0, stuck: 0, unserved: 7 },
   ];
-  const { problems } = look(dataNode("db-1", { troubledQueues }));
+  const { problems } = assess(dataNode("db-1", { troubledQueues }));
   expect(problems.map(({ severity, title }) => `${severity}: ${title}`).sort()).toEqual([
     "warning: The queue mails has dead letters",
     "warning: The queue mails has stuck handlers",

@@ -1,6 +1,6 @@
 import { formatBytes } from "@mosaik/primitives";
 import { dataNodeOffer } from "@mosaik/store";
-import type { Look, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import type { NetworkSnapshot, ObservedNode } from "../../snapshot/network-snapshot.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 import type { ObservedGroup } from "./groups.ts";
 
@@ -13,19 +13,22 @@ const startMs = 5_000;
  * Finds problems with the shared data. A lost quorum and a split brain are not among them, because
  * they are reported as problems of the group `mosaik/keyspace`.
  */
-export function dataProblems(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+export function dataProblems(
+  snapshot: NetworkSnapshot,
+  groups: readonly ObservedGroup[],
+): FoundProblem[] {
   return [
-    ...withoutDataNode(look),
-    ...mixed(look),
-    ...lost(look),
-    ...full(look),
-    ...unserved(look, groups),
-    ...ofQueues(look),
+    ...withoutDataNode(snapshot),
+    ...mixed(snapshot),
+    ...lost(snapshot),
+    ...full(snapshot),
+    ...unserved(snapshot, groups),
+    ...ofQueues(snapshot),
   ];
 }
 
 /** True if the network has data nodes, and none of them has a disk. */
-export function isDataInMemory({ nodes }: Look): boolean {
+export function isDataInMemory({ nodes }: NetworkSnapshot): boolean {
   const reports = nodes.flatMap(({ dataNode }) => dataNode ?? []);
   return reports.length > 0 && reports.every(({ durable }) => !durable);
 }
@@ -36,14 +39,17 @@ function isDataNode({ offers, dataNode }: ObservedNode): boolean {
   return dataNode !== undefined || offers[dataNodeOffer.kind] !== undefined;
 }
 
-function namesOf({ nameOf }: Look, nodes: readonly Pick<ObservedNode, "peer">[]): string {
+function namesOf(
+  { nameOf }: NetworkSnapshot,
+  nodes: readonly Pick<ObservedNode, "peer">[],
+): string {
   return listOf(nodes.map(({ peer }) => nameOf(peer)).sort());
 }
 
-function withoutDataNode(look: Look): FoundProblem[] {
-  const waiting = look.nodes.filter(({ dataClient }) => dataClient?.state === "waiting");
-  if (waiting.length === 0 || look.nodes.some(isDataNode)) return [];
-  const gone = look.gone.filter(({ offers }) => offers[dataNodeOffer.kind] !== undefined);
+function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
+  const waiting = snapshot.nodes.filter(({ dataClient }) => dataClient?.state === "waiting");
+  if (waiting.length === 0 || snapshot.nodes.some(isDataNode)) return [];
+  const gone = snapshot.gone.filter(({ offers }) => offers[dataNodeOffer.kind] !== undefined);
   return [
     found({
       id: "no data node",
@@ -51,11 +57,11 @@ function withoutDataNode(look: Look): FoundProblem[] {
       subject: network,
       title: "The network has no data node",
       evidence:
-        `${namesOf(look, waiting)} cannot use collections, queues, locks or schedules` +
-        (gone.length > 0 ? `; ${namesOf(look, gone)} disappeared` : ""),
+        `${namesOf(snapshot, waiting)} cannot use collections, queues, locks or schedules` +
+        (gone.length > 0 ? `; ${namesOf(snapshot, gone)} disappeared` : ""),
       remedy:
         gone.length > 0
-          ? `start ${namesOf(look, gone)} again`
+          ? `start ${namesOf(snapshot, gone)} again`
           : 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process',
       causedBy: gone.map(({ peer }) => peer),
       graceMs: startMs,
@@ -63,9 +69,9 @@ function withoutDataNode(look: Look): FoundProblem[] {
   ];
 }
 
-function mixed(look: Look): FoundProblem[] {
-  const onDisk = look.nodes.filter(({ dataNode }) => dataNode?.durable === true);
-  const inMemory = look.nodes.filter(({ dataNode }) => dataNode?.durable === false);
+function mixed(snapshot: NetworkSnapshot): FoundProblem[] {
+  const onDisk = snapshot.nodes.filter(({ dataNode }) => dataNode?.durable === true);
+  const inMemory = snapshot.nodes.filter(({ dataNode }) => dataNode?.durable === false);
   if (onDisk.length === 0 || inMemory.length === 0) return [];
   return [
     found({
@@ -73,14 +79,14 @@ function mixed(look: Look): FoundProblem[] {
       severity: "error",
       subject: network,
       title: "Data nodes in memory and on disk run in one network",
-      evidence: `they never share their data; on disk: ${namesOf(look, onDisk)}; in memory: ${namesOf(look, inMemory)}`,
-      remedy: `restart ${namesOf(look, inMemory)} without \`data: "memory"\``,
+      evidence: `they never share their data; on disk: ${namesOf(snapshot, onDisk)}; in memory: ${namesOf(snapshot, inMemory)}`,
+      remedy: `restart ${namesOf(snapshot, inMemory)} without \`data: "memory"\``,
     }),
   ];
 }
 
-function lost(look: Look): FoundProblem[] {
-  const clients = look.nodes.filter(({ dataClient }) => dataClient?.state === "data-lost");
+function lost(snapshot: NetworkSnapshot): FoundProblem[] {
+  const clients = snapshot.nodes.filter(({ dataClient }) => dataClient?.state === "data-lost");
   if (clients.length === 0) return [];
   return [
     found({
@@ -88,14 +94,14 @@ function lost(look: Look): FoundProblem[] {
       severity: "error",
       subject: network,
       title: "The data nodes have lost the shared data",
-      evidence: `they hold a new key space instead of the key space that ${namesOf(look, clients)} used`,
+      evidence: `they hold a new key space instead of the key space that ${namesOf(snapshot, clients)} used`,
       remedy:
         "bring the previous data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
     }),
   ];
 }
 
-function full({ nodes, nameOf }: Look): FoundProblem[] {
+function full({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   // All data nodes have the same quota, but a node that is catching up reports an outdated size.
   const [latest] = nodes
     .flatMap(({ dataNode }) => dataNode ?? [])
@@ -120,8 +126,8 @@ function full({ nodes, nameOf }: Look): FoundProblem[] {
 }
 
 /** Data nodes whose group works, but which cannot serve requests for another reason. */
-function unserved(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
-  const reports = look.nodes.flatMap(({ dataNode }) => dataNode ?? []);
+function unserved(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): FoundProblem[] {
+  const reports = snapshot.nodes.flatMap(({ dataNode }) => dataNode ?? []);
   const leader = reports.find(({ role }) => role === "leader");
   const isWorking = groups.some(({ id, canCommit }) => id === leader?.group && canCommit);
   if (leader?.problem === undefined || !isWorking) return [];
@@ -143,8 +149,8 @@ function unserved(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] 
  * Finds dead letters and stuck jobs. All data nodes report the same queues, so the leader's report
  * is used if there is one.
  */
-function ofQueues(look: Look): FoundProblem[] {
-  const reports = look.nodes.flatMap(({ dataNode }) => dataNode ?? []);
+function ofQueues(snapshot: NetworkSnapshot): FoundProblem[] {
+  const reports = snapshot.nodes.flatMap(({ dataNode }) => dataNode ?? []);
   const report = reports.find(({ role }) => role === "leader") ?? reports[0];
   const problems: FoundProblem[] = [];
   for (const { name, deadLetters, stuck, unserved } of report?.troubledQueues ?? []) {

@@ -1,4 +1,4 @@
-import type { Look, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import type { NetworkSnapshot, ObservedNode } from "../../snapshot/network-snapshot.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** A damaged log is reported for this long after its member has set it aside, ms. */
@@ -8,14 +8,17 @@ const damageMs = 120_000;
  * Finds disks that have failed or damaged files. Disk alarms that group members raise are handled
  * with the groups.
  */
-export function diskProblems(look: Look): FoundProblem[] {
-  return look.nodes.flatMap((node) => [
-    ...failedHistories(look, node),
-    ...damagedFiles(look, node),
+export function diskProblems(snapshot: NetworkSnapshot): FoundProblem[] {
+  return snapshot.nodes.flatMap((node) => [
+    ...failedHistories(snapshot, node),
+    ...damagedFiles(snapshot, node),
   ]);
 }
 
-function failedHistories({ nameOf }: Look, { peer, histories = {} }: ObservedNode): FoundProblem[] {
+function failedHistories(
+  { nameOf }: NetworkSnapshot,
+  { peer, histories = {} }: ObservedNode,
+): FoundProblem[] {
   const failed = Object.values(histories).filter(({ state }) => state === "failed");
   if (failed.length === 0) return [];
   const names = listOf(failed.map(({ stream }) => stream).sort());
@@ -31,9 +34,12 @@ function failedHistories({ nameOf }: Look, { peer, histories = {} }: ObservedNod
   ];
 }
 
-function damagedFiles(look: Look, { peer, histories = {} }: ObservedNode): FoundProblem[] {
-  const isRecent = ({ at }: { readonly at: number }): boolean => at > look.at - damageMs;
-  const logs = look.events.filter(
+function damagedFiles(
+  snapshot: NetworkSnapshot,
+  { peer, histories = {} }: ObservedNode,
+): FoundProblem[] {
+  const isRecent = ({ at }: { readonly at: number }): boolean => at > snapshot.at - damageMs;
+  const logs = snapshot.events.filter(
     (event) => event.name === "group.log-damaged" && event.peer === peer && isRecent(event),
   );
   const parts = Object.values(histories).flatMap(({ stream, damagedBlocks }) =>
@@ -46,7 +52,7 @@ function damagedFiles(look: Look, { peer, histories = {} }: ObservedNode): Found
       id: `damaged ${peer}`,
       severity: "warning",
       subject: { kind: "node", id: peer },
-      title: `The disk of ${look.nameOf(peer)} damaged files`,
+      title: `The disk of ${snapshot.nameOf(peer)} damaged files`,
       evidence: `${listOf(parts)} could not be read; groups get the data from other members`,
       remedy: "check the disk, and replace it if this happens again",
     }),

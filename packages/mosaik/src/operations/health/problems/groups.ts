@@ -1,6 +1,10 @@
 import type { CatchUpProgress, GroupMembership } from "@mosaik/groups";
 import { keyspaceMachineName } from "@mosaik/store";
-import { type Look, type ObservedNode, withNames } from "../../snapshot/network-snapshot.ts";
+import {
+  type NetworkSnapshot,
+  type ObservedNode,
+  withNames,
+} from "../../snapshot/network-snapshot.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** The health of a group, as its members report it. */
@@ -85,16 +89,16 @@ export function compareStates(
 }
 
 /** The groups that nodes report, sorted by name. */
-export function findGroups(look: Look): ObservedGroup[] {
+export function findGroups(snapshot: NetworkSnapshot): ObservedGroup[] {
   const groups = new Map<string, Map<string, GroupMembership>>();
-  for (const { peer, groups: joined = {} } of look.nodes) {
+  for (const { peer, groups: joined = {} } of snapshot.nodes) {
     for (const [id, report] of Object.entries(joined)) {
       groups.set(id, (groups.get(id) ?? new Map<string, GroupMembership>()).set(peer, report));
     }
   }
   const all = [...groups].flatMap(([id, reports]) => {
     const [best] = [...reports.values()].sort((a, b) => rank(b) - rank(a) || b.term - a.term);
-    return best === undefined ? [] : [groupOf(look, { id, name: best.machine, reports, best })];
+    return best === undefined ? [] : [groupOf(snapshot, { id, name: best.machine, reports, best })];
   });
   return all.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
 }
@@ -108,7 +112,7 @@ function rank({ preference, online, role }: GroupMembership): number {
 }
 
 function groupOf(
-  look: Look,
+  snapshot: NetworkSnapshot,
   group: Pick<ObservedGroup, "id" | "name" | "reports" | "best">,
 ): ObservedGroup {
   const { reports, best } = group;
@@ -119,18 +123,18 @@ function groupOf(
   const missing = voters.filter(([id, { bonded }]) => !isObserver && !bonded && id !== best.me);
   const present = voters.length - missing.length;
   const peers = new Set(members.map(([, { peer }]) => peer));
-  const isWhole = look.nodes.every((node) => !peers.has(node.peer) || hasAnswered(node));
+  const isWhole = snapshot.nodes.every((node) => !peers.has(node.peer) || hasAnswered(node));
   return {
     ...group,
     leader,
-    leaderName: leader === undefined ? undefined : look.nameOf(leader),
+    leaderName: leader === undefined ? undefined : snapshot.nameOf(leader),
     voters: voters.length,
     present,
     mayLose: present - Math.floor(voters.length / 2) - 1,
     canCommit: !isWhole || [...reports.values()].some(({ online }) => online),
-    commitsPerSecond: commitRate(look, group.id),
+    commitsPerSecond: commitRate(snapshot, group.id),
     missing: missing.map(([, { peer }]) => peer),
-    gone: look.gone.flatMap(({ peer }) => (peers.has(peer) ? [peer] : [])),
+    gone: snapshot.gone.flatMap(({ peer }) => (peers.has(peer) ? [peer] : [])),
   };
 }
 
@@ -140,7 +144,7 @@ function hasAnswered({ access, groups }: ObservedNode): boolean {
 }
 
 /** Returns the highest rate that any member reports, since all members apply the same log. */
-function commitRate({ nodes }: Look, id: string): number | undefined {
+function commitRate({ nodes }: NetworkSnapshot, id: string): number | undefined {
   const rates = nodes.flatMap(({ groups, groupsBefore }) => {
     const [now, then] = [groups?.[id], groupsBefore?.value[id]];
     const { elapsedMs = 0 } = groupsBefore ?? {};
@@ -171,29 +175,32 @@ const minuteMs = 60_000;
  * Finds the problems of groups. If groups have the same members and the same problem, it is
  * reported once.
  */
-export function groupProblems(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+export function groupProblems(
+  snapshot: NetworkSnapshot,
+  groups: readonly ObservedGroup[],
+): FoundProblem[] {
   const stopped = groups.filter(({ canCommit }) => !canCommit);
   const lost = stopped.filter(({ mayLose, voters }) => voters > 0 && mayLose < 0);
   const leaderless = stopped.filter(({ mayLose, voters }) => voters > 0 && mayLose >= 0);
   return [
     ...groups.flatMap((group) => [
-      ...split(look, group),
+      ...split(snapshot, group),
       ...diverged(group),
-      ...behind(look, group),
+      ...behind(snapshot, group),
     ]),
-    ...halted(look, groups),
-    ...alarms(look, groups),
+    ...halted(snapshot, groups),
+    ...alarms(snapshot, groups),
     ...alike(
       stopped.filter(({ voters }) => voters === 0),
       membersOf,
-    ).map((same) => notStarted(look, same)),
-    ...alike(lost, ({ missing }) => missing).map((same) => withoutQuorum(look, same)),
+    ).map((same) => notStarted(snapshot, same)),
+    ...alike(lost, ({ missing }) => missing).map((same) => withoutQuorum(snapshot, same)),
     ...alike(leaderless, membersOf).map(withoutLeader),
     ...alike(
-      groups.filter((group) => changesOf(look, group).count > leaderChangesMax),
+      groups.filter((group) => changesOf(snapshot, group).count > leaderChangesMax),
       membersOf,
-    ).map((same) => unstable(look, same)),
-    ...groups.flatMap((group) => heldBack(look, group)),
+    ).map((same) => unstable(snapshot, same)),
+    ...groups.flatMap((group) => heldBack(snapshot, group)),
   ];
 }
 
@@ -245,13 +252,13 @@ function diverged(group: ObservedGroup): FoundProblem[] {
  * Finds a split brain: several durable instances of one group. In-memory instances merge by
  * themselves.
  */
-function split(look: Look, group: ObservedGroup): FoundProblem[] {
+function split(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] {
   const instances = new Map<string, { readonly peers: string[]; commit: number }>();
   const met = new Set<string>();
   for (const [peer, { durable, instance, conflicts, commit }] of group.reports) {
     if (!durable || instance === "") continue;
     const known = instances.get(instance) ?? { peers: [], commit: 0 };
-    known.peers.push(look.nameOf(peer));
+    known.peers.push(snapshot.nameOf(peer));
     known.commit = Math.max(known.commit, commit);
     instances.set(instance, known);
     for (const conflict of conflicts) met.add(conflict);
@@ -279,7 +286,7 @@ function split(look: Look, group: ObservedGroup): FoundProblem[] {
 }
 
 /** Finds members that halted after an error. Each node is reported once, with all its groups. */
-function halted(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+function halted(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): FoundProblem[] {
   const peers = new Map<
     string,
     {
@@ -302,8 +309,8 @@ function halted(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
       found({
         ...about("halted", first.group, "error"),
         id: `halted ${peer}`,
-        title: `${look.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
-        evidence: [withNames(look, first.reason), ...margins].join("; "),
+        title: `${snapshot.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
+        evidence: [withNames(snapshot, first.reason), ...margins].join("; "),
         remedy: remedyFor(first.haltedBy),
         causedBy: [peer],
       }),
@@ -320,7 +327,7 @@ function remedyFor(haltedBy: string | undefined): string {
 }
 
 /** Alarms that members raise about themselves, such as an almost full or a slow disk. */
-function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
+function alarms(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): FoundProblem[] {
   const raised = new Map<
     string,
     {
@@ -345,8 +352,8 @@ function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
       ...about("alarm", group, "warning"),
       id: `alarm ${key}`,
       title: isDisk
-        ? `The disk of ${look.nameOf(peer)} needs attention`
-        : `${look.nameOf(peer)} raises an alarm`,
+        ? `The disk of ${snapshot.nameOf(peer)} needs attention`
+        : `${snapshot.nameOf(peer)} raises an alarm`,
       evidence: reason,
       remedy:
         kind === "low-space"
@@ -358,7 +365,7 @@ function alarms(look: Look, groups: readonly ObservedGroup[]): FoundProblem[] {
   });
 }
 
-function behind(look: Look, group: ObservedGroup): FoundProblem[] {
+function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] {
   return Object.values(group.best.members).flatMap(({ peer, lag = 0, bonded }) => {
     const catchUp = group.reports.get(peer)?.catchUp;
     if (!bonded || (lag <= lagMax && catchUp === undefined)) return [];
@@ -366,7 +373,7 @@ function behind(look: Look, group: ObservedGroup): FoundProblem[] {
       found({
         ...about("lag", group, "warning"),
         id: `lag ${group.id} ${peer}`,
-        title: `${look.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${group.name}`,
+        title: `${snapshot.nameOf(peer)} is ${catchUp ? "catching up" : "behind"} in ${group.name}`,
         evidence: catchUp ? formatCatchUp(catchUp) : `${lag} positions behind the leader`,
         remedy: catchUp
           ? "wait before you stop another member; if it makes no progress, check its disk and its connection"
@@ -377,13 +384,13 @@ function behind(look: Look, group: ObservedGroup): FoundProblem[] {
   });
 }
 
-function notStarted(look: Look, groups: Groups): FoundProblem {
+function notStarted(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
   const [first] = groups;
   const { reason = "fewer nodes are present than `founders` requires" } = first.best;
   return found({
     ...about("stopped", first, "error"),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} not started`,
-    evidence: withNames(look, reason),
+    evidence: withNames(snapshot, reason),
     remedy: groups.some(isKeyspace)
       ? "start the other data nodes; a single data node needs `founders: 1` (or --founders 1)"
       : "start the others",
@@ -407,14 +414,14 @@ function withoutLeader(groups: Groups): FoundProblem {
  * The problem of groups that have too few voters. Some voters may have come back without their
  * data.
  */
-function withoutQuorum(look: Look, groups: Groups): FoundProblem {
+function withoutQuorum(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
   const [first] = groups;
   const { id, voters, present, mayLose, missing, gone, reports } = first;
-  const times = look.gone.flatMap(({ peer, at }) => (missing.includes(peer) ? [at] : []));
-  const names = listOf(missing.map(look.nameOf));
+  const times = snapshot.gone.flatMap(({ peer, at }) => (missing.includes(peer) ? [at] : []));
+  const names = listOf(missing.map(snapshot.nameOf));
   const wanted = missing.length === 1 ? "it" : `${-mayLose} of them`;
   const reset = missing.filter((peer) => reports.has(peer) && !gone.includes(peer));
-  const without = `; ${listOf(reset.map(look.nameOf))} is running again, but without its data`;
+  const without = `; ${listOf(reset.map(snapshot.nameOf))} is running again, but without its data`;
   const recover = groups.some(isKeyspace)
     ? "mosaik data recover"
     : `mosaik groups recover ${id.slice(0, 8)}`;
@@ -431,7 +438,7 @@ function withoutQuorum(look: Look, groups: Groups): FoundProblem {
 }
 
 function changesOf(
-  { at, events }: Look,
+  { at, events }: NetworkSnapshot,
   { id }: ObservedGroup,
 ): { readonly count: number; readonly since: number } {
   const changes = events.filter(({ name: event, at: changedAt, facts: { group } }) => {
@@ -441,9 +448,9 @@ function changesOf(
   return { count: terms.size, since: Math.min(at, ...changes.map((event) => event.at)) };
 }
 
-function unstable(look: Look, groups: Groups): FoundProblem {
+function unstable(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
   const [first] = groups;
-  const { count, since } = changesOf(look, first);
+  const { count, since } = changesOf(snapshot, first);
   const isOne = groups.length === 1;
   return found({
     ...about("leaders", first, "warning"),
@@ -455,14 +462,16 @@ function unstable(look: Look, groups: Groups): FoundProblem {
 }
 
 /** Finds outdated members that keep a group from using the features of the latest release. */
-function heldBack(look: Look, group: ObservedGroup): FoundProblem[] {
+function heldBack(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] {
   const { version, me, members } = group.best;
   const latest = members[me]?.version;
   // Level 0 means that the group has not had a leader yet, which has nothing to do with releases.
   if (version === 0 || latest === undefined || version >= latest) return [];
   const waits = Object.values(members).filter((member) => (member.version ?? 0) < latest);
   if (waits.length === 0) return []; // it is about to agree
-  const names = waits.map(({ peer, bonded }) => `${look.nameOf(peer)}${bonded ? "" : " (away)"}`);
+  const names = waits.map(
+    ({ peer, bonded }) => `${snapshot.nameOf(peer)}${bonded ? "" : " (away)"}`,
+  );
   return [
     found({
       ...about("upgrade", group, "warning"),

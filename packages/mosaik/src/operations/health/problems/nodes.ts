@@ -1,4 +1,8 @@
-import type { DisappearedNode, Look, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import type {
+  DisappearedNode,
+  NetworkSnapshot,
+  ObservedNode,
+} from "../../snapshot/network-snapshot.ts";
 import { countOf, durationOf, type FoundProblem, found, listOf } from "../problem.ts";
 import { formatMargin, type ObservedGroup } from "./groups.ts";
 
@@ -24,7 +28,7 @@ type Peers = ReadonlySet<string>;
  * Reports that the reader cannot reach any node that it knows. It cannot tell whether the nodes are
  * down or it is cut off itself, so it blames none of them, even if there is only one.
  */
-export function lostReader({ nodes, gone }: Look): FoundProblem | undefined {
+export function lostReader({ nodes, gone }: NetworkSnapshot): FoundProblem | undefined {
   const lost = nodes.filter(({ access }) => access === "silent").length + gone.length;
   if (lost === 0 || lost < nodes.length + gone.length) return undefined;
   return found({
@@ -40,35 +44,35 @@ export function lostReader({ nodes, gone }: Look): FoundProblem | undefined {
 }
 
 /** Faults of nodes that explain problems of their groups and streams. */
-export function nodeFaults(look: Look): FoundProblem[] {
+export function nodeFaults(snapshot: NetworkSnapshot): FoundProblem[] {
   return [
-    ...duplicates(look),
-    ...clocks(look),
-    ...flapping(look),
-    ...versions(look),
-    ...forged(look),
+    ...duplicates(snapshot),
+    ...clocks(snapshot),
+    ...flapping(snapshot),
+    ...versions(snapshot),
+    ...forged(snapshot),
   ];
 }
 
 /** Finds nodes that are missing or unreachable, except those already blamed for another problem. */
 export function nodesAway(
-  look: Look,
+  snapshot: NetworkSnapshot,
   groups: readonly ObservedGroup[],
   blamed: Peers,
 ): FoundProblem[] {
-  const gone = look.gone.filter(({ peer }) => !blamed.has(peer));
+  const gone = snapshot.gone.filter(({ peer }) => !blamed.has(peer));
   const known = new Set([...blamed, ...gone.map(({ peer }) => peer)]);
-  const silent = silentNodes(look, known);
+  const silent = silentNodes(snapshot, known);
   for (const { peer } of silent) known.add(peer);
   const missing = new Set(groups.flatMap((group) => group.missing));
   const absent = [...missing].filter((peer) => !known.has(peer));
   for (const peer of absent) known.add(peer);
   return [
-    ...together(gone).map((several) => disappeared(look, groups, several)),
-    ...unanswering(look, silent),
-    ...absent.map((peer) => absentVoter(look, groups, peer)),
-    ...dark(look, known),
-    ...unreachable(look, known),
+    ...together(gone).map((several) => disappeared(snapshot, groups, several)),
+    ...unanswering(snapshot, silent),
+    ...absent.map((peer) => absentVoter(snapshot, groups, peer)),
+    ...dark(snapshot, known),
+    ...unreachable(snapshot, known),
   ];
 }
 
@@ -86,13 +90,13 @@ function together(gone: readonly DisappearedNode[]): (readonly DisappearedNode[]
 }
 
 function disappeared(
-  look: Look,
+  snapshot: NetworkSnapshot,
   groups: readonly ObservedGroup[],
   gone: readonly DisappearedNode[],
 ): FoundProblem {
   const peers = gone.map(({ peer }) => peer);
   const [first = "", ...others] = peers;
-  const names = listOf(peers.map(look.nameOf).sort());
+  const names = listOf(peers.map(snapshot.nameOf).sort());
   const effects = groups.flatMap((group) =>
     group.gone.some((peer) => peers.includes(peer))
       ? [`${group.name}: ${formatMargin(group)}`]
@@ -111,13 +115,13 @@ function disappeared(
     remedy: isOne
       ? `start ${names} again, or check its connection`
       : "check their machine and its network, then start them again",
-    since: Math.min(gone[0]?.at ?? look.at, look.at),
+    since: Math.min(gone[0]?.at ?? snapshot.at, snapshot.at),
     causedBy: peers,
   });
 }
 
 /** Finds nodes that do not answer the reader and that no other node reports a connection to. */
-function silentNodes({ nodes }: Look, known: Peers): readonly ObservedNode[] {
+function silentNodes({ nodes }: NetworkSnapshot, known: Peers): readonly ObservedNode[] {
   const silent = nodes.filter(({ peer, access }) => access === "silent" && !known.has(peer));
   if (silent.length === 0) return [];
   const reports = nodes.flatMap(({ access, connections }) =>
@@ -127,7 +131,7 @@ function silentNodes({ nodes }: Look, known: Peers): readonly ObservedNode[] {
   return reports.length === 0 ? [] : silent.filter(({ peer }) => !connected.has(peer));
 }
 
-function unanswering({ nameOf }: Look, silent: readonly ObservedNode[]): FoundProblem[] {
+function unanswering({ nameOf }: NetworkSnapshot, silent: readonly ObservedNode[]): FoundProblem[] {
   const [first] = silent;
   if (first === undefined) return [];
   const names = listOf(silent.map(({ peer }) => nameOf(peer)).sort());
@@ -149,7 +153,11 @@ function unanswering({ nameOf }: Look, silent: readonly ObservedNode[]): FoundPr
 /**
  * The problem of a voter that is missing from its group, whether or not it is still in the catalog.
  */
-function absentVoter(look: Look, groups: readonly ObservedGroup[], peer: string): FoundProblem {
+function absentVoter(
+  snapshot: NetworkSnapshot,
+  groups: readonly ObservedGroup[],
+  peer: string,
+): FoundProblem {
   const its = groups.filter(({ missing }) => missing.includes(peer));
   const margins = its.map((group) => {
     const { name, present, voters } = group;
@@ -159,7 +167,7 @@ function absentVoter(look: Look, groups: readonly ObservedGroup[], peer: string)
     id: `node ${peer}`,
     severity: "warning",
     subject: { kind: "node", id: peer },
-    title: `${look.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
+    title: `${snapshot.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
     evidence: margins.join("; "),
     remedy: "start it again, or check its connection to the leader",
     causedBy: [peer],
@@ -168,7 +176,7 @@ function absentVoter(look: Look, groups: readonly ObservedGroup[], peer: string)
 }
 
 /** Finds nodes that cannot be inspected, except those that are known to be missing. */
-function dark({ nodes, nameOf }: Look, known: Peers): FoundProblem[] {
+function dark({ nodes, nameOf }: NetworkSnapshot, known: Peers): FoundProblem[] {
   return (["refused", "silent"] as const).flatMap((kind) => {
     const failed = nodes.filter(({ peer, access }) => access === kind && !known.has(peer));
     const [first] = failed;
@@ -193,9 +201,11 @@ function dark({ nodes, nameOf }: Look, known: Peers): FoundProblem[] {
 }
 
 /** Finds running nodes that other nodes cannot dial. */
-function unreachable(look: Look, known: Peers): FoundProblem[] {
-  const running = look.nodes.filter(({ peer, access }) => access === "open" && !known.has(peer));
-  const failures = failedDials(look, new Map(running.map((node) => [node.peer, node])));
+function unreachable(snapshot: NetworkSnapshot, known: Peers): FoundProblem[] {
+  const running = snapshot.nodes.filter(
+    ({ peer, access }) => access === "open" && !known.has(peer),
+  );
+  const failures = failedDials(snapshot, new Map(running.map((node) => [node.peer, node])));
   return [...failures].flatMap(([peer, failed]) => {
     const [first] = failed;
     if (first === undefined) return [];
@@ -205,7 +215,7 @@ function unreachable(look: Look, known: Peers): FoundProblem[] {
         id: `dials ${peer}`,
         severity: "warning",
         subject: { kind: "node", id: peer },
-        title: `${listOf(failed.map(({ by }) => look.nameOf(by)))} cannot reach ${look.nameOf(peer)}`,
+        title: `${listOf(failed.map(({ by }) => snapshot.nameOf(by)))} cannot reach ${snapshot.nameOf(peer)}`,
         evidence: `${address}: ${reason}`,
         remedy: /\/(127\.[\d.]+|::1)\//.test(address)
           ? "it announces a loopback address: listen on 0.0.0.0, or set --announce"
@@ -223,7 +233,7 @@ interface FailedDial {
 
 /** Returns the latest failed dials that no connection has followed, by the dialled node. */
 function failedDials(
-  { nodes }: Look,
+  { nodes }: NetworkSnapshot,
   targets: ReadonlyMap<string, ObservedNode>,
 ): Map<string, FailedDial[]> {
   const failures = new Map<string, FailedDial[]>();
@@ -247,7 +257,7 @@ function failedDials(
  * Finds two nodes that run with the same key. The reader may reach either of them, so both report
  * it.
  */
-function duplicates({ nodes, nameOf }: Look): FoundProblem[] {
+function duplicates({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   return nodes.flatMap(({ peer, node, catalog }) => {
     if (catalog?.duplicate === undefined) return [];
     const [one, other] = [node?.addresses ?? [], catalog.duplicate].map((all) => all.join(", "));
@@ -270,7 +280,7 @@ function duplicates({ nodes, nameOf }: Look): FoundProblem[] {
  * Compares each node's clock with the reader's. A node with a wrong clock may not be in any
  * catalog, so the measurements of its neighbours are used as well as its own report.
  */
-function clocks({ nodes, nameOf }: Look): FoundProblem[] {
+function clocks({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   const ahead = new Map<string, number>();
   for (const { peer, node, readAt } of nodes) {
     if (node !== undefined && readAt !== undefined) ahead.set(peer, node.now - readAt);
@@ -317,8 +327,8 @@ function differenceOf(aheadMs: number): string {
  * Finds nodes that disappeared several times in the last minute, whether they kept their key or
  * not.
  */
-function flapping(look: Look): FoundProblem[] {
-  const { at, nodes, gone, events, nameOf } = look;
+function flapping(snapshot: NetworkSnapshot): FoundProblem[] {
+  const { at, nodes, gone, events, nameOf } = snapshot;
   const departures = new Map<string, Map<string, number>>();
   for (const { at: happenedAt, name, peer: reporter, facts } of events) {
     const { peer, reason } = facts;
@@ -329,7 +339,7 @@ function flapping(look: Look): FoundProblem[] {
   }
   return [...nodes, ...gone].flatMap(({ peer, tags }) => {
     const name = tags.find((tag) => tag.startsWith("name=")) ?? peer;
-    const renewed = look.departures.get(name)?.filter((time) => time > at - minuteMs) ?? [];
+    const renewed = snapshot.departures.get(name)?.filter((time) => time > at - minuteMs) ?? [];
     // Use the median, because a single node may hear of an old entry again and again.
     const seen = [...(departures.get(peer)?.values() ?? [])].sort((a, b) => a - b);
     const most = Math.max(renewed.length, seen[Math.floor((seen.length - 1) / 2)] ?? 0);
@@ -348,7 +358,7 @@ function flapping(look: Look): FoundProblem[] {
   });
 }
 
-function versions({ nodes }: Look): FoundProblem[] {
+function versions({ nodes }: NetworkSnapshot): FoundProblem[] {
   const versions = new Map<string, ObservedNode[]>();
   for (const node of nodes) {
     const version = node.node?.packages["@mosaik/discovery"];
@@ -368,7 +378,7 @@ function versions({ nodes }: Look): FoundProblem[] {
   ];
 }
 
-function forged({ nodes, nameOf }: Look): FoundProblem[] {
+function forged({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   const receivers = nodes.filter(({ catalog }) => {
     const { forged: count = 0 } = catalog?.refused ?? {};
     return count > 0;

@@ -1,5 +1,9 @@
 import { explainNoSubscription } from "../../connectivity.ts";
-import { type Look, type ObservedNode, queueCapacity } from "../../snapshot/network-snapshot.ts";
+import {
+  type NetworkSnapshot,
+  type ObservedNode,
+  queueCapacity,
+} from "../../snapshot/network-snapshot.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** A consumer is too slow if its send queue is at least this full. */
@@ -20,17 +24,17 @@ interface ConsumedStream {
 }
 
 /** The problems of streams: missing producers, refusals, and consumers that are too slow. */
-export function streamProblems(look: Look): FoundProblem[] {
-  const streams = consumedStreams(look).flatMap((stream) => {
-    const producers = look.producers.get(stream.id) ?? [];
-    if (producers.length === 0) return [withoutProducer(look, stream)];
-    const different = incompatible(look, stream);
-    return different === undefined ? refusedByAll(look, stream, producers) : [different];
+export function streamProblems(snapshot: NetworkSnapshot): FoundProblem[] {
+  const streams = consumedStreams(snapshot).flatMap((stream) => {
+    const producers = snapshot.producers.get(stream.id) ?? [];
+    if (producers.length === 0) return [withoutProducer(snapshot, stream)];
+    const different = incompatible(snapshot, stream);
+    return different === undefined ? refusedByAll(snapshot, stream, producers) : [different];
   });
-  return [...streams, ...slowConsumers(look)];
+  return [...streams, ...slowConsumers(snapshot)];
 }
 
-function consumedStreams({ nodes }: Look): ConsumedStream[] {
+function consumedStreams({ nodes }: NetworkSnapshot): ConsumedStream[] {
   const streams = new Map<string, { id: string; name: string; consumers: Set<ObservedNode> }>();
   for (const node of nodes) {
     for (const { stream: id, name } of Object.values(node.streams?.consumed ?? {})) {
@@ -43,9 +47,12 @@ function consumedStreams({ nodes }: Look): ConsumedStream[] {
   return all.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function withoutProducer(look: Look, { id, name, consumers }: ConsumedStream): FoundProblem {
-  const last = look.gone.filter(({ offers }) => offers["stream.producer"]?.includes(id));
-  const names = listOf(last.map(({ peer }) => look.nameOf(peer)).sort());
+function withoutProducer(
+  snapshot: NetworkSnapshot,
+  { id, name, consumers }: ConsumedStream,
+): FoundProblem {
+  const last = snapshot.gone.filter(({ offers }) => offers["stream.producer"]?.includes(id));
+  const names = listOf(last.map(({ peer }) => snapshot.nameOf(peer)).sort());
   const wait = `${countOf(consumers.length, "consumer")} ${consumers.length === 1 ? "waits" : "wait"}`;
   const isKnown = last.length > 0;
   return found({
@@ -66,10 +73,10 @@ function withoutProducer(look: Look, { id, name, consumers }: ConsumedStream): F
  * them.
  */
 function incompatible(
-  look: Look,
+  snapshot: NetworkSnapshot,
   { id, name, consumers }: ConsumedStream,
 ): FoundProblem | undefined {
-  const known = new Map(look.nodes.map((node) => [node.peer, node]));
+  const known = new Map(snapshot.nodes.map((node) => [node.peer, node]));
   const pairs = consumers.flatMap((consumer) =>
     Object.values(consumer.streams?.consumed ?? {}).flatMap(({ stream, refusals }) =>
       Object.entries(refusals).flatMap(([peer, reason]) => {
@@ -82,7 +89,7 @@ function incompatible(
   const [first] = pairs;
   if (first === undefined) return undefined;
   const names = (nodes: readonly ObservedNode[]): string =>
-    listOf([...new Set(nodes.map(({ peer }) => look.nameOf(peer)))].sort());
+    listOf([...new Set(nodes.map(({ peer }) => snapshot.nameOf(peer)))].sort());
   const receivers = names(pairs.map(({ consumer }) => consumer));
   const [cause] = explainNoSubscription(first.consumer, first.producer, id);
   return found({
@@ -101,11 +108,11 @@ function incompatible(
  * intended.
  */
 function refusedByAll(
-  look: Look,
+  snapshot: NetworkSnapshot,
   { id, name, consumers }: ConsumedStream,
   producers: readonly string[],
 ): FoundProblem[] {
-  const known = new Map(look.nodes.map((node) => [node.peer, node]));
+  const known = new Map(snapshot.nodes.map((node) => [node.peer, node]));
   return consumers.flatMap((consumer) => {
     const own = Object.values(consumer.streams?.consumed ?? {}).filter(
       ({ stream }) => stream === id,
@@ -123,7 +130,7 @@ function refusedByAll(
         severity: "error",
         graceMs: meetingMs,
         subject: { kind: "stream", id },
-        title: `${look.nameOf(consumer.peer)} receives nothing from ${name}`,
+        title: `${snapshot.nameOf(consumer.peer)} receives nothing from ${name}`,
         evidence: `no subscription to ${countOf(others.length, "producer")}: ${first.text}`,
         remedy: first.remedy,
       }),
@@ -146,13 +153,13 @@ interface ConsumerSum {
 }
 
 /** Consumers that are too slow for one or more streams. */
-function slowConsumers(look: Look): FoundProblem[] {
+function slowConsumers(snapshot: NetworkSnapshot): FoundProblem[] {
   const sums = new Map<string, ConsumerSum>();
-  for (const node of look.nodes) addLoads(sums, node);
-  const present = new Set(look.nodes.map(({ peer }) => peer));
+  for (const node of snapshot.nodes) addLoads(sums, node);
+  const present = new Set(snapshot.nodes.map(({ peer }) => peer));
   const slow = [...sums.values()].filter((one) => one.isSlow && present.has(one.consumer));
   const consumers = Map.groupBy(slow, ({ consumer }) => consumer);
-  return [...consumers].map(([consumer, streams]) => tooSlow(look, consumer, streams));
+  return [...consumers].map(([consumer, streams]) => tooSlow(snapshot, consumer, streams));
 }
 
 function addLoads(
@@ -191,11 +198,17 @@ function addLoads(
 const plus = (sum: number | undefined, more: number | undefined): number | undefined =>
   more === undefined ? sum : (sum ?? 0) + more;
 
-function tooSlow(look: Look, consumer: string, streams: readonly ConsumerSum[]): FoundProblem {
-  const name = look.nameOf(consumer);
+function tooSlow(
+  snapshot: NetworkSnapshot,
+  consumer: string,
+  streams: readonly ConsumerSum[],
+): FoundProblem {
+  const name = snapshot.nameOf(consumer);
   const names = listOf(streams.map((one) => one.name).sort());
   // A slow consumer grants credit in batches, so a pause alone does not mean that it has stopped.
-  const isSilent = look.nodes.some(({ peer, access }) => peer === consumer && access === "silent");
+  const isSilent = snapshot.nodes.some(
+    ({ peer, access }) => peer === consumer && access === "silent",
+  );
   const hasStopped = isSilent && streams.every(({ read, waiting }) => read === 0 && waiting > 0);
   const parts = streams.map((one) => {
     const { waiting, room, dropped, read, lost } = one;
