@@ -29,14 +29,8 @@ export type {
   ServeMetricsOptions,
   ServeVerdictOptions,
 } from "./operations/serve/metrics.ts";
-export {
-  accessAfter,
-  type DisappearedNode,
-  isObserver,
-  type NetworkState,
-  nameFrom,
-  type ObservedEvent,
-  type ObservedNode,
-  queueCapacity,
-  roleFrom,
-} from "./operations/snapshot/network-snapshot.ts";
+export type { DisappearedNode } from "./operations/snapshot/disappeared.ts";
+export type { NetworkState, ObservedEvent } from "./operations/snapshot/network-snapshot.ts";
+export { accessAfter, type ObservedNode } from "./operations/snapshot/observed-node.ts";
+export { queueCapacity } from "./operations/snapshot/streams.ts";
+export { isObserver, nameFrom, roleFrom } from "./operations/snapshot/tags.ts";

@@ -22,7 +22,8 @@ import { networkWatchLimits } from "./config.ts";
 import { assessNetwork, type NetworkHealth } from "./health/verdict.ts";
 import { checkNode } from "./node.ts";
 import { type NodeReport, readBriefReport } from "./report.ts";
-import { accessAfter, type ObservedEvent, type ObservedNode } from "./snapshot/network-snapshot.ts";
+import type { ObservedEvent } from "./snapshot/network-snapshot.ts";
+import { accessAfter, type ObservedNode } from "./snapshot/observed-node.ts";
 
 /** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
 export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {

@@ -1,6 +1,7 @@
 import type { GroupMembership } from "@mosaik/groups";
 import { expect, test } from "vitest";
-import type { ObservedEvent, ObservedNode } from "../snapshot/network-snapshot.ts";
+import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../snapshot/observed-node.ts";
 import { consumedStream, producedStream } from "../test/sections.ts";
 import { assessNetwork, type NetworkHealth } from "./verdict.ts";
 

@@ -1,10 +1,10 @@
+import type { DisappearedNode } from "../snapshot/disappeared.ts";
 import {
-  type DisappearedNode,
   type NetworkSnapshot,
   type NetworkState,
-  roleFrom,
   snapshotOf,
 } from "../snapshot/network-snapshot.ts";
+import { roleFrom } from "../snapshot/tags.ts";
 import { countOf, type FoundProblem, type Problem } from "./problem.ts";
 import { dataProblems, isDataInMemory } from "./problems/data.ts";
 import { diskProblems } from "./problems/disks.ts";

@@ -1,6 +1,6 @@
 import type { DataNodeReport } from "@mosaik/store";
 import { expect, test } from "vitest";
-import type { ObservedNode } from "../../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { assessNetwork } from "../verdict.ts";
 
 function node(name: string, of: Partial<ObservedNode> = {}): ObservedNode {

@@ -1,6 +1,7 @@
 import { formatBytes } from "@mosaik/primitives";
 import { dataNodeOffer } from "@mosaik/store";
-import type { NetworkSnapshot, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 import type { ObservedGroup } from "./groups.ts";
 

@@ -1,4 +1,5 @@
-import type { NetworkSnapshot, ObservedNode } from "../../snapshot/network-snapshot.ts";
+import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** A damaged log is reported for this long after its member has set it aside, ms. */

@@ -1,10 +1,7 @@
 import type { CatchUpProgress, GroupMembership } from "@mosaik/groups";
 import { keyspaceMachineName } from "@mosaik/store";
-import {
-  type NetworkSnapshot,
-  type ObservedNode,
-  withNames,
-} from "../../snapshot/network-snapshot.ts";
+import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** The health of a group, as its members report it. */

@@ -1,8 +1,6 @@
-import type {
-  DisappearedNode,
-  NetworkSnapshot,
-  ObservedNode,
-} from "../../snapshot/network-snapshot.ts";
+import type { DisappearedNode } from "../../snapshot/disappeared.ts";
+import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { countOf, durationOf, type FoundProblem, found, listOf } from "../problem.ts";
 import { formatMargin, type ObservedGroup } from "./groups.ts";
 

@@ -1,9 +1,7 @@
 import { explainNoSubscription } from "../../connectivity.ts";
-import {
-  type NetworkSnapshot,
-  type ObservedNode,
-  queueCapacity,
-} from "../../snapshot/network-snapshot.ts";
+import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../../snapshot/observed-node.ts";
+import { queueCapacity } from "../../snapshot/streams.ts";
 import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
 
 /** A consumer is too slow if its send queue is at least this full. */

@@ -1,0 +1,81 @@
+import type { NodeReport } from "../report.ts";
+import type { ObservedNode } from "./observed-node.ts";
+import { isObserver, nameTagOf } from "./tags.ts";
+
+/** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
+export type DisappearedNode = Readonly<
+  { peer: string } & NonNullable<NodeReport["disappeared"]>[string]
+>;
+
+/** The nodes that have disappeared from a network. */
+export interface Disappearances {
+  /**
+   * Nodes that disappeared and have neither returned nor been replaced, in the order of their
+   * disappearance.
+   */
+  readonly gone: readonly DisappearedNode[];
+  /** The times at which nodes disappeared, by name, or by peer id for nodes without a name. */
+  readonly departures: ReadonlyMap<string, readonly number[]>;
+}
+
+/** Finds the nodes that disappeared, from what the other nodes remember of them. */
+export function findGone(nodes: readonly ObservedNode[]): Disappearances {
+  const present = new Set(nodes.map(({ peer }) => peer));
+  const first = new Map<string, DisappearedNode>();
+  const reports = nodes.flatMap((node) => Object.entries(node.disappeared ?? {}));
+  const dismissed = new Set(reports.flatMap(([peer, one]) => (one.dismissed ? [peer] : [])));
+  for (const [peer, one] of reports) {
+    if (present.has(peer) || dismissed.has(peer) || isObserver(one)) continue;
+    if (one.at < (first.get(peer)?.at ?? Number.POSITIVE_INFINITY))
+      first.set(peer, { peer, ...one });
+  }
+  const all = [...first.values()].sort((a, b) => a.at - b.at);
+  // A named node counts once, even if it was restarted several times with new keys.
+  const keyOf = (one: DisappearedNode): string => nameTagOf(one.tags) ?? one.peer;
+  const distinct = new Map(all.map((one) => [keyOf(one), one]));
+  const departures = new Map<string, number[]>();
+  for (const one of all) {
+    departures.set(keyOf(one), [...(departures.get(keyOf(one)) ?? []), one.at]);
+  }
+  const others = [...nodes];
+  const aliveAt = lastSignsOfLife(nodes);
+  const gone = [...distinct.values()].filter((one) => {
+    const failedAfter = Math.max(one.at - noticeMs, aliveAt.get(one.peer) ?? 0);
+    const place = others.findIndex((node) => replaces(node, one, failedAfter));
+    if (place >= 0) others.splice(place, 1);
+    return place < 0;
+  });
+  return { gone, departures };
+}
+
+/** The last time at which any node knew each disappeared peer to be alive, by the reader's clock. */
+function lastSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, number> {
+  const times = new Map<string, number>();
+  for (const { disappeared = {}, node, readAt } of nodes) {
+    const behindMs = node === undefined || readAt === undefined ? 0 : readAt - node.now;
+    for (const [peer, { aliveAt }] of Object.entries(disappeared)) {
+      if (aliveAt !== undefined)
+        times.set(peer, Math.max(times.get(peer) ?? 0, aliveAt + behindMs));
+    }
+  }
+  return times;
+}
+
+/** How long it can take to notice that a node is gone, in milliseconds. Its replacement may start in the meantime. */
+const noticeMs = 15_000;
+
+/**
+ * True if a node has the name of the node that disappeared. If that had no name, a replacement has the same tags and
+ * started after `failedAfter`: a node that ran beside it is a sibling, and the network is still one node short.
+ */
+function replaces(
+  { tags, node, readAt }: ObservedNode,
+  gone: DisappearedNode,
+  failedAfter: number,
+): boolean {
+  const name = nameTagOf(gone.tags);
+  if (name !== undefined) return tags.includes(name);
+  if (node === undefined || readAt === undefined) return false;
+  const startedAt = readAt - (node.now - node.startedAt);
+  return startedAt > failedAfter && [...tags].sort().join() === [...gone.tags].sort().join();
+}

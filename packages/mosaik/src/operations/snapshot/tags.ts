@@ -1,0 +1,30 @@
+/**
+ * The tags of tools that only observe or benchmark. They come and go, so they do not count as part
+ * of the network.
+ */
+const observerTags: readonly string[] = ["inspector", "cli", "bench"];
+
+/** Returns a peer's name from its `name=…` tag, or the start of its id if it has no such tag. */
+export function nameFrom(tags: Iterable<string>, peer: string): string {
+  return nameTagOf([...tags])?.slice(5, 45) ?? `${peer.slice(0, 8)}…`;
+}
+
+/**
+ * Returns a node's role, which is its first tag that is not of the form `key=value`, or `node` if
+ * there is none.
+ */
+export function roleFrom(tags: Iterable<string>): string {
+  return [...tags].find((tag) => tag !== "" && !tag.includes("="))?.slice(0, 24) ?? "node";
+}
+
+/**
+ * Returns true for a tool that only observes or benchmarks: a node tagged `inspector`, `cli` or
+ * `bench`.
+ */
+export function isObserver({ tags }: { readonly tags: Iterable<string> }): boolean {
+  return [...tags].some((tag) => observerTags.includes(tag));
+}
+
+export function nameTagOf(tags: readonly string[]): string | undefined {
+  return tags.find((tag) => tag.startsWith("name=") && tag.length > 5);
+}
