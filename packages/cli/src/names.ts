@@ -23,8 +23,8 @@ export async function printNames(
         return groups.map(({ id, name }) => (name.includes(" ") ? id.slice(0, 8) : name));
       },
       streams: async () => {
-        const { produced, consumed } = await readStreams(environment, options, session);
-        return [...produced, ...consumed].map(({ name }) => name);
+        const { streams } = await readStreams(environment, options, session);
+        return streams.map(({ name }) => name);
       },
       collections: async () => {
         await using dataNode = await openToRead(environment, options, session);

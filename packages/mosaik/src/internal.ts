@@ -7,14 +7,21 @@
 export type { ConnectivityCauseKind, ExplainDisconnectOptions } from "./operations/connectivity.ts";
 export {
   catchUpShare,
-  compareStates,
   formatCatchUp,
   formatMargin,
-} from "./operations/health/problems/groups.ts";
+  formatSpan,
+} from "./operations/health/format.ts";
+export { earliestStart } from "./operations/health/problem.ts";
+export { isFallingBehind } from "./operations/health/problems/streams.ts";
 export { assessNetwork, type RoleHealth } from "./operations/health/verdict.ts";
 export type { WatchingNode, WatchNetworkOptions } from "./operations/network-watch.ts";
 export { formatMetrics, metricsByArea, type NodeMetrics } from "./operations/prometheus.ts";
-export type { ReadReportOptions } from "./operations/report.ts";
+export {
+  type ReadReportOptions,
+  type ReportField,
+  reportSections,
+  type SectionRequest,
+} from "./operations/report.ts";
 export type { DrainOptions } from "./operations/serve/drain.ts";
 export type { HandlerOptions } from "./operations/serve/handlers.ts";
 export type { ProbedNode, ServeHealthOptions } from "./operations/serve/health.ts";
@@ -29,8 +36,38 @@ export type {
   ServeMetricsOptions,
   ServeVerdictOptions,
 } from "./operations/serve/metrics.ts";
+export { dataNodesOf } from "./operations/snapshot/data-nodes.ts";
 export type { DisappearedNode } from "./operations/snapshot/disappeared.ts";
+export {
+  bestReport,
+  groupsOf,
+  hasMargin,
+  type ObservedGroup,
+  type ObservedMember,
+} from "./operations/snapshot/groups.ts";
 export type { NetworkState, ObservedEvent } from "./operations/snapshot/network-snapshot.ts";
-export { accessAfter, type ObservedNode } from "./operations/snapshot/observed-node.ts";
-export { queueCapacity } from "./operations/snapshot/streams.ts";
-export { isObserver, nameFrom, roleFrom } from "./operations/snapshot/tags.ts";
+export {
+  accessAfter,
+  clockAheadMs,
+  type ObservedNode,
+} from "./operations/snapshot/observed-node.ts";
+export {
+  type ComparedReport,
+  compareReports,
+  perSecond,
+  sumOf,
+} from "./operations/snapshot/rates.ts";
+export {
+  type ObservedProducer,
+  type ObservedRefusal,
+  type ObservedStream,
+  type ObservedSubscription,
+  streamsOf,
+} from "./operations/snapshot/streams.ts";
+export {
+  givenName,
+  isInspectable,
+  isObserver,
+  nameFrom,
+  roleFrom,
+} from "./operations/snapshot/tags.ts";

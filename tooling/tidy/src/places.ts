@@ -42,7 +42,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   // These two use the names by which the key space appears in the catalog and among the groups.
   "packages/mosaik/src/operations/health/problems/data.ts": ["@mosaik/store", "@mosaik/primitives"],
   "packages/mosaik/src/operations/health/problems/groups.ts": ["@mosaik/store"],
-  "packages/mosaik/src/operations/snapshot/": [],
+  "packages/mosaik/src/operations/snapshot/": ["@mosaik/primitives"],
   "packages/store/src/history/frames.ts": [
     "@mosaik/streams/advanced",
     "@mosaik/transport/advanced",

@@ -1,10 +1,7 @@
 import { type CatchUpProgress, GroupsSection } from "@mosaik/groups";
-import {
-  type CollectionReport,
-  CollectionsSection,
-  type DataNodeReport,
-  DataNodeSection,
-} from "@mosaik/store";
+import { type CollectionReport, CollectionsSection, type DataNodeReport } from "@mosaik/store";
+import { dataNodesOf } from "mosaik/internal";
+import { observedNodesOf } from "./reports.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** A data node that can be inspected. */
@@ -25,18 +22,12 @@ export interface SharedData {
 
 /** The shared data as the inspected nodes report it, or `undefined` if none of them is a data node. */
 export function sharedDataOf(snapshot: Snapshot): SharedData | undefined {
-  const dataNodes = [...snapshot.peers.values()].flatMap((peer) => {
-    const report = sectionOf(peer, DataNodeSection);
-    if (report === undefined) return [];
-    const catchUp = sectionOf(peer, GroupsSection)?.[report.group]?.catchUp;
-    return [{ ...report, peer: peer.id, catchUp }];
+  const dataNodes = dataNodesOf(observedNodesOf(snapshot)).map((report) => {
+    const groups = sectionOf(snapshot.peers.get(report.peer), GroupsSection);
+    return { ...report, catchUp: groups?.[report.group]?.catchUp };
   });
-  const [source] = [...dataNodes].sort((a, b) => rank(b) - rank(a) || b.version - a.version);
+  const [source] = dataNodes;
   if (source === undefined) return undefined;
   const { collections = [] } = sectionOf(snapshot.peers.get(source.peer), CollectionsSection) ?? {};
   return { dataNodes, source, collections };
-}
-
-function rank({ problem, role }: DataNodeReport): number {
-  return (problem === undefined ? 2 : 0) + (role === "leader" ? 1 : 0);
 }

@@ -1,7 +1,6 @@
 import { ConnectionsSection } from "@mosaik/transport/advanced";
-import type { Group } from "./groups.ts";
+import type { ObservedGroup, ObservedStream } from "mosaik/internal";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
-import type { Stream } from "./streams.ts";
 
 /** Kinds of edges between peers. */
 export const edgeKinds = ["stream", "group", "gossip", "connection"] as const;
@@ -34,8 +33,8 @@ const gossip = /^\/mosaik\/discovery\/gossip\//;
 /** All edges between the peers of a snapshot. */
 export function edgesOf(
   snapshot: Snapshot,
-  streams: readonly Stream[],
-  groups: readonly Group[],
+  streams: readonly ObservedStream[],
+  groups: readonly ObservedGroup[],
 ): Edge[] {
   return [
     ...streamEdges(snapshot, streams),
@@ -62,7 +61,7 @@ function connectionEdges(snapshot: Snapshot): Edge[] {
   return [...edges.values()];
 }
 
-function streamEdges(snapshot: Snapshot, streams: readonly Stream[]): Edge[] {
+function streamEdges(snapshot: Snapshot, streams: readonly ObservedStream[]): Edge[] {
   const reported = streams.flatMap(({ id, name, subscriptions }) =>
     subscriptions.map(({ producer: from, consumer: to, itemsPerSecond }) => ({
       ...plainEdge,
@@ -81,7 +80,7 @@ function streamEdges(snapshot: Snapshot, streams: readonly Stream[]): Edge[] {
 }
 
 /** Infers subscriptions from catalog offers, for peers that cannot be inspected. */
-function inferredEdges(snapshot: Snapshot, streams: readonly Stream[]): Edge[] {
+function inferredEdges(snapshot: Snapshot, streams: readonly ObservedStream[]): Edge[] {
   const names = new Map(streams.map(({ id, name }) => [id, name]));
   const dark = [...snapshot.peers.values()].filter(({ access }) => access?.state !== "open");
   const offering = (kind: string, id: string) =>
@@ -102,14 +101,14 @@ function inferredEdges(snapshot: Snapshot, streams: readonly Stream[]): Edge[] {
   );
 }
 
-function groupEdges(snapshot: Snapshot, groups: readonly Group[]): Edge[] {
+function groupEdges(snapshot: Snapshot, groups: readonly ObservedGroup[]): Edge[] {
   return groups.flatMap(({ name, members, leader }) =>
     members
-      .filter(({ peer, bonded }) => bonded && leader !== undefined && peer !== leader.peer)
+      .filter(({ peer, bonded }) => bonded && leader !== undefined && peer !== leader)
       .map(({ peer, own }) => ({
         ...plainEdge,
         kind: "group" as const,
-        from: own?.source?.split("#")[0] ?? leader?.peer ?? "", // an observer receives entries from its source
+        from: own?.source?.split("#")[0] ?? leader ?? "", // an observer receives entries from its source
         to: peer,
         of: name,
       }))

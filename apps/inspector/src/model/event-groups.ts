@@ -1,5 +1,5 @@
+import type { ObservedGroup } from "mosaik/internal";
 import type { NodeEvent } from "./fact.ts";
-import type { Group } from "./groups.ts";
 import { nameIn } from "./identity.ts";
 import { sanitize } from "./sanitize.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -203,7 +203,7 @@ function timesOf(count: number): string {
 export function describeEvent(
   group: EventGroup,
   snapshot: Snapshot,
-  groups: readonly Group[],
+  groups: readonly ObservedGroup[],
 ): string {
   const { event, subject } = group;
   const sentence = sentences.get(event.name);
@@ -227,7 +227,7 @@ export function describeEvent(
 function factOf(
   value: string | number | boolean,
   snapshot: Snapshot,
-  groups: readonly Group[],
+  groups: readonly ObservedGroup[],
 ): string {
   if (typeof value !== "string") return String(value);
   const group = groups.find(({ id }) => id === value);

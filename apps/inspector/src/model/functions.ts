@@ -4,7 +4,8 @@ import {
   isFailure,
   type ServedFunctionInfo,
 } from "@mosaik/functions";
-import { earlierOf, type Peer, perSecond, type Snapshot, sectionOf } from "./snapshot.ts";
+import { perSecond } from "mosaik/internal";
+import { earlierOf, type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The latest calls of one side of a function. Figures are `undefined` until two reports have arrived. */
 interface Recent {

@@ -1,6 +1,6 @@
 import { DisappearedSection } from "@mosaik/discovery";
 import { NodeSection } from "@mosaik/transport/advanced";
-import { type DisappearedNode, isObserver } from "mosaik/internal";
+import { type DisappearedNode, givenName, isObserver, roleFrom } from "mosaik/internal";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 
@@ -19,13 +19,13 @@ export function tagsOf(peer: Peer | undefined): readonly string[] {
 
 /** The role of a peer: its first tag that is not of the form `key=value`. */
 export function roleOf(peer: Peer | undefined): string {
-  return sanitize(tagsOf(peer).find((tag) => tag !== "" && !tag.includes("=")) ?? "node", 24);
+  return sanitize(roleFrom(tagsOf(peer)), 24);
 }
 
 /** The name of a peer: from a tag `name=…`, or else its shortened id. */
 export function nameOf(peer: Peer | undefined, id = peer?.id ?? ""): string {
-  const tag = tagsOf(peer).find((each) => each.startsWith("name=") && each.length > 5);
-  return tag === undefined ? shortOf(id) : sanitize(tag.slice(5), 40);
+  const name = givenName(tagsOf(peer));
+  return name === undefined ? shortOf(id) : sanitize(name, 40);
 }
 
 /** The name of a peer, which may have left. */

@@ -142,16 +142,6 @@ export function earlierOf<Value, Query>(
   return value === undefined || elapsedMs <= 0 ? undefined : { value, elapsedMs };
 }
 
-/** The rate of a counter between two reports; `undefined` without an earlier one, or if it was reset. */
-export function perSecond(
-  now: number,
-  before: number | undefined,
-  elapsedMs: number | undefined,
-): number | undefined {
-  if (before === undefined || elapsedMs === undefined || now < before) return undefined;
-  return ((now - before) / elapsedMs) * 1_000;
-}
-
 function checkedValue<Value, Query>(
   value: Plain,
   section: Section<Value, Query>,

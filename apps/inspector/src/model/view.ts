@@ -1,14 +1,18 @@
-import { assessNetwork } from "mosaik/internal";
+import {
+  assessNetwork,
+  groupsOf,
+  type ObservedGroup,
+  type ObservedStream,
+  streamsOf,
+} from "mosaik/internal";
 import type { NetworkHealth, Problem } from "mosaik/operations";
 import { type Edge, edgesOf } from "./edges.ts";
 import type { NodeEvent } from "./fact.ts";
 import { functionsOf, type RemoteFunction } from "./functions.ts";
-import { type Group, groupsOf } from "./groups.ts";
-import { networkStateOf } from "./health.ts";
 import { ghostOf } from "./identity.ts";
+import { observedNodesOf } from "./reports.ts";
 import { sanitize } from "./sanitize.ts";
 import type { Peer, Snapshot } from "./snapshot.ts";
-import { type Stream, streamsOf } from "./streams.ts";
 
 /** Time between two assessments of the network, ms: they take longer than all else that is computed. */
 const assessEveryMs = 500;
@@ -27,9 +31,9 @@ export class View {
   readonly snapshot: Snapshot;
   /** Oldest first. */
   readonly events: readonly NodeEvent[];
-  #streams: Stream[] | undefined;
+  #streams: ObservedStream[] | undefined;
   #functions: RemoteFunction[] | undefined;
-  #groups: Group[] | undefined;
+  #groups: ObservedGroup[] | undefined;
   #edges: Edge[] | undefined;
   readonly #before: Assessment | undefined;
   #assessment: Assessment | undefined;
@@ -42,8 +46,8 @@ export class View {
     this.#before = before;
   }
 
-  get streams(): readonly Stream[] {
-    this.#streams ??= streamsOf(this.snapshot);
+  get streams(): readonly ObservedStream[] {
+    this.#streams ??= streamsOf(observedNodesOf(this.snapshot));
     return this.#streams;
   }
 
@@ -52,8 +56,8 @@ export class View {
     return this.#functions;
   }
 
-  get groups(): readonly Group[] {
-    this.#groups ??= groupsOf(this.snapshot);
+  get groups(): readonly ObservedGroup[] {
+    this.#groups ??= groupsOf(observedNodesOf(this.snapshot));
     return this.#groups;
   }
 
@@ -83,7 +87,8 @@ export class View {
     // Stale data would let problems begin and end that never did.
     const isStale = reach !== "connected";
     if (before !== undefined && (isStale || at - before.at < assessEveryMs)) return before;
-    const health = assessNetwork(networkStateOf(this.snapshot, this.events), before?.health);
+    const nodes = observedNodesOf(this.snapshot);
+    const health = assessNetwork({ at, nodes, events: this.events }, before?.health);
     return { at, health };
   }
 

@@ -1,11 +1,12 @@
 import { NodeSection } from "@mosaik/transport/advanced";
+import { formatSpan } from "mosaik/internal";
 import type { ComponentChildren } from "preact";
 import { nameIn, peerIn, roleOf, roleStyle, type Shape, tagsOf } from "../model/identity.ts";
 import { type Peer, type Snapshot, sectionOf } from "../model/snapshot.ts";
 import { view } from "../shell/app.ts";
 import { go, hrefOf, type Route } from "../shell/route.ts";
 import type { Column } from "./data-table.tsx";
-import { formatMoment, formatSpan } from "./format.ts";
+import { formatMoment } from "./format.ts";
 import { Id, SafeText } from "./text.tsx";
 
 /** The SVG path of a shape around the origin. */

@@ -1,10 +1,10 @@
 import { useSignal } from "@preact/signals";
+import { formatSpan } from "mosaik/internal";
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { peersOf } from "../model/identity.ts";
 import { asOf, serverTrouble, source, view } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
-import { formatSpan } from "./format.ts";
 import type { SectionState } from "./use-section.ts";
 
 /** Data that is older than this counts as stale, ms. */

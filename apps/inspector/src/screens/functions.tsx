@@ -1,5 +1,5 @@
+import { sumOf } from "mosaik/internal";
 import type { RemoteFunction } from "../model/functions.ts";
-import { sumOf } from "../model/streams.ts";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatCount, formatRate, formatRtt } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";

@@ -1,15 +1,15 @@
 import { GroupLogSection, StepDownAction } from "@mosaik/groups";
 import { useSignal } from "@preact/signals";
+import { formatSpan, type ObservedGroup, type ObservedMember } from "mosaik/internal";
 import { Fragment } from "preact";
 import { commandTimesOf } from "../model/command-times.ts";
-import type { Group, Member } from "../model/groups.ts";
 import { nameIn, writerIn } from "../model/identity.ts";
 import { leaderTermsOf } from "../model/leader-terms.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { CatchUpBar } from "../parts/catch-up.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatBytes, formatClock, formatCount, formatRtt, formatSpan } from "../parts/format.ts";
+import { formatBytes, formatClock, formatCount, formatRtt } from "../parts/format.ts";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
 import { Id, SafeText } from "../parts/text.tsx";
@@ -17,7 +17,7 @@ import { useSection } from "../parts/use-section.ts";
 import { asOf, view } from "../shell/app.ts";
 
 const dash = "–";
-const columns: readonly Column<Member>[] = [
+const columns: readonly Column<ObservedMember>[] = [
   peerColumn("peer", "Member"),
   {
     name: "part",
@@ -94,8 +94,8 @@ const columns: readonly Column<Member>[] = [
 ];
 
 /** The details of a group: members, elections and log. */
-export function GroupDetail({ group }: { readonly group: Group }) {
-  const { leader, term, commit, states, members } = group;
+export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
+  const { leader, best, states, members } = group;
   const { snapshot } = view.value;
   const transferee = useSignal("");
   const times = commandTimesOf(snapshot, group.id);
@@ -107,17 +107,15 @@ export function GroupDetail({ group }: { readonly group: Group }) {
       <dl class="figures small">
         <div>
           <dt>Leader</dt>
-          <dd data-testid="leader">
-            {leader === undefined ? "none" : nameIn(snapshot, leader.peer)}
-          </dd>
+          <dd data-testid="leader">{leader === undefined ? "none" : nameIn(snapshot, leader)}</dd>
         </div>
         <div>
           <dt>Term</dt>
-          <dd>{term}</dd>
+          <dd>{best.term}</dd>
         </div>
         <div>
           <dt>Committed</dt>
-          <dd>{formatCount(commit)}</dd>
+          <dd>{formatCount(best.commit)}</dd>
         </div>
         {times !== undefined && (
           <div title={`based on ${formatCount(times.count)} commands since the nodes started`}>
@@ -149,14 +147,14 @@ export function GroupDetail({ group }: { readonly group: Group }) {
       />
       {leader !== undefined && (
         <ActionButton
-          peer={leader.peer}
+          peer={leader}
           action={StepDownAction}
           input={() => ({
             group: group.id,
             ...(transferee.value === "" ? {} : { to: transferee.value }),
           })}
           label="Transfer leadership"
-          question={`${nameIn(snapshot, leader.peer)} will stop leading this group. Commands wait until a new leader is elected.`}
+          question={`${nameIn(snapshot, leader)} will stop leading this group. Commands wait until a new leader is elected.`}
           describe={({ to }) => `transferred to ${nameIn(snapshot, to.split("#")[0] ?? "")}`}
         >
           <label>
@@ -169,7 +167,7 @@ export function GroupDetail({ group }: { readonly group: Group }) {
             >
               <option value="">most up-to-date voter</option>
               {members
-                .filter(({ voting, id }) => voting && id !== leader.id)
+                .filter(({ voting, id }) => voting && id !== best.leader)
                 .map(({ id, peer }) => (
                   <option key={id} value={id}>
                     {nameIn(snapshot, peer)}
@@ -188,7 +186,7 @@ export function GroupDetail({ group }: { readonly group: Group }) {
 }
 
 /** The result of comparing the states of a group's members. */
-export function Comparison({ states }: Pick<Group, "states">) {
+export function Comparison({ states }: Pick<ObservedGroup, "states">) {
   if (states === "not compared") return <NotYet />;
   return states === "differ" ? <strong class="bad">differ</strong> : <>identical</>;
 }
@@ -203,7 +201,7 @@ const shownMax = 12;
 const colors = 8;
 
 /** The leaders of a group by term, as a bar and as a list. */
-function Elections({ group }: { readonly group: Group }) {
+function Elections({ group }: { readonly group: ObservedGroup }) {
   const { events, snapshot } = view.value;
   const all = leaderTermsOf(events, group.id);
   const terms = all.slice(0, shownMax);
@@ -282,9 +280,9 @@ const entriesShown = 24;
 const step = 16;
 
 /** The newest entries of the leader's log. */
-function LogTail({ group }: { readonly group: Group }) {
+function LogTail({ group }: { readonly group: ObservedGroup }) {
   const teller =
-    group.members.find(({ id, own }) => own && id === group.leader?.id) ??
+    group.members.find(({ id, own }) => own && id === group.best.leader) ??
     group.members.find(({ own }) => own);
   const { snapshot } = view.value;
   const last = teller?.own?.lastIndex ?? 0;
@@ -305,7 +303,7 @@ function LogTail({ group }: { readonly group: Group }) {
                   <code>{index}</code>
                   <span>
                     <small>
-                      {term !== group.term && `term ${term} · `}
+                      {term !== group.best.term && `term ${term} · `}
                       <SafeText text={kind} max={20} /> · {formatBytes(bytes)}
                       {by !== undefined && ` · by ${nameIn(snapshot, writerIn(snapshot, by))}`}
                     </small>{" "}

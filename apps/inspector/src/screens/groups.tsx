@@ -1,5 +1,4 @@
-import { formatMargin } from "mosaik/internal";
-import type { Group } from "../model/groups.ts";
+import { formatMargin, hasMargin, type ObservedGroup } from "mosaik/internal";
 import { shortOf } from "../model/identity.ts";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatCount } from "../parts/format.ts";
@@ -10,13 +9,17 @@ import { view } from "../shell/app.ts";
 import { route, updateRoute } from "../shell/route.ts";
 import { Comparison, GroupDetail } from "./group-detail.tsx";
 
-function learnersOf({ members }: Group): number {
+function learnersOf({ members }: ObservedGroup): number {
   return members.filter(({ voting, kind }) => !voting && kind !== "observer").length;
 }
 
-const healthOf = (id: string) => view.value.health.groups.find((group) => group.id === id);
+/** The number of voters that report the group as online. Those of another instance (split brain) do not count. */
+function onlineOf({ members, best }: ObservedGroup): number {
+  return members.filter(({ id, voting, own }) => voting && own?.online && id in best.members)
+    .length;
+}
 
-const columns: readonly Column<Group>[] = [
+const columns: readonly Column<ObservedGroup>[] = [
   {
     name: "name",
     title: "Group",
@@ -31,10 +34,10 @@ const columns: readonly Column<Group>[] = [
   {
     name: "leader",
     title: "Leader",
-    by: ({ leader }) => leader?.peer ?? "",
+    by: ({ leader }) => leader ?? "",
     cell: ({ leader }) =>
       leader ? (
-        <PeerLink id={leader.peer} snapshot={view.value.snapshot} />
+        <PeerLink id={leader} snapshot={view.value.snapshot} />
       ) : (
         <strong class="bad">none</strong>
       ),
@@ -43,19 +46,14 @@ const columns: readonly Column<Group>[] = [
     name: "voters",
     title: "Voters online",
     numeric: true,
-    by: ({ online, voters }) => online / Math.max(1, voters),
-    cell: ({ online, voters }) => `${online} of ${voters}`,
+    by: (group) => onlineOf(group) / Math.max(1, group.voters),
+    cell: (group) => `${onlineOf(group)} of ${group.voters}`,
   },
   {
     name: "margin",
     title: "Fault tolerance",
-    by: ({ id }) => healthOf(id)?.mayLose ?? -1,
-    cell: ({ id }) => {
-      const health = healthOf(id);
-      if (health === undefined) return "–";
-      const isSafe = health.canCommit && health.mayLose > 0;
-      return <span class={isSafe ? "" : "short"}>{formatMargin(health)}</span>;
-    },
+    by: ({ mayLose }) => mayLose,
+    cell: (group) => <span class={hasMargin(group) ? "" : "short"}>{formatMargin(group)}</span>,
   },
   {
     name: "learners",
@@ -75,8 +73,8 @@ const columns: readonly Column<Group>[] = [
     name: "commit",
     title: "Committed",
     numeric: true,
-    by: ({ commit }) => commit,
-    cell: ({ commit }) => formatCount(commit),
+    by: ({ best }) => best.commit,
+    cell: ({ best }) => formatCount(best.commit),
   },
   {
     name: "states",

@@ -1,10 +1,11 @@
 import { SignalJobAction, StepsSection, type TimelineRow } from "@mosaik/store";
 import { useSignal } from "@preact/signals";
+import { formatSpan } from "mosaik/internal";
 import { useEffect } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { Field } from "../parts/field.tsx";
-import { formatDateTime, formatSpan } from "../parts/format.ts";
+import { formatDateTime } from "../parts/format.ts";
 import { Pager } from "../parts/pager.tsx";
 import { Link } from "../parts/peer.tsx";
 import { SectionStatus } from "../parts/states.tsx";

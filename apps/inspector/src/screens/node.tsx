@@ -11,8 +11,9 @@ import {
   RefusalsSection,
 } from "@mosaik/transport/advanced";
 import { useSignal } from "@preact/signals";
-import { driftOf } from "../model/health.ts";
+import { clockAheadMs } from "mosaik/internal";
 import { nameIn, peersOf, tagsOf } from "../model/identity.ts";
+import { reportOf } from "../model/reports.ts";
 import { type Peer, sectionOf } from "../model/snapshot.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
@@ -77,7 +78,7 @@ export function NodeScreen() {
 /** The identity, addresses and versions of a node. */
 function Identity({ peer }: { readonly peer: Peer }) {
   const node = sectionOf(peer, NodeSection);
-  const drift = driftOf(view.value.snapshot, peer.id);
+  const drift = clockAheadMs(reportOf(peer));
   const versions = Object.entries(node?.packages ?? {});
   return (
     <section aria-labelledby="identity">

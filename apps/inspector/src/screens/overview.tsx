@@ -1,13 +1,13 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery";
-import { formatMargin } from "mosaik/internal";
+import { earliestStart, formatMargin, formatSpan, hasMargin, sumOf } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn, peersOf } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
-import { lostOf, sumOf } from "../model/streams.ts";
+import { lostOf } from "../model/streams.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { EventList } from "../parts/event-list.tsx";
-import { formatClock, formatCount, formatRate, formatSpan } from "../parts/format.ts";
+import { formatClock, formatCount, formatRate } from "../parts/format.ts";
 import { Link, PeerLink, RoleMark } from "../parts/peer.tsx";
 import { Sparkline } from "../parts/sparkline.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
@@ -24,13 +24,13 @@ export function Overview() {
   const hasOthers = events.some(({ peer }) => peer !== snapshot.me);
   const { reach } = snapshot;
   const worst = reach === "connected" ? (problems[0]?.severity ?? "well") : "unknown";
-  const starts = problems.flatMap(({ since }) => (since === undefined ? [] : [since]));
+  const since = earliestStart(problems);
   return (
     <ScreenFrame title="Overview">
       <p class={`verdict ${worst}`} data-testid="verdict">
         <span class="dot" aria-hidden="true" />
         {reach === "connected" ? health.summary : "The state of the network is unknown"}
-        {starts.length > 0 && <small>for {formatSpan(asOf.value - Math.min(...starts))}</small>}
+        {since !== undefined && <small>for {formatSpan(asOf.value - since)}</small>}
       </p>
       <Problems problems={problems} />
       <Figures />
@@ -206,9 +206,7 @@ function Groups() {
             ) : (
               <PeerLink id={group.leader} snapshot={snapshot} />
             )}
-            <small class={group.canCommit && group.mayLose > 0 ? "" : "short"}>
-              {formatMargin(group)}
-            </small>
+            <small class={hasMargin(group) ? "" : "short"}>{formatMargin(group)}</small>
           </li>
         ))}
       </ul>

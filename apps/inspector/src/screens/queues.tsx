@@ -1,7 +1,8 @@
 import type { CollectionReport } from "@mosaik/store";
+import { formatSpan } from "mosaik/internal";
 import { sharedDataOf } from "../model/data.ts";
 import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatCount, formatSpan } from "../parts/format.ts";
+import { formatCount } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";

@@ -1,18 +1,20 @@
-import { type ProducedStream, PublishAction, StreamSampleSection } from "@mosaik/streams";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams";
 import { type Signal, useSignal } from "@preact/signals";
+import {
+  formatSpan,
+  isFallingBehind,
+  type ObservedProducer,
+  type ObservedRefusal,
+  type ObservedStream,
+  type ObservedSubscription,
+} from "mosaik/internal";
 import { nameIn } from "../model/identity.ts";
 import { itemFilter } from "../model/item-filter.ts";
 import { sanitize } from "../model/sanitize.ts";
-import {
-  type ConsumerGroup,
-  consumerGroupsOf,
-  type Refusal,
-  type Stream,
-  type Subscription,
-} from "../model/streams.ts";
+import { type ConsumerGroup, consumerGroupsOf } from "../model/streams.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatBytes, formatClock, formatCount, formatRate, formatSpan } from "../parts/format.ts";
+import { formatBytes, formatClock, formatCount, formatRate } from "../parts/format.ts";
 import { isPayloadForm, Payload, type PayloadForm, payloadForms } from "../parts/payload.tsx";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
@@ -24,7 +26,7 @@ import { route, setScreenState } from "../shell/route.ts";
 /** Share of a send queue from which on its bar is red. */
 const fullShare = 0.95;
 
-const columns: readonly Column<Subscription>[] = [
+const columns: readonly Column<ObservedSubscription>[] = [
   peerColumn("producer", "Producer"),
   peerColumn("consumer", "Consumer"),
   {
@@ -91,8 +93,14 @@ const columns: readonly Column<Subscription>[] = [
   },
 ];
 
+/** Among the subscriptions that fall behind, those that lose items are listed first. */
+function troubleOf(subscription: ObservedSubscription): number {
+  if (!isFallingBehind(subscription)) return 0;
+  return (subscription.droppedPerSecond ?? 0) > 0 ? 2 : 1;
+}
+
 /** The items that a consumer takes, in words. */
-function choiceOf({ filter, lag, group }: Subscription): string {
+function choiceOf({ filter, lag, group }: ObservedSubscription): string {
   const choices = [
     group === undefined ? "" : `a share, as a member of ${group}`,
     filter ?? "",
@@ -100,8 +108,6 @@ function choiceOf({ filter, lag, group }: Subscription): string {
   ].filter((choice) => choice !== "");
   return choices.length === 0 ? "all" : choices.join(", ");
 }
-
-type ProducerRow = ProducedStream & { readonly peer: string };
 
 /** The fate of items for a consumer that is too slow, by lag policy. */
 const policies: ReadonlyMap<string, string> = new Map([
@@ -111,7 +117,7 @@ const policies: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The limits of a producer in words. */
-function limitsOf({ egress = {} }: ProducerRow): string {
+function limitsOf({ egress = {} }: ObservedProducer): string {
   const { bytesPerSecond: all, bytesPerSecondEach: each, priority } = egress;
   const limits = [
     all === undefined ? "" : `${formatBytes(all)}/s to all`,
@@ -121,7 +127,7 @@ function limitsOf({ egress = {} }: ProducerRow): string {
   return limits.join(", ") || "none";
 }
 
-const producerColumns: readonly Column<ProducerRow>[] = [
+const producerColumns: readonly Column<ObservedProducer>[] = [
   peerColumn("peer", "Producer"),
   {
     name: "sent",
@@ -202,7 +208,7 @@ const groupColumns: readonly Column<ConsumerGroup>[] = [
   },
 ];
 
-const refusalColumns: readonly Column<Refusal>[] = [
+const refusalColumns: readonly Column<ObservedRefusal>[] = [
   peerColumn("producer", "Producer"),
   peerColumn("consumer", "Consumer"),
   {
@@ -215,7 +221,7 @@ const refusalColumns: readonly Column<Refusal>[] = [
 ];
 
 /** The details of a stream: subscriptions, consumer groups, producers, refusals and sample items. */
-export function StreamDetail({ stream }: { readonly stream: Stream }) {
+export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
   const title = sanitize(stream.name, 60) || "A stream";
   const { subscriptions, refusals, producers } = stream;
   const groups = consumerGroupsOf(stream);
@@ -229,7 +235,7 @@ export function StreamDetail({ stream }: { readonly stream: Stream }) {
         name="subscriptions"
         caption="Subscriptions"
         columns={columns}
-        rows={subscriptions}
+        rows={subscriptions.toSorted((a, b) => troubleOf(b) - troubleOf(a))}
         keyOf={({ producer, consumer }) => `${producer} ${consumer}`}
       />
       {groups.length > 0 && (
@@ -245,7 +251,7 @@ export function StreamDetail({ stream }: { readonly stream: Stream }) {
         name="producers"
         caption="Producers"
         columns={producerColumns}
-        rows={[...producers].map(([peer, produced]) => ({ ...produced, peer }))}
+        rows={producers}
         keyOf={({ peer }) => peer}
       />
       {refusals.length > 0 && (
@@ -268,7 +274,7 @@ export function Sample({
   stream,
   onPick,
 }: {
-  readonly stream: Stream;
+  readonly stream: ObservedStream;
   /** Called when an item is selected as a template for publishing. */
   readonly onPick: (text: string) => void;
 }) {
@@ -278,7 +284,7 @@ export function Sample({
   const form: PayloadForm = isPayloadForm(as) ? as : "json";
   const wanted = useSignal("");
   const isPaused = useSignal(false);
-  const nodes = [...stream.producers.keys(), ...stream.consumers.keys()];
+  const nodes = [...new Set([...stream.producers, ...stream.consumers].map(({ peer }) => peer))];
   const node = nodes.includes(through.value) ? through.value : (nodes[0] ?? "");
   const section = useSection(
     node,
@@ -388,11 +394,11 @@ export function Publish({
   stream,
   draft,
 }: {
-  readonly stream: Stream;
+  readonly stream: ObservedStream;
   /** The item to send, as JSON. */
   readonly draft: Signal<string>;
 }) {
-  const [producer = ""] = stream.producers.keys();
+  const producer = stream.producers[0]?.peer ?? "";
   if (producer === "") return null;
   const who = nameIn(view.value.snapshot, producer);
   return (

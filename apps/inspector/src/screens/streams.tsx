@@ -1,4 +1,5 @@
-import { lostOf, type Stream, sumOf } from "../model/streams.ts";
+import { type ObservedStream, sumOf } from "mosaik/internal";
+import { lostOf } from "../model/streams.ts";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatCount, formatRate } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";
@@ -10,14 +11,14 @@ import { lazy } from "./lazy.tsx";
 
 const StreamDetail = lazy(async () => (await import("./stream-detail.tsx")).StreamDetail);
 
-const rateOf = ({ subscriptions }: Stream): number | undefined =>
+const rateOf = ({ subscriptions }: ObservedStream): number | undefined =>
   sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond));
-const bytesOf = ({ subscriptions }: Stream): number | undefined =>
+const bytesOf = ({ subscriptions }: ObservedStream): number | undefined =>
   sumOf(subscriptions.map(({ bytesPerSecond }) => bytesPerSecond));
-const waitingOf = ({ subscriptions }: Stream): number =>
+const waitingOf = ({ subscriptions }: ObservedStream): number =>
   Math.max(0, ...subscriptions.map(({ waitingItems }) => waitingItems));
 
-const columns: readonly Column<Stream>[] = [
+const columns: readonly Column<ObservedStream>[] = [
   {
     name: "name",
     title: "Stream",
@@ -38,15 +39,15 @@ const columns: readonly Column<Stream>[] = [
     name: "producers",
     title: "Producers",
     numeric: true,
-    by: ({ producers }) => producers.size,
-    cell: ({ producers }) => producers.size,
+    by: ({ producers }) => producers.length,
+    cell: ({ producers }) => producers.length,
   },
   {
     name: "consumers",
     title: "Consumers",
     numeric: true,
-    by: ({ consumers }) => consumers.size,
-    cell: ({ consumers }) => consumers.size,
+    by: ({ consumers }) => consumers.length,
+    cell: ({ consumers }) => consumers.length,
   },
   {
     name: "rate",

@@ -1,19 +1,7 @@
-import { DisappearedSection } from "@mosaik/discovery";
 import { FunctionsSection } from "@mosaik/functions";
-import { GroupsSection } from "@mosaik/groups";
-import type { Schema } from "@mosaik/primitives";
-import { ClientSection, CollectionsSection, DataNodeSection } from "@mosaik/store";
-import { RetainedStreamsSection } from "@mosaik/store/history";
-import { StreamsSection } from "@mosaik/streams";
-import {
-  ConnectionsSection,
-  DialsSection,
-  MetricsSection,
-  NodeSection,
-  ReachabilitySection,
-  RefusalsSection,
-  type Section,
-} from "@mosaik/transport/advanced";
+import { CollectionsSection } from "@mosaik/store";
+import { MetricsSection } from "@mosaik/transport/advanced";
+import { type ReportField, reportSections, type SectionRequest } from "mosaik/internal";
 
 /** Limits of the inspector. */
 export const inspectorLimits = {
@@ -34,27 +22,23 @@ export const inspectorLimits = {
   inspectionsAtFullRate: 25,
 } as const;
 
-/** The sections that are followed on every node, with their intervals, ms. */
-export const followed: readonly {
-  readonly section: Section<unknown> | Section<unknown, unknown>;
-  readonly everyMs: number;
-}[] = [
-  { section: loose(NodeSection), everyMs: 2_000 },
-  { section: loose(ConnectionsSection), everyMs: 1_000 },
-  { section: loose(StreamsSection), everyMs: 1_000 },
-  { section: loose(FunctionsSection), everyMs: 1_000 },
-  { section: loose(GroupsSection), everyMs: 400 },
-  { section: loose(DialsSection), everyMs: 3_000 },
-  { section: loose(RefusalsSection), everyMs: 3_000 },
-  { section: loose(ReachabilitySection), everyMs: 5_000 },
-  { section: loose(DataNodeSection), everyMs: 1_000 },
-  { section: loose(ClientSection), everyMs: 2_000 },
-  { section: CollectionsSection, everyMs: 1_000 },
-  { section: loose(RetainedStreamsSection), everyMs: 5_000 },
-  { section: loose(MetricsSection), everyMs: 5_000 },
-  { section: loose(DisappearedSection), everyMs: 1_000 },
-];
+/** The sections of a report that are not updated once a second, with their intervals, ms. */
+const intervals: { readonly [Field in ReportField]?: number } = {
+  groups: 400,
+  node: 2_000,
+  dataClient: 2_000,
+  dials: 3_000,
+  refusals: 3_000,
+  reachability: 5_000,
+  relay: 5_000,
+  catalog: 5_000,
+  histories: 5_000,
+};
 
-function loose<Value>(section: Section<Value>): Section<unknown> {
-  return { ...section, value: section.value as Schema<unknown> }; // a schema of a subtype is valid for its supertype
-}
+/** The sections that are followed on every node, with their intervals, ms: its report, and what only screens need. */
+export const followed: readonly (SectionRequest & { readonly everyMs: number })[] = [
+  ...reportSections.map((request) => ({ ...request, everyMs: intervals[request.field] ?? 1_000 })),
+  { section: FunctionsSection, everyMs: 1_000 },
+  { section: CollectionsSection, everyMs: 1_000 },
+  { section: MetricsSection, everyMs: 5_000 },
+];

@@ -125,8 +125,8 @@ export class Inspections {
     const pace = Math.max(1, this.#watched.size / inspectorLimits.inspectionsAtFullRate);
     await Promise.all([
       this.#followEvents(inspection, watched),
-      ...sections.map(async ({ section, everyMs }) => {
-        const options = { signal, everyMs: Math.round(everyMs * pace) };
+      ...sections.map(async ({ section, query, everyMs }) => {
+        const options = { query, signal, everyMs: Math.round(everyMs * pace) };
         for await (const value of inspection.follow(section, options)) {
           this.#pushSection(inspection.peer, section.name, value as Plain, watched); // sections have plain values
         }

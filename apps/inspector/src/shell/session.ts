@@ -1,6 +1,6 @@
 import { backoffMs, type PeerId } from "@mosaik/primitives";
 import { systemRandom } from "@mosaik/primitives/system";
-import { isObserver } from "mosaik/internal";
+import { isInspectable } from "mosaik/internal";
 import type { Entry, Reach } from "../model/fact.ts";
 import { inspectorLimits } from "./config.ts";
 import type { FactQueue } from "./fact-queue.ts";
@@ -103,9 +103,8 @@ export class Session {
       this.#inspections.pause();
       return;
     }
-    // Other inspectors and commands that do not listen cannot be dialled.
     const peers = [...this.#entries].flatMap(([peer, entry]) =>
-      peer !== this.#me && isObserver(entry) && entry.addresses.length === 0 ? [] : [peer],
+      peer === this.#me || isInspectable(entry) ? [peer] : [],
     );
     this.#inspections.follow(peers as PeerId[]); // They come from the server's catalog.
   }

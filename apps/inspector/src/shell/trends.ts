@@ -1,6 +1,6 @@
 import { signal } from "@preact/signals";
+import { sumOf } from "mosaik/internal";
 import { peersOf } from "../model/identity.ts";
-import { sumOf } from "../model/streams.ts";
 import { live, source } from "./app.ts";
 
 /** Sampling interval, ms, and number of samples that are kept: five minutes. */

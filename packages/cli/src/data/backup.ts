@@ -6,6 +6,7 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type RestoreFlags, recoverGroup, restoreSnapshot, verifyFile } from "../groups/recover.ts";
 import { saveSnapshot } from "../groups/snapshot.ts";
+import { instancesOf } from "../groups/views.ts";
 import { withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { notice, Printer } from "../output/printer.ts";
@@ -23,7 +24,7 @@ export async function backUp(
   const file = resolve(environment.cwd, name);
   await withNode(environment, options, async (session) => {
     const group = await readKeyspaceGroup(environment, options, session);
-    if (group.best.view.instance === "") {
+    if (instancesOf(group).length === 0) {
       throw new CliError(
         "NO_QUORUM",
         "the data nodes have not bootstrapped yet, so there is nothing to back up",
@@ -33,7 +34,7 @@ export async function backUp(
       );
     }
     const { size, peer } = await saveSnapshot(environment, options, session, group, file);
-    if (group.views.get(peer)?.online !== true) {
+    if (group.reports.get(peer)?.online !== true) {
       const text = `${peerLabel(peer)} is not up to date with a leader, so the backup may lack the latest writes`;
       notice(environment, options, text);
     }

@@ -1,6 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
 import { type DataNodeReport, DataNodeSection, dataNodeOffer } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { dataNodesOf } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -8,7 +9,8 @@ import { inspectNodes, inspectToRead, inspectToWrite, readKeyOf } from "../netwo
 import type { CliNode, NodeSession } from "../network/join.ts";
 import { notice } from "../output/printer.ts";
 
-type Reporting = readonly [peer: PeerId, report: DataNodeReport];
+/** The report of a data node, with its peer id. */
+export type InspectedDataNode = DataNodeReport & { readonly peer: PeerId };
 
 /**
  * The reports of the data nodes that can be inspected. The leader comes first, and those that cannot serve requests last.
@@ -19,7 +21,7 @@ export async function readDataNodes(
   environment: Environment,
   options: InspectFlags,
   { node, deadline: signal }: NodeSession<CliNode>,
-): Promise<[Reporting, ...Reporting[]]> {
+): Promise<[InspectedDataNode, ...InspectedDataNode[]]> {
   const offering = node.discovery.catalog.value.offering(dataNodeOffer.kind, dataNodeOffer.id);
   if (offering.length === 0) {
     throw new CliError("UNAVAILABLE", "the network has no running data node", {
@@ -31,21 +33,15 @@ export async function readDataNodes(
   const results = await inspectNodes(node, peers, init, (inspection) =>
     inspection.read(DataNodeSection, { signal }),
   );
-  const reports: Reporting[] = [];
+  const reports: { readonly peer: PeerId; readonly dataNode: DataNodeReport }[] = [];
   let failure: unknown;
   for (const [peer, result] of results) {
-    if (result.ok) reports.push([peer, result.value]);
+    if (result.ok) reports.push({ peer, dataNode: result.value });
     else failure ??= result.error;
   }
-  const [best, ...others] = reports.sort(
-    ([, a], [, b]) => rank(b) - rank(a) || b.version - a.version,
-  );
+  const [best, ...others] = dataNodesOf(reports);
   if (best === undefined) throw failure;
   return [best, ...others];
-}
-
-function rank({ problem, role }: DataNodeReport): number {
-  return (problem === undefined ? 2 : 0) + (role === "leader" ? 1 : 0);
 }
 
 /** Connects to the diagnostics of the most up-to-date data node. It warns if that node may be behind. */
@@ -54,7 +50,7 @@ export async function openToRead(
   options: InspectFlags,
   session: NodeSession<CliNode>,
 ): Promise<DiagnosticsClient> {
-  const [[peer, { problem }]] = await readDataNodes(environment, options, session);
+  const [{ peer, problem }] = await readDataNodes(environment, options, session);
   if (problem !== undefined) notice(environment, options, `this may be out of date: ${problem}`);
   return inspectToRead(environment, options, session, peer);
 }
@@ -69,7 +65,7 @@ export async function openToWrite(
   options: ActFlags,
   session: NodeSession<CliNode>,
 ): Promise<DiagnosticsClient> {
-  const [[peer, { problem }]] = await readDataNodes(environment, options, session);
+  const [{ peer, problem }] = await readDataNodes(environment, options, session);
   if (problem !== undefined)
     throw new CliError("NO_QUORUM", problem, { hint: "mosaik data status" });
   return inspectToWrite(environment, options, session, peer);

@@ -1,4 +1,4 @@
-import { formatBytes, type PeerId } from "@mosaik/primitives";
+import { formatBytes } from "@mosaik/primitives";
 import type { DataNodeReport } from "@mosaik/store";
 import { formatMargin } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
@@ -11,7 +11,7 @@ import { readDisappeared } from "../network/names.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { type Column, formatCount, notice, Printer } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
-import { readDataNodes } from "./data-nodes.ts";
+import { type InspectedDataNode, readDataNodes } from "./data-nodes.ts";
 
 /**
  * A row for a data node. If the node does not answer, the row has only what other nodes know about
@@ -35,18 +35,18 @@ export async function dataStatus(
       const reports = await readDataNodes(environment, options, session);
       const group = findGroup(
         await readGroupViews(environment, options, session),
-        reports[0][1].group,
+        reports[0].group,
       );
       await readDisappeared(environment, options, session);
-      const rows = rowsOf(new Map(reports), group);
+      const rows = rowsOf(reports, group);
       printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
 
-      const isServed = reports.some(([, { problem }]) => problem === undefined);
-      const problem = isServed ? undefined : reports[0][1].problem;
+      const isServed = reports.some(({ problem }) => problem === undefined);
+      const problem = isServed ? undefined : reports[0].problem;
       const titles = group.problems.map(({ title }) => title);
-      const level = reports[0][1].quota?.level ?? "ok";
+      const level = reports[0].quota?.level ?? "ok";
       if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
-      const text = [formatMargin(group.health), ...(problem ? [problem] : titles)].join("; ");
+      const text = [formatMargin(group), ...(problem ? [problem] : titles)].join("; ");
       if (options.check && (!isServed || titles.length > 0)) throw new CliError("UNHEALTHY", text);
       notice(environment, options, text);
     }),
@@ -63,21 +63,21 @@ export async function readKeyspaceGroup(
   options: InspectFlags,
   session: NodeSession<CliNode>,
 ): Promise<GroupView> {
-  const [[, { group }]] = await readDataNodes(environment, options, session);
+  const [{ group }] = await readDataNodes(environment, options, session);
   return findGroup(await readGroupViews(environment, options, session), group);
 }
 
 function rowsOf(
-  reports: ReadonlyMap<string, DataNodeReport>,
-  { best, views }: GroupView,
+  reports: readonly InspectedDataNode[],
+  { best, reports: memberships }: GroupView,
 ): DataNodeRow[] {
   const rows = new Map<string, DataNodeRow>();
-  for (const { peer, voting, bonded } of Object.values(best.view.members)) {
+  for (const { peer, voting, bonded } of Object.values(best.members)) {
     const state = bonded ? "not inspected" : "missing";
     rows.set(peer, { peer, name: peerLabel(peer), state, role: voting ? "voter" : "spare" });
   }
-  for (const [peer, report] of reports) {
-    const catchUp = views.get(peer as PeerId)?.catchUp;
+  for (const { peer, ...report } of reports) {
+    const catchUp = memberships.get(peer)?.catchUp;
     const state = report.problem === undefined ? "ready" : catchUp ? "catching up" : "not ready";
     rows.set(peer, { peer, name: peerLabel(peer), state, ...report, ...(catchUp && { catchUp }) });
   }

@@ -4,9 +4,10 @@ import {
   type ServedFunctionInfo,
 } from "@mosaik/functions";
 import type { PeerId } from "@mosaik/primitives";
+import { perSecond } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
+import { readFromAll } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { type Column, formatDuration, notice, Printer, shortenId } from "../output/printer.ts";
 import { pause, repeat } from "../output/repeat.ts";
@@ -25,24 +26,16 @@ export interface FunctionFacts {
 export async function readFunctions(
   environment: Environment,
   options: InspectFlags,
-  { node, deadline }: NodeSession<CliNode>,
+  session: NodeSession<CliNode>,
 ): Promise<FunctionFacts> {
-  const peers = inspectablePeers(node);
-  const init = { key: await readKeyOf(environment, options), signal: deadline };
-  const results = await inspectNodes(node, peers, init, async (inspection) => {
-    if (!inspection.sections.has(FunctionsSection.name)) return { served: {}, called: {} };
-    return inspection.read(FunctionsSection, { signal: deadline });
-  });
-  const reported = [...results].flatMap(([by, result]) =>
-    result.ok ? [{ by, ...result.value }] : [],
-  );
+  const { answers, silent } = await readFromAll(environment, options, session, FunctionsSection);
   const withNodeOf = <Info>(by: PeerId, all: Readonly<Record<string, Info>>) =>
     Object.values(all).map((one) => ({ ...one, by }));
   return {
-    served: reported.flatMap(({ by, served }) => withNodeOf(by, served)),
-    called: reported.flatMap(({ by, called }) => withNodeOf(by, called)),
+    served: answers.flatMap(({ peer, value }) => withNodeOf(peer, value?.served ?? {})),
+    called: answers.flatMap(({ peer, value }) => withNodeOf(peer, value?.called ?? {})),
     at: performance.now(),
-    silent: results.size - reported.length,
+    silent,
   };
 }
 
@@ -75,7 +68,6 @@ function functionRows(before: FunctionFacts, now: FunctionFacts): FunctionRow[] 
     const { name = "", codec = "", version = 0 } = served[0] ?? called[0] ?? {};
     const calls = sumOf(served, "calls");
     const then = before.served.filter((one) => one.function === id);
-    const recent = Math.max(0, calls - sumOf(then, "calls"));
     return {
       name,
       function: id,
@@ -85,7 +77,7 @@ function functionRows(before: FunctionFacts, now: FunctionFacts): FunctionRow[] 
       handlers: served.length,
       callers: called.length,
       running: sumOf(served, "running"),
-      callsPerSecond: Math.round((recent * 1_000) / Math.max(1, now.at - before.at)),
+      callsPerSecond: Math.round(perSecond(calls, sumOf(then, "calls"), now.at - before.at) ?? 0),
       failed: sumOf(served, "failed"),
       refused: sumOf(served, "refused"),
       ...(calls > 0 && { meanMs: sumOf(served, "totalMs") / calls }),

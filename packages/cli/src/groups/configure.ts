@@ -50,7 +50,7 @@ function settingsOf({ timings, voters, minVoters }: ConfigureFlags): Partial<Gro
 }
 
 function knownSettings({ id, best }: GroupView): GroupSettings {
-  const { settings } = best.view;
+  const { settings } = best;
   if (settings !== undefined) return settings;
   const message = `the members of ${shortenId(id)} have not agreed on settings yet`;
   throw new MosaikError("TIMEOUT", message, { detail: "settings" });

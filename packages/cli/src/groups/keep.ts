@@ -71,7 +71,7 @@ export async function keepInstance(
     const open: Open = (peer) => inspectToWrite(environment, options, session, peer);
     for (const other of others)
       await checkAccess(environment, options, session, { group, other, open });
-    const count = others.reduce((sum, { views }) => sum + views.size, 0);
+    const count = others.reduce((sum, { reports }) => sum + reports.size, 0);
     await confirm(
       environment,
       options,
@@ -129,9 +129,9 @@ async function checkAccess(
   { node }: NodeSession<CliNode>,
   { group, other, open }: Ending,
 ): Promise<void> {
-  const members = Object.values(other.best.view.members).map(({ peer }) => peer as PeerId); // the section says so
-  for (const peer of new Set([...other.views.keys(), ...members])) {
-    const isElsewhere = group.views.has(peer) && !other.views.has(peer);
+  const members = Object.values(other.best.members).map(({ peer }) => peer as PeerId); // the section says so
+  for (const peer of new Set([...other.reports.keys(), ...members])) {
+    const isElsewhere = group.reports.has(peer) && !other.reports.has(peer);
     if (isElsewhere) continue;
     if (node.discovery.catalog.value.peers.has(peer)) await (await open(peer)).close();
     else
@@ -166,7 +166,7 @@ async function endInstance(
   await using source = await open(keeper);
   let saved = await saveState(session, source, group, file, false);
   // Without the other voters nothing more is committed, so the second save is usually the last one.
-  const rest = [...other.views].filter(([peer]) => peer !== keeper);
+  const rest = [...other.reports].filter(([peer]) => peer !== keeper);
   const isObserver = ([, { preference }]: (typeof rest)[number]): boolean =>
     preference === "observer";
   for (const [peer] of rest.filter((one) => !isObserver(one))) {

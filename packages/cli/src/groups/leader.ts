@@ -28,7 +28,7 @@ export async function printLeader(
       const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
       const leader = leaderOf(group);
       if (watch === undefined && leader === undefined) throw noLeader(group);
-      const facts = { group: group.id, leader, term: group.best.view.term };
+      const facts = { group: group.id, leader, term: group.best.term };
       const key = `${leader} ${facts.term}`;
       if (key !== printed)
         printer.item(
@@ -63,7 +63,7 @@ export async function stepDown(
     await using inspection = await inspectToWrite(environment, options, session, leader);
     const request = { group: group.id, ...(transferee === undefined ? {} : { to: transferee }) };
     const { to } = await inspection.act(StepDownAction, request, { signal: session.deadline });
-    const peer = group.best.view.members[to]?.peer ?? to;
+    const peer = group.best.members[to]?.peer ?? to;
     printer.one({ group: group.id, from: leader, to: peer }, () => [
       [{ text: `${peerLabel(leader)} was asked to transfer its leadership to ${peerLabel(peer)}` }],
     ]);
@@ -71,7 +71,7 @@ export async function stepDown(
 }
 
 function memberOf(group: GroupView, peer: PeerId): string {
-  const found = Object.entries(group.best.view.members).find(([, member]) => member.peer === peer);
+  const found = Object.entries(group.best.members).find(([, member]) => member.peer === peer);
   if (found !== undefined) return found[0];
   throw new CliError("NOT_FOUND", `${peerLabel(peer)} is not a member of the group`);
 }

@@ -35,12 +35,13 @@ export async function recoverGroup(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const { peer, view } = longestLogOf(group);
+    const view = longestLogOf(group);
+    const { peer } = view;
     const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
     // A node that has lost its data is still connected, but under a new member id. Its old member
     // never votes again.
     const isEmptied = (id: string, node: string): boolean =>
-      [...group.views].some(([reporter, { me }]) => reporter === node && me !== id);
+      [...group.reports].some(([reporter, { me }]) => reporter === node && me !== id);
     const lost = voters
       .filter(([id, one]) => one.peer !== peer && (!one.bonded || isEmptied(id, one.peer)))
       .map(([, one]) => one);
@@ -69,9 +70,9 @@ export async function recoverGroup(
 
 /** The member with the longest log among those that keep the state. */
 function longestLogOf(group: GroupView): GroupView["best"] {
-  const keepers = [...group.views].filter(([, { me, members }]) => members[me]?.kind === "data");
+  const keepers = [...group.reports].filter(([, { me, members }]) => members[me]?.kind === "data");
   const [first] = keepers.sort(([, a], [, b]) => b.lastIndex - a.lastIndex);
-  if (first) return { peer: first[0], view: first[1] };
+  if (first) return { ...first[1], peer: first[0] };
   const message = `no member of ${group.name} that allows inspection has its log`;
   throw new CliError("NOT_FOUND", message);
 }
@@ -151,14 +152,10 @@ export async function restoreSnapshot(
   group: GroupView,
   { path, head }: VerifiedFile,
 ): Promise<Restored> {
-  if (head.machine !== group.machine) {
-    throw new CliError(
-      "USAGE",
-      `${path} is a snapshot of '${head.machine}', not '${group.machine}'`,
-      {
-        hint: "mosaik groups ls",
-      },
-    );
+  if (head.machine !== group.name) {
+    throw new CliError("USAGE", `${path} is a snapshot of '${head.machine}', not '${group.name}'`, {
+      hint: "mosaik groups ls",
+    });
   }
   if (instancesOf(group).length > 1) {
     const message = `${group.name} has several instances, and a restore replaces only one`;
@@ -166,7 +163,7 @@ export async function restoreSnapshot(
   }
   await using client = await openKeeper(environment, options, session, group);
   const { peer } = client;
-  const isBlank = group.views.get(peer)?.instance === "";
+  const isBlank = group.reports.get(peer)?.instance === "";
   const file = options.save ? resolve(environment.cwd, options.save) : freeName(`${path}.before`);
   const saving = isBlank ? "" : `, and save the current state to ${file}`;
   await confirm(environment, options, `replace the state of ${group.name} with ${path}${saving}?`);
@@ -201,15 +198,15 @@ async function openKeeper(
   environment: Environment,
   options: ActFlags,
   session: NodeSession<CliNode>,
-  { views, best, name }: GroupView,
+  { reports, best, name }: GroupView,
 ): Promise<DiagnosticsClient> {
   const isAble = ({ preference, state, instance }: GroupMembership): boolean =>
     preference !== "observer" &&
     preference !== "witness" &&
     state === "running" &&
-    instance === best.view.instance;
+    instance === best.instance;
   let refusal: unknown;
-  for (const [peer, view] of new Map([[best.peer, best.view], ...views])) {
+  for (const [peer, view] of new Map<PeerId, GroupMembership>([[best.peer, best], ...reports])) {
     if (!isAble(view)) continue;
     try {
       return await inspectToWrite(environment, options, session, peer);
@@ -243,15 +240,15 @@ async function awaitFollowers(
   group: GroupView,
   { peer, instance }: Pick<Restored, "peer" | "instance">,
 ): Promise<PeerId[]> {
-  let behind = [...group.views.keys()].filter((other) => other !== peer);
+  let behind = [...group.reports.keys()].filter((other) => other !== peer);
   const limited = { ...session, deadline: session.deadline }; // one deadline for all attempts
   try {
     while (behind.length > 0) {
       await pause(followEveryMs, limited.deadline);
       limited.deadline.throwIfAborted();
-      const { views } = findGroup(await readGroupViews(environment, options, limited), group.id);
+      const { reports } = findGroup(await readGroupViews(environment, options, limited), group.id);
       behind = behind.filter((other) => {
-        const view = views.get(other);
+        const view = reports.get(other);
         return view?.instance !== instance || !view.online;
       });
     }

@@ -1,7 +1,6 @@
-import { type GroupLogEntry, GroupLogSection, type GroupMembership } from "@mosaik/groups";
-import type { PeerId } from "@mosaik/primitives";
+import { type GroupLogEntry, GroupLogSection } from "@mosaik/groups";
 import { formatBytes } from "@mosaik/primitives";
-import { formatMargin } from "mosaik/internal";
+import { formatMargin, type ObservedMember } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -13,7 +12,7 @@ import { type Column, notice, Printer, shortenId } from "../output/printer.ts";
 import { repeat } from "../output/repeat.ts";
 import { marginStyle } from "../terminal/overview.ts";
 import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
-import { findGroup, type GroupView, observersOf, readGroupViews } from "./views.ts";
+import { findGroup, type GroupView, readGroupViews } from "./views.ts";
 
 interface GroupRow {
   readonly [name: string]: unknown;
@@ -47,21 +46,20 @@ export async function listGroups(environment: Environment, options: ListFlags): 
 }
 
 function groupRow(group: GroupView): GroupRow {
-  const { view } = group.best;
-  const members = Object.values(view.members);
+  const { id, name, best, voters, observers, leader, mayLose, canCommit } = group;
   return {
-    group: group.id,
-    name: group.name,
-    machine: group.machine,
-    members: members.length,
-    voters: members.filter(({ voting }) => voting).length,
-    observers: observersOf(group),
-    leader: group.health.leader,
-    leaderName: group.health.leaderName,
-    term: view.term,
-    commit: view.commit,
-    mayLose: group.health.mayLose,
-    canCommit: group.health.canCommit,
+    group: id,
+    name,
+    machine: name,
+    members: Object.keys(best.members).length,
+    voters,
+    observers,
+    leader,
+    leaderName: leader === undefined ? undefined : peerLabel(leader),
+    term: best.term,
+    commit: best.commit,
+    mayLose,
+    canCommit,
   };
 }
 
@@ -114,30 +112,21 @@ export async function groupStatus(
       await readDisappeared(environment, options, session);
       const rows = memberRows(group);
       printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
-      const { health, problems } = group;
-      const text = [formatMargin(health), ...problems.map(({ title }) => title)].join("; ");
+      const { problems } = group;
+      const text = [formatMargin(group), ...problems.map(({ title }) => title)].join("; ");
       if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
       notice(environment, options, text);
     }),
   );
 }
 
-function memberRows({ best: { view }, views }: GroupView): MemberRow[] {
-  const members = Object.entries(view.members).map(([id, member]) =>
-    memberRow(member, views.get(member.peer as PeerId), id === view.leader),
-  );
-  const observers = [...views]
-    .filter(([, { preference }]) => preference === "observer")
-    .map(([peer, own]) => {
-      const bonded = own.source !== undefined;
-      return memberRow({ peer, kind: "observer", voting: false, bonded, lag: own.lag }, own, false);
-    });
-  return [...members, ...observers].sort((a, b) => (a.peer < b.peer ? -1 : 1));
+function memberRows({ members, best }: GroupView): MemberRow[] {
+  const rows = members.map((member) => memberRow(member, member.id === best.leader));
+  return rows.sort((a, b) => (a.peer < b.peer ? -1 : 1));
 }
 
 function memberRow(
-  { peer, kind, voting, bonded, lag }: GroupMembership["members"][string],
-  own: GroupMembership | undefined,
+  { peer, kind, voting, bonded, lag, own }: ObservedMember,
   leads: boolean,
 ): MemberRow {
   const role =
@@ -206,12 +195,12 @@ export async function printLog(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const { peer, view } = group.best;
+    const { peer, lastIndex } = group.best;
     const limit = options.limit ?? 50;
     const signal = session.deadline;
     await using inspection = await inspectToRead(environment, options, session, peer);
     const entries: GroupLogEntry[] = [];
-    let from = options.start ?? Math.max(1, view.lastIndex - limit + 1);
+    let from = options.start ?? Math.max(1, lastIndex - limit + 1);
     while (entries.length < limit) {
       const query = { group: group.id, from };
       const page = await inspection.read(GroupLogSection, { query, signal });

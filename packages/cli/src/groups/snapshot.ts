@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { resolve } from "node:path";
-import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
+import { downloadSnapshot, type GroupMembership, type SnapshotHead } from "@mosaik/groups";
 import {
   abortable,
   formatBytes,
@@ -85,19 +85,27 @@ export async function saveSnapshot(
 }
 
 /** The other members that have the state of the same instance and are up to date. */
-function substitutesFor(first: PeerId, { views }: GroupView): PeerId[] {
-  const instance = views.get(first)?.instance;
-  return [...views]
+function substitutesFor(first: PeerId, { reports }: GroupView): PeerId[] {
+  const instance = reports.get(first)?.instance;
+  return [...reports]
     .filter(([peer, view]) => peer !== first && view.instance === instance && view.online)
     .filter(([, { preference }]) => preference !== "witness")
     .map(([peer]) => peer);
 }
 
-/** The most up-to-date member that has the state. Witnesses do not have it. */
-export function keeperOf({ best, views, id }: GroupView | GroupInstance): PeerId {
-  const isKeeper = ({ me, members }: typeof best.view): boolean => members[me]?.kind !== "witness";
-  if (isKeeper(best.view)) return best.peer;
-  const [keeper] = [...views].find(([, view]) => isKeeper(view)) ?? [];
+/**
+ * The most up-to-date member that has the state. Witnesses do not have it. An observer may be
+ * chosen, although its report does not count in the verdict, because it may hold the last copy.
+ */
+export function keeperOf({ reports, id }: GroupView | GroupInstance): PeerId {
+  const leads = ({ role }: GroupMembership): number => Number(role === "leader");
+  const keepers = [...reports]
+    .filter(([, { me, members }]) => members[me]?.kind !== "witness")
+    .sort(
+      ([, a], [, b]) =>
+        leads(b) - leads(a) || b.term - a.term || Number(b.online) - Number(a.online),
+    );
+  const keeper = keepers[0]?.[0];
   if (keeper !== undefined) return keeper;
   throw new CliError(
     "NOT_FOUND",

@@ -1,31 +1,27 @@
-import { type GroupMembership, GroupsSection } from "@mosaik/groups";
+import { GroupsSection } from "@mosaik/groups";
 import type { PeerId } from "@mosaik/primitives";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
-import { assessNetwork } from "mosaik/internal";
-import type { GroupHealth, NetworkHealth, NodeReport, Problem } from "mosaik/operations";
+import {
+  assessNetwork,
+  bestReport,
+  groupsOf,
+  isObserver,
+  type ObservedGroup,
+} from "mosaik/internal";
+import type { Problem } from "mosaik/operations";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
+import { readFromAll } from "../network/inspect.ts";
 import type { CliNode, NodeSession } from "../network/join.ts";
 
 /** A group, as reported by its members that allow inspection. */
-export interface GroupView {
-  readonly id: string;
-  readonly machine: string;
-  /** The name of its state machine. */
-  readonly name: string;
-  /** The reports, by peer id. */
-  readonly views: ReadonlyMap<PeerId, GroupMembership>;
-  /** The report of the leader of the latest term, or else of the most up-to-date member. */
-  readonly best: { readonly peer: PeerId; readonly view: GroupMembership };
-  readonly health: GroupHealth;
+export interface GroupView extends ObservedGroup<PeerId> {
   /** Its problems and those of its members, errors first. */
   readonly problems: readonly Problem[];
 }
 
 /** One instance of a group. A group with two of them was bootstrapped twice (split brain). */
-export interface GroupInstance extends Pick<GroupView, "views" | "best"> {
+export interface GroupInstance extends Pick<GroupView, "reports" | "best"> {
   readonly id: string;
 }
 
@@ -33,77 +29,36 @@ export interface GroupInstance extends Pick<GroupView, "views" | "best"> {
 export async function readGroupViews(
   environment: Environment,
   options: InspectFlags,
-  { node, deadline }: NodeSession<CliNode>,
+  session: NodeSession<CliNode>,
 ): Promise<GroupView[]> {
-  const peers = inspectablePeers(node);
-  const init = { key: await readKeyOf(environment, options), signal: deadline };
-  const results = await inspectNodes(node, peers, init, (inspection) =>
-    readGroups(inspection, init),
-  );
-  const nodes = [...results].flatMap(([peer, result]) => {
-    const tags = [...(node.discovery.catalog.value.peers.get(peer)?.tags ?? [])];
-    return result.ok ? [{ peer, tags, offers: {}, access: "open", ...result.value } as const] : [];
+  const { answers } = await readFromAll(environment, options, session, GroupsSection);
+  const { peers } = session.node.discovery.catalog.value;
+  const nodes = answers.map(({ peer, value: groups }) => {
+    const tags = [...(peers.get(peer)?.tags ?? [])];
+    return { peer, tags, offers: {}, access: "open", groups } as const;
   });
-  return toGroupViews(nodes, assessNetwork({ at: Date.now(), nodes }));
-}
-
-async function readGroups(
-  inspection: DiagnosticsClient,
-  init: { readonly signal: AbortSignal },
-): Promise<Pick<NodeReport, "groups">> {
-  if (!inspection.sections.has(GroupsSection.name)) return {};
-  return { groups: await inspection.read(GroupsSection, { signal: init.signal }) };
-}
-
-/** The groups in the reports of nodes, sorted by name, with the health that follows from them. */
-export function toGroupViews(
-  reports: readonly Pick<NodeReport, "peer" | "groups">[],
-  { groups, problems }: NetworkHealth,
-): GroupView[] {
-  return groups.map((health): GroupView => {
-    const { id, name } = health;
-    const views = new Map(
-      reports.flatMap(({ peer, groups: joined = {} }) => {
-        const view = joined[id];
-        return view === undefined ? [] : [[peer as PeerId, view] as const]; // the reports have peer ids
-      }),
-    );
-    const best = bestOf(views);
-    const members = new Set(Object.values(best.view.members).map(({ peer }) => peer));
+  const { problems } = assessNetwork({ at: Date.now(), nodes });
+  return groupsOf(nodes.filter((node) => !isObserver(node))).map((group) => {
+    const members = new Set(Object.values(group.best.members).map(({ peer }) => peer));
     const its = problems.filter(({ subject, causedBy }) => {
-      return subject.id === id || causedBy.some((peer) => members.has(peer));
+      return subject.id === group.id || causedBy.some((peer) => members.has(peer));
     });
-    return { id, machine: best.view.machine, name, views, best, health, problems: its };
+    return { ...group, problems: its };
   });
-}
-
-function bestOf(views: GroupView["views"]): GroupView["best"] {
-  const [first] = [...views].sort(([, a], [, b]) => rank(b) - rank(a) || b.term - a.term);
-  if (first === undefined) throw new RangeError("expected at least one report of a group");
-  return { peer: first[0], view: first[1] };
 }
 
 /** The instances of a group that its members are in, sorted by the time of their bootstrap. */
-export function instancesOf({ views }: GroupView): GroupInstance[] {
-  const found = Map.groupBy(views, ([, { instance }]) => instance);
+export function instancesOf({ reports }: GroupView): GroupInstance[] {
+  const found = Map.groupBy(reports, ([, { instance }]) => instance);
   found.delete(""); // members that have not found the group yet
   return [...found]
-    .map(([id, reports]) => ({ id, views: new Map(reports), best: bestOf(new Map(reports)) }))
+    .map(([id, its]) => ({ id, reports: new Map(its), best: bestReport(new Map(its)) }))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-function rank(view: GroupMembership): number {
-  return (view.role === "leader" ? 1e15 : 0) + view.term * 1e6 + (view.online ? 1 : 0);
-}
-
-/** The number of observers that the reporting members have. */
-export function observersOf({ views }: GroupView): number {
-  return [...views.values()].reduce((sum, { observers }) => sum + observers, 0);
-}
-
 /** The leader of a group, if it has one. */
-export function leaderOf({ health }: GroupView): PeerId | undefined {
-  return health.leader as PeerId | undefined; // the reports have peer ids
+export function leaderOf({ leader }: GroupView): PeerId | undefined {
+  return leader as PeerId | undefined; // the reports have peer ids
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
-import { isObserver } from "mosaik/internal";
+import type { DiagnosticsClient, Section } from "@mosaik/transport/advanced";
+import { isInspectable } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
@@ -25,9 +25,8 @@ export function readKeyOf(
  * unless they listen, because they cannot be dialled and they come and go.
  */
 export function inspectablePeers({ discovery }: CliNode): PeerId[] {
-  return [...discovery.catalog.value.peers.values()].flatMap((entry) =>
-    isObserver(entry) && entry.addresses.length === 0 ? [] : [entry.peer],
-  );
+  const { peers } = discovery.catalog.value;
+  return [...peers.values()].filter(isInspectable).map(({ peer }) => peer);
 }
 
 /** The result of inspecting a node. */
@@ -69,6 +68,35 @@ async function inspectNode<Value>(
   } catch (error) {
     return { ok: false, error };
   }
+}
+
+/** One section, as the nodes of a network report it. */
+export interface SectionAnswers<Value> {
+  /** `value` is `undefined` for a node without the section. `readAt` is in milliseconds since 1970. */
+  readonly answers: readonly {
+    readonly peer: PeerId;
+    readonly readAt: number;
+    readonly value: Value | undefined;
+  }[];
+  /** The number of nodes that could not be inspected. */
+  readonly silent: number;
+}
+
+/** Reads one section from every node that can be inspected. */
+export async function readFromAll<Value>(
+  environment: Environment,
+  options: InspectFlags,
+  { node, deadline: signal }: NodeSession<CliNode>,
+  section: Section<Value>,
+): Promise<SectionAnswers<Value>> {
+  const init = { key: await readKeyOf(environment, options), signal };
+  const results = await inspectNodes(node, inspectablePeers(node), init, async (client) => {
+    const hasSection = client.sections.has(section.name);
+    const value = hasSection ? await client.read(section, { signal }) : undefined;
+    return { peer: client.peer, readAt: Date.now(), value };
+  });
+  const answers = [...results.values()].flatMap((result) => (result.ok ? [result.value] : []));
+  return { answers, silent: results.size - answers.length };
 }
 
 /** Connects to a node to read its diagnostics, with the read key if one is configured. */

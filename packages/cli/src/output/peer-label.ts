@@ -1,4 +1,4 @@
-import { nameFrom } from "mosaik/internal";
+import { givenName, nameFrom } from "mosaik/internal";
 import { shortenId } from "./printer.ts";
 
 /** The names of the peers that this process has met, by id. Ids are unique in all networks. */
@@ -9,8 +9,7 @@ export function learnNames(
   peers: Iterable<{ readonly peer: string; readonly tags: Iterable<string> }>,
 ): void {
   for (const { peer, tags } of peers) {
-    const name = nameFrom(tags, peer);
-    if (name !== shortenId(peer)) names.set(peer, name);
+    if (givenName(tags) !== undefined) names.set(peer, nameFrom(tags, peer));
   }
 }
 

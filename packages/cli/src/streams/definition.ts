@@ -64,8 +64,8 @@ async function reportedStream(
   options: InspectFlags,
   session: NodeSession<CliNode>,
 ): Promise<{ readonly codec: string; readonly version: number } | undefined> {
-  const { produced, consumed } = await readStreams(environment, options, session);
-  return [...produced, ...consumed].find((one) => one.name === name);
+  const { streams: reported } = await readStreams(environment, options, session);
+  return reported.find((one) => one.name === name);
 }
 
 /**

@@ -1,9 +1,18 @@
-import { formatBytes, type PeerId, streamId } from "@mosaik/primitives";
-import { type ConsumedStream, type ProducedStream, StreamsSection } from "@mosaik/streams";
+import { formatBytes, streamId } from "@mosaik/primitives";
+import { StreamsSection } from "@mosaik/streams";
+import {
+  compareReports,
+  type ObservedRefusal,
+  type ObservedStream,
+  type ObservedSubscription,
+  streamsOf,
+  sumOf,
+} from "mosaik/internal";
+import type { NodeReport } from "mosaik/operations";
 import type { InspectFlags, ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
+import { readFromAll } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { type Column, formatDuration, notice, Printer, shortenId } from "../output/printer.ts";
@@ -11,39 +20,23 @@ import { pause, repeat } from "../output/repeat.ts";
 
 /** The streams of the nodes that allow inspection. */
 export interface StreamFacts {
-  readonly produced: readonly (ProducedStream & { readonly by: PeerId; readonly at: number })[];
-  readonly consumed: readonly (ConsumedStream & { readonly by: PeerId })[];
+  readonly streams: readonly ObservedStream[];
+  /** The reports that they come from. */
+  readonly reports: readonly NodeReport[];
   /** Number of nodes that could not be inspected. */
   readonly silent: number;
 }
 
-/** Reads the streams of all nodes. */
+/** Reads the streams of all nodes. They have rates if the result of an earlier call is given. */
 export async function readStreams(
   environment: Environment,
   options: InspectFlags,
-  { node, deadline }: NodeSession<CliNode>,
+  session: NodeSession<CliNode>,
+  before?: StreamFacts,
 ): Promise<StreamFacts> {
-  const peers = inspectablePeers(node);
-  const init = { key: await readKeyOf(environment, options), signal: deadline };
-  const results = await inspectNodes(node, peers, init, async (inspection) => {
-    if (!inspection.sections.has(StreamsSection.name)) return { produced: {}, consumed: {}, at: 0 };
-    return {
-      ...(await inspection.read(StreamsSection, { signal: deadline })),
-      at: performance.now(),
-    };
-  });
-  const reported = [...results].flatMap(([by, result]) =>
-    result.ok ? [{ by, ...result.value }] : [],
-  );
-  return {
-    produced: reported.flatMap(({ by, at, produced }) =>
-      Object.values(produced).map((one) => ({ ...one, by, at })),
-    ),
-    consumed: reported.flatMap(({ by, consumed }) =>
-      Object.values(consumed).map((one) => ({ ...one, by })),
-    ),
-    silent: results.size - reported.length,
-  };
+  const { answers, silent } = await readFromAll(environment, options, session, StreamsSection);
+  const reports = answers.map(({ peer, readAt, value }) => ({ peer, readAt, streams: value }));
+  return { streams: streamsOf(compareReports(reports, before?.reports)), reports, silent };
 }
 
 /** A stream of the network. */
@@ -65,57 +58,21 @@ export interface StreamRow {
   readonly waitingItems: number;
 }
 
-/** The streams with their rates between two samples, sorted by name. */
-export function streamRows(before: StreamFacts, now: StreamFacts): StreamRow[] {
-  const streams = new Map<string, StreamRow>();
-  for (const { stream, name, codec, version } of [...now.produced, ...now.consumed]) {
-    if (streams.has(stream)) continue;
-    const produced = now.produced.filter((one) => one.stream === stream);
-    const subscriptions = produced.flatMap(({ consumers }) => Object.values(consumers));
-    streams.set(stream, {
-      name,
-      stream,
-      codec,
-      version,
-      producers: produced.length,
-      consumers: now.consumed.filter((one) => one.stream === stream).length,
-      itemsPerSecond: produced.reduce((sum, one) => sum + rateOf(before, one), 0),
-      bytesPerSecond: produced.reduce((sum, one) => sum + bytesRateOf(before, one), 0),
-      dropped: subscriptions.reduce((sum, { dropped }) => sum + dropped, 0),
-      waitingItems: Math.max(0, ...subscriptions.map(({ waitingItems }) => waitingItems)),
-    });
-  }
-  return [...streams.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
-type Produced = StreamFacts["produced"][number];
-
-function rateOf(before: StreamFacts, now: Produced): number {
-  const then = earlier(before, now);
-  return then === undefined ? 0 : perSecond(now.sequence - then.sequence, then, now);
-}
-
-function bytesRateOf(before: StreamFacts, now: Produced): number {
-  const then = earlier(before, now);
-  if (then === undefined) return 0;
-  const sent = Object.entries(now.consumers).map(([consumer, { bytes }]) => {
-    return Math.max(0, bytes - (then.consumers[consumer]?.bytes ?? bytes));
-  });
-  return perSecond(
-    sent.reduce((sum, one) => sum + one, 0),
-    then,
-    now,
-  );
-}
-
-/** The same producer in the earlier sample. */
-function earlier({ produced }: StreamFacts, now: Produced): Produced | undefined {
-  const then = produced.find(({ by, stream }) => by === now.by && stream === now.stream);
-  return then?.incarnation === now.incarnation && now.at > then.at ? then : undefined;
-}
-
-function perSecond(count: number, then: Produced, now: Produced): number {
-  return Math.round((count * 1_000) / (now.at - then.at));
+/** Sums up the figures of a stream. */
+export function streamRow(stream: ObservedStream): StreamRow {
+  const { id, name, codec, version, producers, consumers, subscriptions } = stream;
+  return {
+    name,
+    stream: id,
+    codec,
+    version,
+    producers: producers.length,
+    consumers: consumers.length,
+    itemsPerSecond: Math.round(sumOf(producers.map((one) => one.itemsPerSecond)) ?? 0),
+    bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => one.bytesPerSecond)) ?? 0),
+    dropped: subscriptions.reduce((sum, { dropped }) => sum + dropped, 0),
+    waitingItems: Math.max(0, ...subscriptions.map(({ waitingItems }) => waitingItems)),
+  };
 }
 
 /** Time between the two samples for a rate, ms. */
@@ -128,8 +85,8 @@ export async function listStreams(environment: Environment, options: ListFlags):
     repeat(environment, printer, options.watch, async () => {
       const before = await readStreams(environment, options, session);
       await pause(rateOverMs, session.signal);
-      const now = await readStreams(environment, options, session);
-      printer.list("streams", streamRows(before, now), streamColumns);
+      const now = await readStreams(environment, options, session, before);
+      printer.list("streams", now.streams.map(streamRow), streamColumns);
       if (now.silent > 0)
         notice(environment, options, `${now.silent} nodes could not be inspected`);
     }),
@@ -178,8 +135,7 @@ export async function showStream(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const facts = await readStreams(environment, options, session);
-    const stream = findStreamId(facts, name);
-    const rows = subscriptionRows(facts, stream);
+    const rows = subscriptionRows(findStream(facts, name));
     const columns = subscriptionColumns.filter(
       (column) => !optionalTitles.has(column.title) || rows.some((row) => column.of(row) !== ""),
     );
@@ -189,37 +145,34 @@ export async function showStream(
   });
 }
 
-function findStreamId({ produced, consumed }: StreamFacts, name: string): string {
-  const id = streamId(name);
-  const all = [...produced, ...consumed].map(({ stream }) => stream);
-  const found = all.find((one) => one === id || (name.length >= 8 && one.startsWith(name)));
+function findStream({ streams }: StreamFacts, name: string): ObservedStream {
+  const wanted = streamId(name);
+  const found = streams.find(
+    ({ id }) => id === wanted || (name.length >= 8 && id.startsWith(name)),
+  );
   if (found !== undefined) return found;
   const message = `no stream '${name}' on any node that allows inspection`;
   throw new CliError("NOT_FOUND", message, { hint: "mosaik streams ls" });
 }
 
-function subscriptionRows({ produced, consumed }: StreamFacts, stream: string): SubscriptionRow[] {
-  const rows: SubscriptionRow[] = [];
-  for (const { by: producer, consumers, refused, groups } of produced.filter(of(stream))) {
-    for (const [consumer, subscription] of Object.entries(consumers)) {
-      const { items, bytes, dropped, waitingItems, uptimeMs } = subscription;
-      const figures = { items, bytes, dropped, waitingItems, uptimeMs };
-      const share = shareOf(groups, consumer);
-      const state = "subscribed";
-      rows.push({ producer, consumer, state, ...figures, ...share, ...choiceOf(subscription) });
+function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
+  const rows = stream.subscriptions.map(subscriptionRow);
+  // A pair of nodes has one row. The producer's word counts before the consumer's.
+  const addRefusals = (side: ObservedRefusal["by"]): void => {
+    for (const { producer, consumer, reason, by } of stream.refusals) {
+      const hasRow = rows.some((row) => row.producer === producer && row.consumer === consumer);
+      if (by !== side || hasRow) continue;
+      rows.push({ producer, consumer, state: by === "producer" ? `refused: ${reason}` : reason });
     }
-    for (const [consumer, { reason }] of Object.entries(refused)) {
-      if (!(consumer in consumers)) rows.push({ producer, consumer, state: `refused: ${reason}` });
-    }
+  };
+  addRefusals("producer");
+  for (const { peer: producer } of stream.producers) {
     if (rows.every((row) => row.producer !== producer)) {
       rows.push({ producer, consumer: "", state: "no consumer" });
     }
   }
-  for (const { by: consumer, refusals } of consumed.filter(of(stream))) {
-    for (const [producer, reason] of Object.entries(refusals)) {
-      const isTold = rows.some((row) => row.producer === producer && row.consumer === consumer);
-      if (!isTold) rows.push({ producer, consumer, state: reason });
-    }
+  addRefusals("consumer");
+  for (const { peer: consumer } of stream.consumers) {
     if (rows.every((row) => row.consumer !== consumer)) {
       rows.push({ producer: "", consumer, state: "no producer" });
     }
@@ -227,32 +180,22 @@ function subscriptionRows({ produced, consumed }: StreamFacts, stream: string): 
   return rows.sort((a, b) => (a.producer + a.consumer < b.producer + b.consumer ? -1 : 1));
 }
 
-/** The group that a consumer is a member of at a producer. */
-function shareOf(
-  groups: ProducedStream["groups"],
-  consumer: string,
-): Pick<SubscriptionRow, "group" | "unacknowledged"> {
-  for (const { name: group, members } of groups ?? []) {
-    const unacknowledged = members[consumer];
-    if (unacknowledged !== undefined) return { group, unacknowledged };
-  }
-  return {};
-}
-
-/** The filter and the lag policy of a subscription. */
-function choiceOf({
-  filter,
-  lag,
-  filtered,
-}: ProducedStream["consumers"][string]): Pick<SubscriptionRow, "filter" | "lag" | "filtered"> {
+function subscriptionRow(subscription: ObservedSubscription): SubscriptionRow {
+  const { producer, consumer, items, bytes, dropped, waitingItems, uptimeMs } = subscription;
+  const { group, unacknowledged, filter, filtered, lag } = subscription;
   return {
+    producer,
+    consumer,
+    state: "subscribed",
+    items,
+    bytes,
+    dropped,
+    waitingItems,
+    uptimeMs,
+    ...(group !== undefined && unacknowledged !== undefined && { group, unacknowledged }),
     ...(filter !== undefined && { filter, filtered }),
     ...(lag !== undefined && { lag }),
   };
-}
-
-function of(stream: string): (one: { readonly stream: string }) => boolean {
-  return (one) => one.stream === stream;
 }
 
 /** The titles of columns that are hidden while they are empty. */

@@ -104,13 +104,11 @@ async function acceptedRoles(
   session: NodeSession<CliNode>,
   name: string,
 ): Promise<readonly string[]> {
-  const { produced } = await readStreams(environment, options, session);
+  const { streams } = await readStreams(environment, options, session);
   const { peers } = session.node.discovery.catalog.value;
-  const consumers = produced.flatMap((one) =>
-    one.name === name ? Object.keys(one.consumers) : [],
-  );
-  const roles = consumers.flatMap((peer) => {
-    const entry = peers.get(peer as PeerId); // the section has peer ids
+  const subscriptions = streams.find((stream) => stream.name === name)?.subscriptions ?? [];
+  const roles = subscriptions.flatMap(({ consumer }) => {
+    const entry = peers.get(consumer as PeerId); // the section has peer ids
     return entry === undefined ? [] : [roleFrom(entry.tags)];
   });
   return [...new Set(roles)].sort();

@@ -1,4 +1,4 @@
-import { formatMargin } from "mosaik/internal";
+import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, Problem } from "mosaik/operations";
 import { cell, type Line, type Style, widthOf, wrap } from "./text.ts";
 
@@ -7,8 +7,8 @@ export const stateStyles = { healthy: "green", degraded: "yellow", failing: "red
 
 /** Formats the verdict on a network in one line, including how long it has had a problem. */
 export function verdictLine({ state, summary, problems }: NetworkHealth, now: number): Line {
-  const starts = problems.flatMap(({ since }) => (since === undefined ? [] : [since]));
-  const lasted = starts.length === 0 ? "" : ` for ${spanOf(now - Math.min(...starts))}`;
+  const since = earliestStart(problems);
+  const lasted = since === undefined ? "" : ` for ${formatSpan(now - since)}`;
   return [
     { text: `● ${state.toUpperCase()}`, style: stateStyles[state] },
     { text: `${lasted}  ${summary}` },
@@ -80,23 +80,12 @@ export function overviewLines(health: NetworkHealth, now: number, columns: numbe
 }
 
 /** Returns the colour for a group's fault tolerance. */
-export function marginStyle({
-  canCommit,
-  mayLose,
-}: Pick<GroupHealth, "canCommit" | "mayLose">): Style {
-  return !canCommit ? "red" : mayLose > 0 ? "green" : "yellow";
+export function marginStyle(group: Pick<GroupHealth, "canCommit" | "mayLose">): Style {
+  if (!group.canCommit) return "red";
+  return hasMargin(group) ? "green" : "yellow";
 }
 
 /** Formats a time in milliseconds since 1970 as the local time of day, such as `12:00:04`. */
 export function clockOf(at: number): string {
   return new Date(at).toTimeString().slice(0, 8);
-}
-
-function spanOf(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1_000));
-  if (seconds < 60) return `${seconds} s`;
-  const minutes = Math.floor(seconds / 60);
-  return minutes < 60
-    ? `${minutes} min ${seconds % 60} s`
-    : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }

@@ -1,8 +1,8 @@
-import { watchNetwork } from "mosaik/operations";
+import { type NodeReport, watchNetwork } from "mosaik/operations";
 import { pause } from "../output/repeat.ts";
 import { openScreen, type Screen } from "../terminal/screen.ts";
 import { paint } from "../terminal/text.ts";
-import { initialState, press, rowsOf, type Sample, type TopRows, type TopState } from "./state.ts";
+import { initialState, press, rowsOf, type TopRows, type TopState } from "./state.ts";
 import { type DashboardPage, renderTop } from "./view.ts";
 
 /** Options of {@link showDashboard}. */
@@ -41,15 +41,15 @@ export async function showDashboard(
   using dashboard = new Dashboard(node.name, options);
   using _ = readKeys(options.input, (pressed) => dashboard.press(pressed));
   const signal = AbortSignal.any([options.signal, dashboard.closed]);
-  let before: Sample | undefined;
+  let before: readonly NodeReport[] = [];
   try {
     for (;;) {
       const reports = network.reports.filter(({ peer }) => peer !== node.peer);
-      const now = { at: performance.now(), reports, health: network.assess() };
+      const health = network.assess();
       const hasAnswer = reports.some((report) => report.node !== undefined);
       // Once there are rows, they are updated even if no node answers: the last ones may have died.
-      if (hasAnswer || dashboard.hasRows) dashboard.update(rowsOf(before, now));
-      before = now;
+      if (hasAnswer || dashboard.hasRows) dashboard.update(rowsOf(health, reports, before));
+      before = reports;
       await pause(everyMs, signal);
     }
   } catch (error) {

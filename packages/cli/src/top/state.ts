@@ -1,21 +1,20 @@
-import type { PeerId } from "@mosaik/primitives";
-import { nameFrom } from "mosaik/internal";
+import {
+  type ComparedReport,
+  compareReports,
+  groupsOf,
+  nameFrom,
+  type ObservedGroup,
+  perSecond,
+  streamsOf,
+} from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, NodeReport } from "mosaik/operations";
-import { type GroupView, toGroupViews } from "../groups/views.ts";
-import { type StreamFacts, type StreamRow, streamRows } from "../streams/list.ts";
+import { type StreamRow, streamRow } from "../streams/list.ts";
 
 /** The tables that `top` can show. */
 export const tabs = ["overview", "peers", "streams", "groups"] as const;
 
 /** One of the {@link tabs}, or the page that the host program added. */
 export type Tab = (typeof tabs)[number] | "page";
-
-/** The reports of all nodes. `at` is a monotonic time in milliseconds. */
-export interface Sample {
-  readonly at: number;
-  readonly reports: readonly NodeReport[];
-  readonly health: NetworkHealth;
-}
 
 /** The view that the user selected. */
 export interface TopState {
@@ -76,31 +75,32 @@ export interface TopRows {
   readonly silent: number;
 }
 
-/** Computes the rows from two successive samples. */
-export function rowsOf(before: Sample | undefined, now: Sample): TopRows {
-  const then = before ?? now;
-  // The verdict also covers the dashboard's own node, whose report is not in the sample. That node
-  // may be the only member of a group that has answered.
-  const reported = now.health.groups.filter(({ id }) =>
-    now.reports.some(({ groups }) => groups?.[id] !== undefined),
-  );
+/** Computes the rows from the verdict and the nodes' reports. The reports from `before` give the rates. */
+export function rowsOf(
+  health: NetworkHealth,
+  reports: readonly NodeReport[],
+  before: readonly NodeReport[],
+): TopRows {
+  const compared = compareReports(reports, before);
+  // The verdict also covers the dashboard's own node, whose report is not among these. A group that
+  // only this node has reported gets no row.
+  const groups = groupsOf(reports).flatMap((group) => {
+    const assessed = health.groups.find(({ id }) => id === group.id);
+    return assessed === undefined ? [] : [groupRow(assessed, group)];
+  });
   return {
-    peers: now.reports.map((report) => peerRow(then, now, report)),
-    streams: streamRows(streamFacts(then), streamFacts(now)),
-    groups: toGroupViews(now.reports, { ...now.health, groups: reported }).map(groupRow),
-    health: now.health,
-    silent: now.reports.filter(({ node }) => node === undefined).length,
+    peers: compared.map(peerRow),
+    streams: streamsOf(compared).map(streamRow),
+    groups,
+    health,
+    silent: reports.filter(({ node }) => node === undefined).length,
   };
 }
 
-function peerRow(then: Sample, now: Sample, report: NodeReport): TopPeerRow {
-  const { peer, node, connections = {} } = report;
-  const before = then.reports.find((one) => one.peer === peer);
-  const seconds = (now.at - then.at) / 1_000;
+function peerRow({ peer, node, connections = {}, earlier }: ComparedReport): TopPeerRow {
+  const then = earlier?.connections;
   const rate = (name: "bytesSent" | "bytesReceived"): number =>
-    seconds <= 0 || before === undefined
-      ? 0
-      : Math.max(0, (traffic(report, name) - traffic(before, name)) / seconds);
+    perSecond(traffic(connections, name), then && traffic(then.value, name), then?.elapsedMs) ?? 0;
   const all = Object.values(connections);
   const rtts = all.map(({ rttMs }) => rttMs).sort((a, b) => a - b);
   return {
@@ -117,35 +117,23 @@ function peerRow(then: Sample, now: Sample, report: NodeReport): TopPeerRow {
   };
 }
 
-function traffic({ connections = {} }: NodeReport, name: "bytesSent" | "bytesReceived"): number {
+function traffic(
+  connections: NonNullable<NodeReport["connections"]>,
+  name: "bytesSent" | "bytesReceived",
+): number {
   return Object.values(connections)
     .flatMap(({ protocols }) => Object.values(protocols))
     .reduce((sum, one) => sum + one[name], 0);
 }
 
-function streamFacts({ at, reports }: Sample): StreamFacts {
-  const reported = reports.flatMap(
-    ({ peer, streams }) => (streams === undefined ? [] : [{ by: peer as PeerId, ...streams }]), // the reports have peer ids
-  );
+function groupRow(health: GroupHealth, { best, reports }: ObservedGroup): TopGroupRow {
+  const { term, commit, members } = best;
   return {
-    produced: reported.flatMap(({ by, produced }) =>
-      Object.values(produced).map((one) => ({ ...one, by, at })),
-    ),
-    consumed: reported.flatMap(({ by, consumed }) =>
-      Object.values(consumed).map((one) => ({ ...one, by })),
-    ),
-    silent: reports.length - reported.length,
-  };
-}
-
-function groupRow(group: GroupView): TopGroupRow {
-  const { term, commit, members } = group.best.view;
-  return {
-    ...group.health,
+    ...health,
     term,
     commit,
     members: Object.keys(members).length,
-    lag: Math.max(0, ...[...group.views.values()].map((view) => commit - view.applied)),
+    lag: Math.max(0, ...[...reports.values()].map(({ applied }) => commit - applied)),
   };
 }
 

@@ -40,3 +40,9 @@ export const idleSweepMs = 25;
 
 /** How long a server that has stopped listening waits for the first byte of a connection, in milliseconds. */
 export const firstRequestMs = 250;
+
+/** Catalog entries are refused if two clocks differ by more than this, in milliseconds. */
+export const driftMs = 10_000;
+
+/** How long other nodes may take to notice that a silent node is gone, in milliseconds. */
+export const noticeMs = 15_000;

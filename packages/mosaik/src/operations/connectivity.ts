@@ -1,8 +1,10 @@
 import { checkOptions, type OptionNames } from "@mosaik/primitives";
 import type { ProducedStream } from "@mosaik/streams";
 import type { DialAttempt } from "@mosaik/transport/advanced";
-import { durationOf } from "./health/problem.ts";
+import { driftMs } from "./config.ts";
+import { durationOf } from "./health/format.ts";
 import type { NodeReport } from "./report.ts";
+import { clockAheadMs } from "./snapshot/observed-node.ts";
 
 /** A reason why two nodes are not connected, or do not exchange items. */
 export interface ConnectivityCause {
@@ -289,9 +291,6 @@ function reachability(from: NodeReport, to: NodeReport): ConnectivityCause[] {
   return causes.filter((cause) => cause !== undefined);
 }
 
-/** Catalog entries are refused if two clocks differ by more than this, in milliseconds. */
-const driftMs = 10_000;
-
 function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | undefined {
   const [ours, theirs] = [clockAheadMs(from), clockAheadMs(to)];
   const differenceMs = ours === undefined || theirs === undefined ? 0 : Math.abs(theirs - ours);
@@ -320,11 +319,6 @@ function connectedClocks(from: NodeReport, to: NodeReport): ConnectivityCause[] 
   const seconds = Math.round(Math.abs(aheadMs) / 1_000);
   const text = `their clocks differ by ${seconds} s, so one refuses the catalog entry of the other`;
   return [{ kind: "clock", certainty: "certain", text, remedy: "synchronize the clocks (NTP)" }];
-}
-
-/** How far the clock of a node is ahead of the reader's, milliseconds. */
-function clockAheadMs({ node, readAt }: NodeReport): number | undefined {
-  return node === undefined || readAt === undefined ? undefined : node.now - readAt;
 }
 
 /** False only if a node's catalog should contain the other node and is known not to. */

@@ -9,7 +9,6 @@
 
 export { type ConnectivityCause, explainDisconnect } from "./connectivity.ts";
 export type { Problem } from "./health/problem.ts";
-export type { GroupHealth } from "./health/problems/groups.ts";
 export type { NetworkHealth } from "./health/verdict.ts";
 export { type NetworkWatch, watchNetwork } from "./network-watch.ts";
 export { type NodeReport, readReport } from "./report.ts";
@@ -18,3 +17,4 @@ export type { HttpHandler } from "./serve/handlers.ts";
 export { healthHandler, serveHealth } from "./serve/health.ts";
 export type { HttpServer } from "./serve/http.ts";
 export { metricsHandler, serveMetrics, serveVerdict } from "./serve/metrics.ts";
+export type { GroupHealth } from "./snapshot/groups.ts";

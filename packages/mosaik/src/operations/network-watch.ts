@@ -24,6 +24,7 @@ import { checkNode } from "./node.ts";
 import { type NodeReport, readBriefReport } from "./report.ts";
 import type { ObservedEvent } from "./snapshot/network-snapshot.ts";
 import { accessAfter, type ObservedNode } from "./snapshot/observed-node.ts";
+import { withEarlier } from "./snapshot/rates.ts";
 
 /** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
 export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {
@@ -138,16 +139,12 @@ export class NetworkWatch implements Disposable {
         const offers = [...entry.offers].map(([kind, ids]) => [kind, [...ids]]);
         watched.entry = { tags: [...entry.tags], offers: Object.fromEntries(offers) };
       }
-      const elapsedMs = (report.readAt ?? 0) - (before?.readAt ?? 0);
-      const earlier = <Value>(value: Value | undefined) => value && { value, elapsedMs };
       return {
-        ...report,
+        ...withEarlier(report, before),
         tags: watched.entry?.tags ?? report.node?.tags ?? [],
         offers: watched.entry?.offers ?? {},
         access,
         failure,
-        streamsBefore: earlier(before?.streams),
-        groupsBefore: earlier(before?.groups),
       };
     });
     this.#health = assessNetwork({ at, nodes, events: this.#events }, this.#health);

@@ -54,6 +54,39 @@ export interface NodeReport {
   readonly histories?: Infer<typeof RetainedStreamsSection.value> | undefined;
 }
 
+/** The fields of a report that hold a section. */
+export type ReportField = Exclude<keyof NodeReport, "peer" | "readAt">;
+
+/** A section of a node's diagnostics, and the query to read it with. */
+export interface SectionRequest<Value = unknown> {
+  readonly section: Section<Value, unknown>;
+  readonly query?: unknown;
+}
+
+const requests: { readonly [Field in ReportField]: SectionRequest<NodeReport[Field]> } = {
+  node: { section: NodeSection },
+  connections: { section: ConnectionsSection },
+  dials: { section: DialsSection },
+  refusals: { section: RefusalsSection },
+  reachability: { section: ReachabilitySection },
+  relay: { section: RelaySection },
+  // Only the first peer is read, so that the size of a report does not grow with the network.
+  catalog: { section: CatalogSection, query: { from: "", limit: 1 } },
+  disappeared: { section: DisappearedSection },
+  streams: { section: StreamsSection },
+  groups: { section: GroupsSection },
+  dataNode: { section: DataNodeSection },
+  dataClient: { section: ClientSection },
+  histories: { section: RetainedStreamsSection },
+};
+
+/**
+ * The section behind each field of a report. `watchNetwork` and the inspector both read this list,
+ * so a section that is added here reaches the verdict on every screen.
+ */
+export const reportSections: readonly (SectionRequest & { readonly field: ReportField })[] =
+  Object.entries(requests).map(([field, request]) => ({ field: field as ReportField, ...request })); // `entries` forgets the type of the keys
+
 /** Options of {@link readReport}. */
 export interface ReadReportOptions {
   /** Cancels the reading. */
@@ -98,26 +131,14 @@ export async function readBriefReport(
   const node = await client.read(NodeSection, { signal });
   const readAt = (askedAt + clock.now()) / 2;
 
-  const read = <Value>(section: Section<Value>): Promise<Value> | undefined =>
-    client.sections.has(section.name) ? client.read(section, { signal }) : undefined;
-  const pending = {
-    connections: read(ConnectionsSection),
-    dials: read(DialsSection),
-    refusals: read(RefusalsSection),
-    reachability: read(ReachabilitySection),
-    catalog: client.sections.has(CatalogSection.name)
-      ? client.read(CatalogSection, { query: { from: "", limit: 1 }, signal })
-      : undefined,
-    disappeared: read(DisappearedSection),
-    streams: read(StreamsSection),
-    groups: read(GroupsSection),
-    relay: read(RelaySection),
-    dataNode: read(DataNodeSection),
-    dataClient: read(ClientSection),
-    histories: read(RetainedStreamsSection),
-  } satisfies { [Name in keyof NodeReport]?: Promise<NodeReport[Name]> | undefined };
+  const others = reportSections.filter(
+    ({ field, section }) => field !== "node" && client.sections.has(section.name),
+  );
   const sections = await Promise.all(
-    Object.entries(pending).map(async ([name, value]) => [name, await value]),
+    others.map(async ({ field, section, query }) => [
+      field,
+      await client.read(section, { query, signal }),
+    ]),
   );
   return { peer: client.peer, node, readAt, ...Object.fromEntries(sections) };
 }

@@ -1,11 +1,12 @@
 import { GroupsSection } from "@mosaik/groups";
 import { StreamsSection } from "@mosaik/streams";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
+import { formatSpan } from "mosaik/internal";
 import type { Edge } from "../../model/edges.ts";
 import { goneCode, nameOf, roleOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
 import { type Column, DataTable } from "../../parts/data-table.tsx";
-import { formatClock, formatRate, formatRtt, formatSpan } from "../../parts/format.ts";
+import { formatClock, formatRate, formatRtt } from "../../parts/format.ts";
 import { PeerLink, peerColumn } from "../../parts/peer.tsx";
 import { Id, SafeText } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";

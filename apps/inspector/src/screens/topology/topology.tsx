@@ -29,7 +29,7 @@ export function Topology() {
   const visible = edges.filter(
     ({ kind, from, to }) => layers.includes(kind) && shown.has(from) && shown.has(to),
   );
-  const leaders = new Set(groups.flatMap(({ leader }) => (leader ? [leader.peer] : [])));
+  const leaders = new Set(groups.flatMap(({ leader }) => leader ?? []));
   const isTable = screenState["as"] === "table";
   const isByRole = screenState["by"] === "role" || (!screenState["by"] && peers.length > singleMax);
   const marks = marksOf(peers, leaders);

@@ -49,24 +49,8 @@ export function found(
   return { since: undefined, endedAt: undefined, causedBy: [], graceMs: 0, ...init };
 }
 
-/** The maximum number of names in a list. */
-const namesMax = 4;
-
-/** Formats names as `a, b and c`, and many as `a, b, c, d and 5 more`. */
-export function listOf(names: readonly string[]): string {
-  const isLong = names.length > namesMax + 1;
-  const shown = isLong ? names.slice(0, namesMax) : names.slice(0, -1);
-  const last = isLong ? `${names.length - namesMax} more` : (names.at(-1) ?? "");
-  return shown.length === 0 ? last : `${shown.join(", ")} and ${last}`;
-}
-
-/** Formats a number with its noun: `1 node`, `2 nodes`. */
-export function countOf(number: number, noun: string): string {
-  return `${number} ${noun}${number === 1 ? "" : "s"}`;
-}
-
-/** Formats a number of seconds or minutes: `40 s`, `5 min`. */
-export function durationOf(ms: number): string {
-  const seconds = Math.round(ms / 1_000);
-  return seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
+/** When the oldest of some problems began, or `undefined` if that is unknown. */
+export function earliestStart(problems: readonly Problem[]): number | undefined {
+  const starts = problems.flatMap(({ since }) => since ?? []);
+  return starts.length === 0 ? undefined : Math.min(...starts);
 }

@@ -2,7 +2,7 @@ import type { GroupMembership } from "@mosaik/groups";
 import { expect, test } from "vitest";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../snapshot/observed-node.ts";
-import { consumedStream, producedStream } from "../test/sections.ts";
+import { consumedStream, membership, producedStream } from "../test/sections.ts";
 import { assessNetwork, type NetworkHealth } from "./verdict.ts";
 
 const now = 1_000_000;
@@ -40,28 +40,12 @@ function members(names: readonly string[], away: readonly string[] = [], of: obj
   const hasQuorum = (names.length - away.length) * 2 > names.length;
   const present = names.filter((name) => !away.includes(name));
   return present.map((me): ObservedNode => {
-    const report: GroupMembership = {
-      machine: "ledger",
-      preference: "normal",
-      me: `${me}#1`,
-      version: 1,
-      state: "running",
-      term: 1,
+    const report = membership(me, present, {
       role: me === present[0] ? "leader" : "follower",
-      leader: `${present[0]}#1`,
-      instance: "i",
-      conflicts: [],
       online: hasQuorum,
-      durable: true,
-      commit: 9,
-      alarms: [],
-      lastIndex: 9,
-      applied: 9,
-      lag: 0,
-      observers: 0,
       members: Object.fromEntries(all),
       ...of,
-    };
+    });
     return node(me, { groups: { g: report } });
   });
 }
@@ -248,7 +232,7 @@ test("a slow consumer of several producers is one problem, with its rates", () =
     const load = { waitingItems: 32, items: 20, dropped: 90 };
     const sensor = producer(`sensor-${number}`, "readings", load);
     const value = producer("x", "readings", { waitingItems: 0, items: 18, dropped: 50 }).streams;
-    return { ...sensor, streamsBefore: { value, elapsedMs: 2_000 } } as ObservedNode;
+    return { ...sensor, earlier: { streams: { value, elapsedMs: 2_000 } } } as ObservedNode;
   });
   const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
   expect(assess([...sensors, reader]).problems).toMatchObject([
@@ -279,7 +263,7 @@ test("a consumer that takes nothing for a while is slow, and has stopped only if
   const value = producer("x", "readings", { ...load, dropped: 50 }).streams;
   const sensor = {
     ...producer("sensor-1", "readings", load),
-    streamsBefore: { value, elapsedMs: 2_000 },
+    earlier: { streams: { value, elapsedMs: 2_000 } },
   } as ObservedNode;
   const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
   expect(titles(assess([sensor, reader]))).toEqual(["reader-1 cannot keep up with readings"]);

@@ -1,16 +1,16 @@
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
+import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
 import {
   type NetworkSnapshot,
   type NetworkState,
   snapshotOf,
 } from "../snapshot/network-snapshot.ts";
 import { roleFrom } from "../snapshot/tags.ts";
-import { countOf, type FoundProblem, type Problem } from "./problem.ts";
-import { dataProblems, isDataInMemory } from "./problems/data.ts";
-import { diskProblems } from "./problems/disks.ts";
-import { findGroups, formatMargin, type GroupHealth, groupProblems } from "./problems/groups.ts";
-import { lostReader, nodeFaults, nodesAway } from "./problems/nodes.ts";
-import { streamProblems } from "./problems/streams.ts";
+import { countOf, formatMargin } from "./format.ts";
+import type { FoundProblem, Problem } from "./problem.ts";
+import { isDataInMemory } from "./problems/data.ts";
+import { findProblems } from "./problems/index.ts";
+import { lostReader } from "./problems/nodes.ts";
 
 /**
  * The verdict on a network: its overall state, its problems, and how many failures its groups
@@ -95,8 +95,7 @@ const pastMs = 3_600_000;
  */
 export function assessNetwork(network: NetworkState, before?: NetworkHealth): NetworkHealth {
   const snapshot = snapshotOf(network);
-  const groups = findGroups(snapshot);
-  const history = remember(findProblems(snapshot, groups), snapshot.at, before?.history);
+  const history = remember(findProblems(snapshot), snapshot.at, before?.history);
   const problems = history.seen
     .filter((one) => before === undefined || hasLasted(one))
     .map(problemOf)
@@ -104,10 +103,10 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
   const [worst] = problems;
   return {
     state: worst === undefined ? "healthy" : worst.severity === "error" ? "failing" : "degraded",
-    summary: summaryOf(snapshot, groups, problems.length),
+    summary: summaryOf(snapshot, problems.length),
     problems,
     past: history.past,
-    groups: groups.map(({ reports, best, missing, gone, ...health }) => health),
+    groups: snapshot.groups.map((group) => healthOf(snapshot, group)),
     missing: snapshot.gone,
     roles: rolesOf(snapshot),
     inDoubt: history.seen.some((one) => !hasLasted(one)),
@@ -115,23 +114,10 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
   };
 }
 
-/**
- * Each step skips the nodes that earlier steps have blamed, so that one cause is reported as one
- * problem.
- */
-function findProblems(
-  snapshot: NetworkSnapshot,
-  groups: ReturnType<typeof findGroups>,
-): FoundProblem[] {
-  const lost = lostReader(snapshot);
-  if (lost !== undefined) return [lost];
-  const found: FoundProblem[] = [];
-  const steps = [nodeFaults, groupProblems, dataProblems, diskProblems, streamProblems, nodesAway];
-  for (const step of steps) {
-    const blamed = new Set(found.flatMap(({ causedBy }) => causedBy));
-    found.push(...step(snapshot, groups, blamed));
-  }
-  return found;
+function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealth {
+  const { id, name, leader, voters, present, mayLose, canCommit, commitsPerSecond } = group;
+  const leaderName = leader === undefined ? undefined : nameOf(leader);
+  return { id, name, leader, leaderName, voters, present, mayLose, canCommit, commitsPerSecond };
 }
 
 function problemOf({ firstAt, lastAt, graceMs, ...problem }: SeenProblem): Problem {
@@ -181,22 +167,13 @@ function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
     .sort((a, b) => (a.role < b.role ? -1 : 1));
 }
 
-function summaryOf(
-  snapshot: NetworkSnapshot,
-  groups: readonly GroupHealth[],
-  problems: number,
-): string {
-  const { nodes } = snapshot;
+function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
+  const { nodes, groups, streams } = snapshot;
   if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
   const writable = groups.filter(({ canCommit }) => canCommit);
   const healthy = writable.length === groups.length ? "" : `${writable.length} of `;
-  const subscribed = nodes.flatMap(({ streams }) =>
-    Object.values(streams?.produced ?? {}).flatMap(({ stream, consumers }) =>
-      Object.keys(consumers).length > 0 ? [stream] : [],
-    ),
-  );
-  const active = new Set(subscribed).size;
+  const active = streams.filter(({ subscriptions }) => subscriptions.length > 0).length;
   const parts = [
     countOf(nodes.length, "node"),
     ...(groups.length > 0 ? [`${healthy}${countOf(groups.length, "group")} healthy`] : []),

@@ -1,6 +1,7 @@
+import { noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
-import type { ObservedNode } from "./observed-node.ts";
-import { isObserver, nameTagOf } from "./tags.ts";
+import { clockAheadMs, type ObservedNode } from "./observed-node.ts";
+import { givenName, isObserver } from "./tags.ts";
 
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
 export type DisappearedNode = Readonly<
@@ -31,7 +32,7 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   }
   const all = [...first.values()].sort((a, b) => a.at - b.at);
   // A named node counts once, even if it was restarted several times with new keys.
-  const keyOf = (one: DisappearedNode): string => nameTagOf(one.tags) ?? one.peer;
+  const keyOf = (one: DisappearedNode): string => givenName(one.tags) ?? one.peer;
   const distinct = new Map(all.map((one) => [keyOf(one), one]));
   const departures = new Map<string, number[]>();
   for (const one of all) {
@@ -40,6 +41,7 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   const others = [...nodes];
   const aliveAt = lastSignsOfLife(nodes);
   const gone = [...distinct.values()].filter((one) => {
+    // The replacement may have started before the disappearance was noticed.
     const failedAfter = Math.max(one.at - noticeMs, aliveAt.get(one.peer) ?? 0);
     const place = others.findIndex((node) => replaces(node, one, failedAfter));
     if (place >= 0) others.splice(place, 1);
@@ -52,17 +54,13 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
 function lastSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
   for (const { disappeared = {}, node, readAt } of nodes) {
-    const behindMs = node === undefined || readAt === undefined ? 0 : readAt - node.now;
+    const aheadMs = clockAheadMs({ node, readAt }) ?? 0;
     for (const [peer, { aliveAt }] of Object.entries(disappeared)) {
-      if (aliveAt !== undefined)
-        times.set(peer, Math.max(times.get(peer) ?? 0, aliveAt + behindMs));
+      if (aliveAt !== undefined) times.set(peer, Math.max(times.get(peer) ?? 0, aliveAt - aheadMs));
     }
   }
   return times;
 }
-
-/** How long it can take to notice that a node is gone, in milliseconds. Its replacement may start in the meantime. */
-const noticeMs = 15_000;
 
 /**
  * True if a node has the name of the node that disappeared. If that had no name, a replacement has the same tags and
@@ -73,8 +71,8 @@ function replaces(
   gone: DisappearedNode,
   failedAfter: number,
 ): boolean {
-  const name = nameTagOf(gone.tags);
-  if (name !== undefined) return tags.includes(name);
+  const name = givenName(gone.tags);
+  if (name !== undefined) return tags.includes(`name=${name}`);
   if (node === undefined || readAt === undefined) return false;
   const startedAt = readAt - (node.now - node.startedAt);
   return startedAt > failedAfter && [...tags].sort().join() === [...gone.tags].sort().join();

@@ -1,6 +1,9 @@
 import type { EventFact } from "@mosaik/transport/advanced";
+import { dataNodesOf } from "./data-nodes.ts";
 import { type Disappearances, findGone } from "./disappeared.ts";
+import { groupsOf, type ObservedGroup } from "./groups.ts";
 import type { ObservedNode } from "./observed-node.ts";
+import { type ObservedStream, streamsOf } from "./streams.ts";
 import { isObserver, nameFrom } from "./tags.ts";
 
 /**
@@ -35,6 +38,10 @@ export interface ObservedEvent {
 export interface NetworkSnapshot extends Disappearances {
   readonly at: number;
   readonly nodes: readonly ObservedNode[];
+  readonly groups: readonly ObservedGroup[];
+  readonly streams: readonly ObservedStream[];
+  /** The reports of the data nodes, starting with the report to rely on. */
+  readonly dataNodes: ReturnType<typeof dataNodesOf<string>>;
   /** Peers that offer to produce a stream, by its id. */
   readonly producers: ReadonlyMap<string, readonly string[]>;
   readonly events: readonly ObservedEvent[];
@@ -52,9 +59,13 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
       producers.set(id, [...(producers.get(id) ?? []), peer]);
     }
   }
+  const counted = nodes.filter((node) => !isObserver(node));
   return {
     at,
-    nodes: nodes.filter((node) => !isObserver(node)),
+    nodes: counted,
+    groups: groupsOf(counted),
+    streams: streamsOf(counted),
+    dataNodes: dataNodesOf(counted),
     producers,
     gone,
     departures,

@@ -1,17 +1,9 @@
 import type { ErrorCode } from "@mosaik/primitives";
 import type { NodeReport } from "../report.ts";
-
-/** The value of a section in a report. */
-type Reported<Name extends keyof NodeReport> = NonNullable<NodeReport[Name]>;
-
-/** The value that a section had some time ago, from which rates are computed. */
-interface Earlier<Name extends keyof NodeReport> {
-  readonly value: Reported<Name>;
-  readonly elapsedMs: number;
-}
+import type { ComparedReport } from "./rates.ts";
 
 /** A node's report, together with its catalog entry and what the reader knows about it. */
-export interface ObservedNode extends Omit<NodeReport, "catalog"> {
+export interface ObservedNode extends Omit<ComparedReport, "catalog"> {
   readonly tags: readonly string[];
   /** The ids of what the node offers according to its catalog entry, by kind of offer. */
   readonly offers: Readonly<Record<string, readonly string[]>>;
@@ -26,9 +18,7 @@ export interface ObservedNode extends Omit<NodeReport, "catalog"> {
    * The alarms of the node's catalog. The catalog's peers are left out, because there may be
    * thousands.
    */
-  readonly catalog?: Pick<Reported<"catalog">, "refused" | "duplicate"> | undefined;
-  readonly streamsBefore?: Earlier<"streams"> | undefined;
-  readonly groupsBefore?: Earlier<"groups"> | undefined;
+  readonly catalog?: Pick<NonNullable<NodeReport["catalog"]>, "refused" | "duplicate"> | undefined;
 }
 
 /** The error codes of nodes that are running but do not let the reader inspect them. */
@@ -41,4 +31,11 @@ const refusals: ReadonlySet<string> = new Set<ErrorCode>([
 /** Returns the `access` value for a node whose inspection failed with this error code. */
 export function accessAfter(code: string): "refused" | "silent" {
   return refusals.has(code) ? "refused" : "silent";
+}
+/** How far a node's clock is ahead of the reader's clock, in milliseconds. */
+export function clockAheadMs({
+  node,
+  readAt,
+}: Pick<NodeReport, "node" | "readAt">): number | undefined {
+  return node === undefined || readAt === undefined ? undefined : node.now - readAt;
 }

@@ -1,15 +1,148 @@
-import type { ProducedStream } from "@mosaik/streams";
+import type { ConsumedStream, ProducedStream } from "@mosaik/streams";
+import { type ComparedReport, perSecond } from "./rates.ts";
+
+/** A stream, as its producers and consumers report it. Rates are `undefined` until two reports have arrived. */
+export interface ObservedStream {
+  readonly id: string;
+  readonly name: string;
+  /** The codec and version of its first producer, or of its first consumer if it has no producer. */
+  readonly codec: string;
+  readonly version: number;
+  readonly producers: readonly ObservedProducer[];
+  /** A node may have several consumers of a stream. */
+  readonly consumers: readonly (ConsumedStream & { readonly peer: string })[];
+  readonly subscriptions: readonly ObservedSubscription[];
+  readonly refusals: readonly ObservedRefusal[];
+}
+
+/** A producer of a stream. */
+export interface ObservedProducer extends ProducedStream {
+  readonly peer: string;
+  /** The rate at which it produces. An item counts once, however many consumers receive it. */
+  readonly itemsPerSecond: number | undefined;
+}
+
+type ReportedSubscription = ProducedStream["consumers"][string];
+
+/** A subscription, as its producer reports it. */
+export interface ObservedSubscription extends ReportedSubscription {
+  readonly producer: string;
+  readonly consumer: string;
+  /** The lag policy that applies: the one that the consumer chose, or else the producer's. */
+  readonly policy: string;
+  /** How many items fit into the send queue. */
+  readonly waitingMax: number;
+  /** The consumer's consumer group, and how many items the consumer has not acknowledged. */
+  readonly group: string | undefined;
+  readonly unacknowledged: number | undefined;
+  readonly itemsPerSecond: number | undefined;
+  readonly bytesPerSecond: number | undefined;
+  readonly droppedPerSecond: number | undefined;
+}
+
+/** A subscription that was refused. */
+export interface ObservedRefusal {
+  readonly producer: string;
+  readonly consumer: string;
+  readonly reason: string;
+  /** The side that reports it. */
+  readonly by: "producer" | "consumer";
+}
+
+type ReportingNode = Pick<ComparedReport, "peer" | "streams" | "earlier">;
+
+/** The streams that nodes report, sorted by name. */
+export function streamsOf(nodes: readonly ReportingNode[]): ObservedStream[] {
+  const streams = new Map<string, StreamDraft>();
+  const draftOf = (reported: ProducedStream | ConsumedStream): StreamDraft => {
+    const draft = streams.get(reported.stream) ?? emptyDraft(reported);
+    streams.set(draft.id, draft);
+    return draft;
+  };
+  for (const node of nodes) {
+    for (const produced of Object.values(node.streams?.produced ?? {})) {
+      addProducer(draftOf(produced), node, produced);
+    }
+  }
+  for (const node of nodes) {
+    for (const consumed of Object.values(node.streams?.consumed ?? {})) {
+      addConsumer(draftOf(consumed), node, consumed);
+    }
+  }
+  return [...streams.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+interface StreamDraft extends ObservedStream {
+  readonly producers: ObservedProducer[];
+  readonly consumers: ObservedStream["consumers"][number][];
+  readonly subscriptions: ObservedSubscription[];
+  readonly refusals: ObservedRefusal[];
+}
+
+function emptyDraft({
+  stream: id,
+  name,
+  codec,
+  version,
+}: ProducedStream | ConsumedStream): StreamDraft {
+  return {
+    id,
+    name,
+    codec,
+    version,
+    producers: [],
+    consumers: [],
+    subscriptions: [],
+    refusals: [],
+  };
+}
+
+function addProducer(
+  stream: StreamDraft,
+  { peer, earlier }: ReportingNode,
+  produced: ProducedStream,
+): void {
+  const then = earlier?.streams?.value.produced[produced.stream];
+  // A producer that has restarted counts from zero again.
+  const before = then?.incarnation === produced.incarnation ? then : undefined;
+  const elapsedMs = earlier?.streams?.elapsedMs;
+  const itemsPerSecond = perSecond(produced.sequence, before?.sequence, elapsedMs);
+  stream.producers.push({ ...produced, peer, itemsPerSecond });
+  for (const [consumer, reported] of Object.entries(produced.consumers)) {
+    const was = before?.consumers[consumer];
+    const group = produced.groups?.find(({ members }) => Object.hasOwn(members, consumer));
+    stream.subscriptions.push({
+      ...reported,
+      producer: peer,
+      consumer,
+      policy: reported.lag ?? produced.lag.policy,
+      waitingMax: queueCapacity(produced.lag, reported),
+      group: group?.name,
+      unacknowledged: group?.members[consumer],
+      itemsPerSecond: perSecond(reported.items, was?.items, elapsedMs),
+      bytesPerSecond: perSecond(reported.bytes, was?.bytes, elapsedMs),
+      droppedPerSecond: perSecond(reported.dropped, was?.dropped, elapsedMs),
+    });
+  }
+  for (const [consumer, { reason }] of Object.entries(produced.refused)) {
+    stream.refusals.push({ producer: peer, consumer, reason, by: "producer" });
+  }
+}
+
+function addConsumer(stream: StreamDraft, { peer }: ReportingNode, consumed: ConsumedStream): void {
+  stream.consumers.push({ ...consumed, peer });
+  for (const [producer, reason] of Object.entries(consumed.refusals)) {
+    stream.refusals.push({ producer, consumer: peer, reason, by: "consumer" });
+  }
+}
 
 /**
  * Estimates how many items fit into a send queue, assuming that they are as large as the items
  * already in it.
  */
-export function queueCapacity(
-  { itemsMax, bytesMax }: Pick<ProducedStream["lag"], "itemsMax" | "bytesMax">,
-  {
-    waitingItems,
-    waitingBytes,
-  }: Pick<ProducedStream["consumers"][string], "waitingItems" | "waitingBytes">,
+function queueCapacity(
+  { itemsMax, bytesMax }: ProducedStream["lag"],
+  { waitingItems, waitingBytes }: ReportedSubscription,
 ): number {
   return Math.min(itemsMax, Math.ceil((bytesMax * waitingItems) / waitingBytes) || itemsMax);
 }

@@ -4,9 +4,15 @@
  */
 const observerTags: readonly string[] = ["inspector", "cli", "bench"];
 
+/** Returns the name in a peer's `name=…` tag, if it has one. */
+export function givenName(tags: Iterable<string>): string | undefined {
+  const prefix = "name=";
+  return [...tags].find((tag) => tag.startsWith(prefix) && tag !== prefix)?.slice(prefix.length);
+}
+
 /** Returns a peer's name from its `name=…` tag, or the start of its id if it has no such tag. */
 export function nameFrom(tags: Iterable<string>, peer: string): string {
-  return nameTagOf([...tags])?.slice(5, 45) ?? `${peer.slice(0, 8)}…`;
+  return givenName(tags)?.slice(0, 40) ?? `${peer.slice(0, 8)}…`;
 }
 
 /**
@@ -25,6 +31,10 @@ export function isObserver({ tags }: { readonly tags: Iterable<string> }): boole
   return [...tags].some((tag) => observerTags.includes(tag));
 }
 
-export function nameTagOf(tags: readonly string[]): string | undefined {
-  return tags.find((tag) => tag.startsWith("name=") && tag.length > 5);
+/** False for an observer that does not listen, because it cannot be dialled. */
+export function isInspectable(entry: {
+  readonly tags: Iterable<string>;
+  readonly addresses: readonly string[];
+}): boolean {
+  return !isObserver(entry) || entry.addresses.length > 0;
 }

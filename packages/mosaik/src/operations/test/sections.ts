@@ -1,3 +1,4 @@
+import type { GroupMembership } from "@mosaik/groups";
 import type { ConsumedStream, ProducedStream } from "@mosaik/streams";
 
 const common = { codec: "json/1", version: 1, sensitive: false, online: true };
@@ -30,6 +31,40 @@ export function consumedStream(stream: string, differs: object = {}): ConsumedSt
     filtered: 0,
     producers: {},
     refusals: {},
+    ...differs,
+  };
+}
+
+/** A follower's report of the group `ledger`, in which all `voters` are connected and the first of them leads. */
+export function membership(
+  me: string,
+  voters: readonly string[],
+  differs: object = {},
+): GroupMembership {
+  const members = voters.map((peer) => [
+    `${peer}#1`,
+    { peer, kind: "data", voting: true, bonded: true },
+  ]);
+  return {
+    machine: "ledger",
+    preference: "normal",
+    me: `${me}#1`,
+    version: 1,
+    state: "running",
+    term: 1,
+    role: "follower",
+    leader: `${voters[0]}#1`,
+    instance: "i",
+    conflicts: [],
+    online: true,
+    durable: true,
+    commit: 9,
+    alarms: [],
+    lastIndex: 9,
+    applied: 9,
+    lag: 0,
+    observers: 0,
+    members: Object.fromEntries(members),
     ...differs,
   };
 }

@@ -2,8 +2,8 @@ import { formatBytes } from "@mosaik/primitives";
 import { dataNodeOffer } from "@mosaik/store";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
-import type { ObservedGroup } from "./groups.ts";
+import { countOf, listOf } from "../format.ts";
+import { type FoundProblem, found } from "../problem.ts";
 
 /**
  * How long a starting or restarting data node may take to appear in the catalog, in milliseconds.
@@ -14,24 +14,20 @@ const startMs = 5_000;
  * Finds problems with the shared data. A lost quorum and a split brain are not among them, because
  * they are reported as problems of the group `mosaik/keyspace`.
  */
-export function dataProblems(
-  snapshot: NetworkSnapshot,
-  groups: readonly ObservedGroup[],
-): FoundProblem[] {
+export function dataProblems(snapshot: NetworkSnapshot): FoundProblem[] {
   return [
     ...withoutDataNode(snapshot),
     ...mixed(snapshot),
     ...lost(snapshot),
     ...full(snapshot),
-    ...unserved(snapshot, groups),
+    ...unserved(snapshot),
     ...ofQueues(snapshot),
   ];
 }
 
 /** True if the network has data nodes, and none of them has a disk. */
-export function isDataInMemory({ nodes }: NetworkSnapshot): boolean {
-  const reports = nodes.flatMap(({ dataNode }) => dataNode ?? []);
-  return reports.length > 0 && reports.every(({ durable }) => !durable);
+export function isDataInMemory({ dataNodes }: NetworkSnapshot): boolean {
+  return dataNodes.length > 0 && dataNodes.every(({ durable }) => !durable);
 }
 
 const network = { kind: "node", id: "" } as const;
@@ -71,8 +67,8 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
 }
 
 function mixed(snapshot: NetworkSnapshot): FoundProblem[] {
-  const onDisk = snapshot.nodes.filter(({ dataNode }) => dataNode?.durable === true);
-  const inMemory = snapshot.nodes.filter(({ dataNode }) => dataNode?.durable === false);
+  const onDisk = snapshot.dataNodes.filter(({ durable }) => durable);
+  const inMemory = snapshot.dataNodes.filter(({ durable }) => !durable);
   if (onDisk.length === 0 || inMemory.length === 0) return [];
   return [
     found({
@@ -102,11 +98,9 @@ function lost(snapshot: NetworkSnapshot): FoundProblem[] {
   ];
 }
 
-function full({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
+function full({ dataNodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   // All data nodes have the same quota, but a node that is catching up reports an outdated size.
-  const [latest] = nodes
-    .flatMap(({ dataNode }) => dataNode ?? [])
-    .sort((a, b) => b.version - a.version);
+  const [latest] = dataNodes;
   if (latest?.quota === undefined || latest.quota.level === "ok") return [];
   const { level, usedBytes, limitBytes, setBy, areJobsHeld } = latest.quota;
   const isFull = level === "full";
@@ -127,12 +121,11 @@ function full({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
 }
 
 /** Data nodes whose group works, but which cannot serve requests for another reason. */
-function unserved(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): FoundProblem[] {
-  const reports = snapshot.nodes.flatMap(({ dataNode }) => dataNode ?? []);
-  const leader = reports.find(({ role }) => role === "leader");
+function unserved({ dataNodes, groups }: NetworkSnapshot): FoundProblem[] {
+  const leader = dataNodes.find(({ role }) => role === "leader");
   const isWorking = groups.some(({ id, canCommit }) => id === leader?.group && canCommit);
   if (leader?.problem === undefined || !isWorking) return [];
-  if (reports.some(({ problem }) => problem === undefined)) return [];
+  if (dataNodes.some(({ problem }) => problem === undefined)) return [];
   return [
     found({
       id: "data unserved",
@@ -146,13 +139,8 @@ function unserved(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): 
   ];
 }
 
-/**
- * Finds dead letters and stuck jobs. All data nodes report the same queues, so the leader's report
- * is used if there is one.
- */
-function ofQueues(snapshot: NetworkSnapshot): FoundProblem[] {
-  const reports = snapshot.nodes.flatMap(({ dataNode }) => dataNode ?? []);
-  const report = reports.find(({ role }) => role === "leader") ?? reports[0];
+/** Finds dead letters and stuck jobs. All data nodes report the same queues, so one report is enough. */
+function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
   const problems: FoundProblem[] = [];
   for (const { name, deadLetters, stuck, unserved } of report?.troubledQueues ?? []) {
     const warn = (kind: string, texts: Pick<FoundProblem, "title" | "evidence" | "remedy">) =>

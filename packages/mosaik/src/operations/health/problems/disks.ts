@@ -1,6 +1,7 @@
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
+import { countOf, listOf } from "../format.ts";
+import { type FoundProblem, found } from "../problem.ts";
 
 /** A damaged log is reported for this long after its member has set it aside, ms. */
 const damageMs = 120_000;

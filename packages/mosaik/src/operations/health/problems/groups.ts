@@ -1,155 +1,8 @@
-import type { CatchUpProgress, GroupMembership } from "@mosaik/groups";
 import { keyspaceMachineName } from "@mosaik/store";
+import type { ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
-import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
-
-/** The health of a group, as its members report it. */
-export interface GroupHealth {
-  /** The group's id. */
-  readonly id: string;
-  /** The name of its state machine. The group of the shared data is `mosaik/keyspace`. */
-  readonly name: string;
-  /** The peer id of the leader, or `undefined` if there is none. */
-  readonly leader: string | undefined;
-  /** The leader's name, or the start of its id if it has no name. */
-  readonly leaderName: string | undefined;
-  /** The number of voters. */
-  readonly voters: number;
-  /** The number of voters that are connected. */
-  readonly present: number;
-  /**
-   * How many more voters can fail before writes stop. It is negative if writes have already
-   * stopped.
-   */
-  readonly mayLose: number;
-  /** False if writes have stopped. */
-  readonly canCommit: boolean;
-  /** Log entries committed per second. It is `undefined` until there are two reports to compare. */
-  readonly commitsPerSecond: number | undefined;
-}
-
-/** A group with the reports that its health is derived from. */
-export interface ObservedGroup extends GroupHealth {
-  /** The members' reports, by peer id. */
-  readonly reports: ReadonlyMap<string, GroupMembership>;
-  readonly best: GroupMembership;
-  /** The peer ids of disconnected voters and of all members that disappeared. */
-  readonly missing: readonly string[];
-  readonly gone: readonly string[];
-}
-
-/** Formats a group's fault tolerance, such as `survives 1 more loss`. */
-export function formatMargin({
-  canCommit,
-  mayLose,
-}: Pick<GroupHealth, "canCommit" | "mayLose">): string {
-  if (!canCommit) return "writes have stopped";
-  if (mayLose <= 0) return "the next loss stops writes";
-  return `survives ${mayLose} more ${mayLose === 1 ? "loss" : "losses"}`;
-}
-
-const catchUpPhases: Readonly<Record<CatchUpProgress["phase"], string>> = {
-  waiting: "waiting for data",
-  download: "downloading a snapshot",
-  restore: "restoring a snapshot",
-  log: "applying the log",
-};
-
-/** Returns how much of the current catch-up phase a member has completed, from 0 to 1. */
-export function catchUpShare({ done, total }: CatchUpProgress): number {
-  return total === 0 ? 0 : Math.min(1, done / total);
-}
-
-/** Formats the progress of a member that is catching up: `downloading a snapshot, 45%`. */
-export function formatCatchUp(progress: CatchUpProgress): string {
-  const text = catchUpPhases[progress.phase];
-  return progress.total === 0 ? text : `${text}, ${Math.floor(100 * catchUpShare(progress))}%`;
-}
-
-/**
- * Compares the state hashes of a group's members. The result `differ` means that a member's state
- * is corrupt.
- */
-export function compareStates(
-  reports: Iterable<Pick<GroupMembership, "checkpoint" | "instance">>,
-): "agree" | "differ" | "not compared" {
-  const hashes = new Map<string, string>();
-  for (const { checkpoint, instance } of reports) {
-    if (checkpoint === undefined) continue;
-    const place = `${instance} ${checkpoint.position}`;
-    const known = hashes.get(place);
-    if (known !== undefined && known !== checkpoint.hash) return "differ";
-    hashes.set(place, checkpoint.hash);
-  }
-  return hashes.size > 0 ? "agree" : "not compared";
-}
-
-/** The groups that nodes report, sorted by name. */
-export function findGroups(snapshot: NetworkSnapshot): ObservedGroup[] {
-  const groups = new Map<string, Map<string, GroupMembership>>();
-  for (const { peer, groups: joined = {} } of snapshot.nodes) {
-    for (const [id, report] of Object.entries(joined)) {
-      groups.set(id, (groups.get(id) ?? new Map<string, GroupMembership>()).set(peer, report));
-    }
-  }
-  const all = [...groups].flatMap(([id, reports]) => {
-    const [best] = [...reports.values()].sort((a, b) => rank(b) - rank(a) || b.term - a.term);
-    return best === undefined ? [] : [groupOf(snapshot, { id, name: best.machine, reports, best })];
-  });
-  return all.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
-}
-
-/**
- * Ranks how trustworthy a report is. Observers are connected to few members, and a member that is
- * cut off has outdated information.
- */
-function rank({ preference, online, role }: GroupMembership): number {
-  return (preference === "observer" ? 0 : 4) + (online ? 2 : 0) + (role === "leader" ? 1 : 0);
-}
-
-function groupOf(
-  snapshot: NetworkSnapshot,
-  group: Pick<ObservedGroup, "id" | "name" | "reports" | "best">,
-): ObservedGroup {
-  const { reports, best } = group;
-  const members = Object.entries(best.members);
-  const leader = best.leader === undefined ? undefined : best.members[best.leader]?.peer;
-  const voters = members.filter(([, { voting }]) => voting);
-  const isObserver = best.preference === "observer";
-  const missing = voters.filter(([id, { bonded }]) => !isObserver && !bonded && id !== best.me);
-  const present = voters.length - missing.length;
-  const peers = new Set(members.map(([, { peer }]) => peer));
-  const isWhole = snapshot.nodes.every((node) => !peers.has(node.peer) || hasAnswered(node));
-  return {
-    ...group,
-    leader,
-    leaderName: leader === undefined ? undefined : snapshot.nameOf(leader),
-    voters: voters.length,
-    present,
-    mayLose: present - Math.floor(voters.length / 2) - 1,
-    canCommit: !isWhole || [...reports.values()].some(({ online }) => online),
-    commitsPerSecond: commitRate(snapshot, group.id),
-    missing: missing.map(([, { peer }]) => peer),
-    gone: snapshot.gone.flatMap(({ peer }) => (peers.has(peer) ? [peer] : [])),
-  };
-}
-
-/** Until a node has answered or refused, missing data is not a problem. */
-function hasAnswered({ access, groups }: ObservedNode): boolean {
-  return access === "refused" || access === "silent" || groups !== undefined;
-}
-
-/** Returns the highest rate that any member reports, since all members apply the same log. */
-function commitRate({ nodes }: NetworkSnapshot, id: string): number | undefined {
-  const rates = nodes.flatMap(({ groups, groupsBefore }) => {
-    const [now, then] = [groups?.[id], groupsBefore?.value[id]];
-    const { elapsedMs = 0 } = groupsBefore ?? {};
-    if (now === undefined || then?.instance !== now.instance || elapsedMs <= 0) return [];
-    return [Math.max(0, ((now.commit - then.commit) * 1_000) / elapsedMs)];
-  });
-  return rates.length === 0 ? undefined : Math.max(...rates);
-}
+import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
+import { type FoundProblem, found } from "../problem.ts";
 
 /**
  * How many log entries a member may be behind the leader, and how long it has to catch up, in
@@ -172,10 +25,8 @@ const minuteMs = 60_000;
  * Finds the problems of groups. If groups have the same members and the same problem, it is
  * reported once.
  */
-export function groupProblems(
-  snapshot: NetworkSnapshot,
-  groups: readonly ObservedGroup[],
-): FoundProblem[] {
+export function groupProblems(snapshot: NetworkSnapshot): FoundProblem[] {
+  const { groups } = snapshot;
   const stopped = groups.filter(({ canCommit }) => !canCommit);
   const lost = stopped.filter(({ mayLose, voters }) => voters > 0 && mayLose < 0);
   const leaderless = stopped.filter(({ mayLose, voters }) => voters > 0 && mayLose >= 0);
@@ -185,8 +36,8 @@ export function groupProblems(
       ...diverged(group),
       ...behind(snapshot, group),
     ]),
-    ...halted(snapshot, groups),
-    ...alarms(snapshot, groups),
+    ...halted(snapshot),
+    ...alarms(snapshot),
     ...alike(
       stopped.filter(({ voters }) => voters === 0),
       membersOf,
@@ -234,7 +85,7 @@ function about(kind: string, { id }: ObservedGroup, severity: "error" | "warning
 }
 
 function diverged(group: ObservedGroup): FoundProblem[] {
-  if (compareStates(group.reports.values()) !== "differ") return [];
+  if (group.states !== "differ") return [];
   return [
     found({
       ...about("states", group, "error"),
@@ -283,7 +134,7 @@ function split(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] 
 }
 
 /** Finds members that halted after an error. Each node is reported once, with all its groups. */
-function halted(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): FoundProblem[] {
+function halted(snapshot: NetworkSnapshot): FoundProblem[] {
   const peers = new Map<
     string,
     {
@@ -292,7 +143,7 @@ function halted(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): Fo
       readonly haltedBy: string | undefined;
     }[]
   >();
-  for (const group of groups) {
+  for (const group of snapshot.groups) {
     for (const [peer, { state, reason = "unknown reason", haltedBy }] of group.reports) {
       if (state !== "halted") continue;
       peers.set(peer, [...(peers.get(peer) ?? []), { group, reason, haltedBy }]);
@@ -324,7 +175,7 @@ function remedyFor(haltedBy: string | undefined): string {
 }
 
 /** Alarms that members raise about themselves, such as an almost full or a slow disk. */
-function alarms(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): FoundProblem[] {
+function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
   const raised = new Map<
     string,
     {
@@ -334,7 +185,7 @@ function alarms(snapshot: NetworkSnapshot, groups: readonly ObservedGroup[]): Fo
       readonly group: ObservedGroup;
     }
   >();
-  for (const group of groups) {
+  for (const group of snapshot.groups) {
     for (const [peer, { state, alarms }] of group.reports) {
       if (state !== "running") continue;
       for (const alarm of alarms) {
@@ -413,7 +264,9 @@ function withoutLeader(groups: Groups): FoundProblem {
  */
 function withoutQuorum(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
   const [first] = groups;
-  const { id, voters, present, mayLose, missing, gone, reports } = first;
+  const { id, voters, present, mayLose, missing, reports } = first;
+  const members = membersOf(first);
+  const gone = snapshot.gone.flatMap(({ peer }) => (members.includes(peer) ? [peer] : []));
   const times = snapshot.gone.flatMap(({ peer, at }) => (missing.includes(peer) ? [at] : []));
   const names = listOf(missing.map(snapshot.nameOf));
   const wanted = missing.length === 1 ? "it" : `${-mayLose} of them`;

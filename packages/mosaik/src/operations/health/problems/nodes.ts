@@ -1,17 +1,14 @@
+import { driftMs, noticeMs } from "../../config.ts";
 import type { DisappearedNode } from "../../snapshot/disappeared.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
-import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import { countOf, durationOf, type FoundProblem, found, listOf } from "../problem.ts";
-import { formatMargin, type ObservedGroup } from "./groups.ts";
-
-/** Catalog entries are refused if two clocks differ by more than this, in milliseconds. */
-const driftMs = 10_000;
+import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
+import { givenName } from "../../snapshot/tags.ts";
+import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
+import { type FoundProblem, found } from "../problem.ts";
 
 /** How long it may take to replace a connection, and for a node to answer, in milliseconds. */
 const reconnectMs = 1_000;
 const answerMs = 5_000;
-/** How long other nodes may take to notice that a silent node is gone, in milliseconds. */
-const noticeMs = 15_000;
 
 /** Nodes that disappear within this many milliseconds are assumed to share a cause. */
 const togetherMs = 10_000;
@@ -53,22 +50,18 @@ export function nodeFaults(snapshot: NetworkSnapshot): FoundProblem[] {
 }
 
 /** Finds nodes that are missing or unreachable, except those already blamed for another problem. */
-export function nodesAway(
-  snapshot: NetworkSnapshot,
-  groups: readonly ObservedGroup[],
-  blamed: Peers,
-): FoundProblem[] {
+export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProblem[] {
   const gone = snapshot.gone.filter(({ peer }) => !blamed.has(peer));
   const known = new Set([...blamed, ...gone.map(({ peer }) => peer)]);
   const silent = silentNodes(snapshot, known);
   for (const { peer } of silent) known.add(peer);
-  const missing = new Set(groups.flatMap((group) => group.missing));
+  const missing = new Set(snapshot.groups.flatMap((group) => group.missing));
   const absent = [...missing].filter((peer) => !known.has(peer));
   for (const peer of absent) known.add(peer);
   return [
-    ...together(gone).map((several) => disappeared(snapshot, groups, several)),
+    ...together(gone).map((several) => disappeared(snapshot, several)),
     ...unanswering(snapshot, silent),
-    ...absent.map((peer) => absentVoter(snapshot, groups, peer)),
+    ...absent.map((peer) => absentVoter(snapshot, peer)),
     ...dark(snapshot, known),
     ...unreachable(snapshot, known),
   ];
@@ -87,16 +80,12 @@ function together(gone: readonly DisappearedNode[]): (readonly DisappearedNode[]
   return parts;
 }
 
-function disappeared(
-  snapshot: NetworkSnapshot,
-  groups: readonly ObservedGroup[],
-  gone: readonly DisappearedNode[],
-): FoundProblem {
+function disappeared(snapshot: NetworkSnapshot, gone: readonly DisappearedNode[]): FoundProblem {
   const peers = gone.map(({ peer }) => peer);
   const [first = "", ...others] = peers;
   const names = listOf(peers.map(snapshot.nameOf).sort());
-  const effects = groups.flatMap((group) =>
-    group.gone.some((peer) => peers.includes(peer))
+  const effects = snapshot.groups.flatMap((group) =>
+    Object.values(group.best.members).some(({ peer }) => peers.includes(peer))
       ? [`${group.name}: ${formatMargin(group)}`]
       : [],
   );
@@ -151,12 +140,8 @@ function unanswering({ nameOf }: NetworkSnapshot, silent: readonly ObservedNode[
 /**
  * The problem of a voter that is missing from its group, whether or not it is still in the catalog.
  */
-function absentVoter(
-  snapshot: NetworkSnapshot,
-  groups: readonly ObservedGroup[],
-  peer: string,
-): FoundProblem {
-  const its = groups.filter(({ missing }) => missing.includes(peer));
+function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
+  const its = snapshot.groups.filter(({ missing }) => missing.includes(peer));
   const margins = its.map((group) => {
     const { name, present, voters } = group;
     return `${name} has ${present} of ${voters} voters: ${formatMargin(group)}`;
@@ -280,14 +265,15 @@ function duplicates({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
  */
 function clocks({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   const ahead = new Map<string, number>();
-  for (const { peer, node, readAt } of nodes) {
-    if (node !== undefined && readAt !== undefined) ahead.set(peer, node.now - readAt);
+  for (const node of nodes) {
+    const aheadMs = clockAheadMs(node);
+    if (aheadMs !== undefined) ahead.set(node.peer, aheadMs);
   }
   for (const { peer, connections = {} } of nodes) {
     const own = ahead.get(peer);
-    for (const [other, { clockAheadMs }] of Object.entries(connections)) {
-      if (own === undefined || clockAheadMs === undefined || ahead.has(other)) continue;
-      ahead.set(other, own + clockAheadMs);
+    for (const [other, { clockAheadMs: measuredMs }] of Object.entries(connections)) {
+      if (own === undefined || measuredMs === undefined || ahead.has(other)) continue;
+      ahead.set(other, own + measuredMs);
     }
   }
   const wrong = [...ahead].filter(([, aheadMs]) => Math.abs(aheadMs) > driftMs);
@@ -336,7 +322,7 @@ function flapping(snapshot: NetworkSnapshot): FoundProblem[] {
     departures.set(peer, counts.set(reporter, (counts.get(reporter) ?? 0) + 1));
   }
   return [...nodes, ...gone].flatMap(({ peer, tags }) => {
-    const name = tags.find((tag) => tag.startsWith("name=")) ?? peer;
+    const name = givenName(tags) ?? peer;
     const renewed = snapshot.departures.get(name)?.filter((time) => time > at - minuteMs) ?? [];
     // Use the median, because a single node may hear of an old entry again and again.
     const seen = [...(departures.get(peer)?.values() ?? [])].sort((a, b) => a - b);

@@ -1,8 +1,10 @@
 import { explainNoSubscription } from "../../connectivity.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import { queueCapacity } from "../../snapshot/streams.ts";
-import { countOf, type FoundProblem, found, listOf } from "../problem.ts";
+import { sumOf } from "../../snapshot/rates.ts";
+import type { ObservedStream, ObservedSubscription } from "../../snapshot/streams.ts";
+import { countOf, listOf } from "../format.ts";
+import { type FoundProblem, found } from "../problem.ts";
 
 /** A consumer is too slow if its send queue is at least this full. */
 const fullShare = 0.8;
@@ -15,15 +17,10 @@ const waitingShare = 0.5;
 /** Time that new consumers and producers need to find each other, ms. */
 const meetingMs = 2_000;
 
-interface ConsumedStream {
-  readonly id: string;
-  readonly name: string;
-  readonly consumers: readonly ObservedNode[];
-}
-
 /** The problems of streams: missing producers, refusals, and consumers that are too slow. */
 export function streamProblems(snapshot: NetworkSnapshot): FoundProblem[] {
-  const streams = consumedStreams(snapshot).flatMap((stream) => {
+  const consumed = snapshot.streams.filter(({ consumers }) => consumers.length > 0);
+  const streams = consumed.flatMap((stream) => {
     const producers = snapshot.producers.get(stream.id) ?? [];
     if (producers.length === 0) return [withoutProducer(snapshot, stream)];
     const different = incompatible(snapshot, stream);
@@ -32,22 +29,9 @@ export function streamProblems(snapshot: NetworkSnapshot): FoundProblem[] {
   return [...streams, ...slowConsumers(snapshot)];
 }
 
-function consumedStreams({ nodes }: NetworkSnapshot): ConsumedStream[] {
-  const streams = new Map<string, { id: string; name: string; consumers: Set<ObservedNode> }>();
-  for (const node of nodes) {
-    for (const { stream: id, name } of Object.values(node.streams?.consumed ?? {})) {
-      const known = streams.get(id) ?? { id, name, consumers: new Set() };
-      known.consumers.add(node);
-      streams.set(id, known);
-    }
-  }
-  const all = [...streams.values()].map((one) => ({ ...one, consumers: [...one.consumers] }));
-  return all.sort((a, b) => (a.name < b.name ? -1 : 1));
-}
-
 function withoutProducer(
   snapshot: NetworkSnapshot,
-  { id, name, consumers }: ConsumedStream,
+  { id, name, consumers }: ObservedStream,
 ): FoundProblem {
   const last = snapshot.gone.filter(({ offers }) => offers["stream.producer"]?.includes(id));
   const names = listOf(last.map(({ peer }) => snapshot.nameOf(peer)).sort());
@@ -72,18 +56,14 @@ function withoutProducer(
  */
 function incompatible(
   snapshot: NetworkSnapshot,
-  { id, name, consumers }: ConsumedStream,
+  { id, name, refusals }: ObservedStream,
 ): FoundProblem | undefined {
   const known = new Map(snapshot.nodes.map((node) => [node.peer, node]));
-  const pairs = consumers.flatMap((consumer) =>
-    Object.values(consumer.streams?.consumed ?? {}).flatMap(({ stream, refusals }) =>
-      Object.entries(refusals).flatMap(([peer, reason]) => {
-        const producer = known.get(peer);
-        const isIt = stream === id && reason === "incompatible" && producer !== undefined;
-        return isIt ? [{ consumer, producer }] : [];
-      }),
-    ),
-  );
+  const pairs = refusals.flatMap((refusal) => {
+    if (refusal.by !== "consumer" || refusal.reason !== "incompatible") return [];
+    const [consumer, producer] = [known.get(refusal.consumer), known.get(refusal.producer)];
+    return consumer === undefined || producer === undefined ? [] : [{ consumer, producer }];
+  });
   const [first] = pairs;
   if (first === undefined) return undefined;
   const names = (nodes: readonly ObservedNode[]): string =>
@@ -107,18 +87,16 @@ function incompatible(
  */
 function refusedByAll(
   snapshot: NetworkSnapshot,
-  { id, name, consumers }: ConsumedStream,
+  { id, name, consumers }: ObservedStream,
   producers: readonly string[],
 ): FoundProblem[] {
   const known = new Map(snapshot.nodes.map((node) => [node.peer, node]));
-  return consumers.flatMap((consumer) => {
-    const own = Object.values(consumer.streams?.consumed ?? {}).filter(
-      ({ stream }) => stream === id,
-    );
+  return [...Map.groupBy(consumers, ({ peer }) => peer)].flatMap(([peer, own]) => {
+    const consumer = known.get(peer) ?? { peer };
     if (own.some((one) => Object.keys(one.producers).length > 0)) return [];
-    const others = producers.filter((peer) => peer !== consumer.peer);
-    const causes = others.map((peer) =>
-      explainNoSubscription(consumer, known.get(peer) ?? { peer }, id).at(0),
+    const others = producers.filter((producer) => producer !== peer);
+    const causes = others.map((producer) =>
+      explainNoSubscription(consumer, known.get(producer) ?? { peer: producer }, id).at(0),
     );
     const [first] = causes;
     if (first === undefined || causes.includes(undefined)) return [];
@@ -136,65 +114,51 @@ function refusedByAll(
   });
 }
 
+/** True if a subscription loses items, or if its send queue is nearly full. */
+export function isFallingBehind(subscription: ObservedSubscription): boolean {
+  const { lag, policy, droppedPerSecond = 0, waitingItems, waitingMax } = subscription;
+  if (lag === "latest") return false; // the consumer has asked to skip items
+  const share = policy === "disconnect" ? waitingShare : fullShare;
+  return droppedPerSecond > 0 || (waitingMax > 0 && waitingItems >= share * waitingMax);
+}
+
 /** A consumer with the figures of all its subscriptions to one stream. */
 interface ConsumerSum {
   readonly consumer: string;
   readonly stream: string;
   readonly name: string;
-  isSlow: boolean;
-  waiting: number;
-  room: number;
-  dropped: number;
+  readonly waiting: number;
+  readonly room: number;
+  readonly dropped: number;
   /** Items per second; absent without an earlier report. */
-  read: number | undefined;
-  lost: number | undefined;
+  readonly read: number | undefined;
+  readonly lost: number | undefined;
 }
 
 /** Consumers that are too slow for one or more streams. */
 function slowConsumers(snapshot: NetworkSnapshot): FoundProblem[] {
-  const sums = new Map<string, ConsumerSum>();
-  for (const node of snapshot.nodes) addLoads(sums, node);
   const present = new Set(snapshot.nodes.map(({ peer }) => peer));
-  const slow = [...sums.values()].filter((one) => one.isSlow && present.has(one.consumer));
+  const slow = snapshot.streams.flatMap(slowSums).filter(({ consumer }) => present.has(consumer));
   const consumers = Map.groupBy(slow, ({ consumer }) => consumer);
   return [...consumers].map(([consumer, streams]) => tooSlow(snapshot, consumer, streams));
 }
 
-function addLoads(
-  sums: Map<string, ConsumerSum>,
-  { streams: reported, streamsBefore: before }: ObservedNode,
-): void {
-  for (const [key, { stream, name, incarnation, lag, consumers }] of Object.entries(
-    reported?.produced ?? {},
-  )) {
-    const then = before?.value.produced[key];
-    const earlier = then?.incarnation === incarnation ? then.consumers : {};
-    const seconds = (before?.elapsedMs ?? 0) / 1_000;
-    for (const [consumer, load] of Object.entries(consumers)) {
-      const { items, dropped, waitingItems } = load;
-      if (load.lag === "latest") continue;
-      const was = earlier[consumer];
-      const rate = (now: number, past: number | undefined): number | undefined =>
-        past === undefined || now < past || seconds <= 0 ? undefined : (now - past) / seconds;
-      const blank = { consumer, stream, name, isSlow: false, waiting: 0, room: 0, dropped: 0 };
-      const place = `${stream} ${consumer}`;
-      const sum = sums.get(place) ?? { ...blank, read: undefined, lost: undefined };
-      const lost = rate(dropped, was?.dropped);
-      const room = queueCapacity(lag, load);
-      const share = (load.lag ?? lag.policy) === "disconnect" ? waitingShare : fullShare;
-      sum.isSlow ||= (lost ?? 0) > 0 || (room > 0 && waitingItems >= share * room);
-      sum.waiting += waitingItems;
-      sum.room += room;
-      sum.dropped += dropped;
-      sum.read = plus(sum.read, rate(items, was?.items));
-      sum.lost = plus(sum.lost, lost);
-      sums.set(place, sum);
-    }
-  }
+/** The consumers of a stream that fall behind at least one of its producers. */
+function slowSums({ id, name, subscriptions }: ObservedStream): ConsumerSum[] {
+  const queued = subscriptions.filter(({ lag }) => lag !== "latest");
+  return [...Map.groupBy(queued, ({ consumer }) => consumer)]
+    .filter(([, own]) => own.some(isFallingBehind))
+    .map(([consumer, own]) => ({
+      consumer,
+      stream: id,
+      name,
+      waiting: own.reduce((sum, { waitingItems }) => sum + waitingItems, 0),
+      room: own.reduce((sum, { waitingMax }) => sum + waitingMax, 0),
+      dropped: own.reduce((sum, { dropped }) => sum + dropped, 0),
+      read: sumOf(own.map(({ itemsPerSecond }) => itemsPerSecond)),
+      lost: sumOf(own.map(({ droppedPerSecond }) => droppedPerSecond)),
+    }));
 }
-
-const plus = (sum: number | undefined, more: number | undefined): number | undefined =>
-  more === undefined ? sum : (sum ?? 0) + more;
 
 function tooSlow(
   snapshot: NetworkSnapshot,

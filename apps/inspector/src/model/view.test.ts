@@ -116,3 +116,20 @@ it("a page that was busy reads reports late, which does not mean that clocks dif
   expect(titlesAfter({ at: 30_000, now: 30_000 }, { at: 47_000, now: 32_000 })).toEqual([]);
   expect(titlesAfter({ at: 30_000, now: 15_000 }, { at: 32_000, now: 17_000 })).toEqual([title]);
 });
+
+it("a copy of a node's key is reported with the address of the copy, as in mosaik status", () => {
+  const me = { ...entry("one"), tickets: 0, version: { epoch: 0, sequence: 0 }, ageMs: 0 };
+  const duplicate = ["/ip4/10.0.0.2/tcp/4180"];
+  const catalog = { me, peers: {}, size: 0, neighbours: [], refused: {}, duplicate };
+  const recording = new Recording();
+  recording.add([
+    { at: 1, kind: "entry", peer: a, entry: entry("one") },
+    { at: 2, kind: "section", peer: a, name: "catalog", delta: { to: catalog } },
+  ]);
+  expect(new View(recording.now, recording.events).problems).toMatchObject([
+    {
+      title: "Two nodes run with the key of one",
+      evidence: expect.stringContaining("the other at /ip4/10.0.0.2/tcp/4180"),
+    },
+  ]);
+});

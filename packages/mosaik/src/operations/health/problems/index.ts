@@ -1,0 +1,35 @@
+// To report a new problem, add a function to the file of its subject, and a row to the table in
+// docs/operations/monitoring.md. `mosaik status`, `top`, `doctor`, the alerts and the inspector then show it.
+// If it needs a section that no check reads yet, add that section to ../../report.ts.
+import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
+import type { FoundProblem } from "../problem.ts";
+import { dataProblems } from "./data.ts";
+import { diskProblems } from "./disks.ts";
+import { groupProblems } from "./groups.ts";
+import { lostReader, nodeFaults, nodesAway } from "./nodes.ts";
+import { streamProblems } from "./streams.ts";
+
+/** Finds the problems of one subject. `blamed` has the peers that earlier checks have named as causes. */
+type Check = (snapshot: NetworkSnapshot, blamed: ReadonlySet<string>) => FoundProblem[];
+
+/** `nodesAway` comes last and skips the blamed nodes, so that one cause is reported as one problem. */
+const checks: readonly Check[] = [
+  nodeFaults,
+  groupProblems,
+  dataProblems,
+  diskProblems,
+  streamProblems,
+  nodesAway,
+];
+
+/** Finds everything that looks wrong at the moment, however briefly. */
+export function findProblems(snapshot: NetworkSnapshot): FoundProblem[] {
+  const lost = lostReader(snapshot);
+  if (lost !== undefined) return [lost];
+  const found: FoundProblem[] = [];
+  for (const check of checks) {
+    const blamed = new Set(found.flatMap(({ causedBy }) => causedBy));
+    found.push(...check(snapshot, blamed));
+  }
+  return found;
+}

@@ -1,0 +1,44 @@
+import { expect, test } from "vitest";
+import { membership } from "../test/sections.ts";
+import { groupsOf } from "./groups.ts";
+
+const trio = ["a", "b", "c"];
+
+function groupOf(reports: Record<string, object>) {
+  const nodes = Object.entries(reports).map(([peer, differs]) => ({
+    peer,
+    groups: { g: membership(peer, trio, differs) },
+  }));
+  return groupsOf(nodes)[0];
+}
+
+test("a follower that is online counts before a leader that is cut off", () => {
+  const group = groupOf({
+    a: { role: "leader", leader: "a#1", online: false },
+    b: { leader: "c#1", term: 2 },
+  });
+  expect(group).toMatchObject({ leader: "c", best: { peer: "b", term: 2 } });
+});
+
+test("a node that has lost its data does not speak for the member that it was", () => {
+  const emptied = { me: "b#2", instance: "", online: false, members: {} };
+  const members = groupOf({ a: { role: "leader" }, b: emptied })?.members;
+  expect(members?.map(({ id, own }) => [id, own?.me])).toEqual([
+    ["a#1", "a#1"],
+    ["b#1", undefined],
+    ["c#1", undefined],
+  ]);
+});
+
+test("observers and members of another instance are listed, but are not counted as voters", () => {
+  const group = groupOf({
+    a: { role: "leader" },
+    d: { ...membership("d", ["d"]), instance: "another" },
+    e: { preference: "observer", source: "a#1", lag: 4 },
+  });
+  expect(group?.voters).toBe(3);
+  expect(group?.members.slice(3)).toMatchObject([
+    { peer: "d", bonded: false },
+    { peer: "e", kind: "observer", bonded: true, lag: 4 },
+  ]);
+});

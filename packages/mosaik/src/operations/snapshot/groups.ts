@@ -1,0 +1,183 @@
+import type { GroupMembership } from "@mosaik/groups";
+import { invariant } from "@mosaik/primitives";
+import type { ObservedNode } from "./observed-node.ts";
+import { perSecond } from "./rates.ts";
+
+/** The health of a group, as its members report it. */
+export interface GroupHealth {
+  /** The group's id. */
+  readonly id: string;
+  /** The name of its state machine. The group of the shared data is `mosaik/keyspace`. */
+  readonly name: string;
+  /** The peer id of the leader, or `undefined` if there is none. */
+  readonly leader: string | undefined;
+  /** The leader's name, or the start of its id if it has no name. */
+  readonly leaderName: string | undefined;
+  /** The number of voters. */
+  readonly voters: number;
+  /** The number of voters that are connected. */
+  readonly present: number;
+  /**
+   * How many more voters can fail before writes stop. It is negative if writes have already
+   * stopped.
+   */
+  readonly mayLose: number;
+  /** False if writes have stopped. */
+  readonly canCommit: boolean;
+  /** Log entries committed per second. It is `undefined` until there are two reports to compare. */
+  readonly commitsPerSecond: number | undefined;
+}
+
+/** True if a group accepts writes, and would still do so after losing another voter. */
+export function hasMargin({
+  canCommit,
+  mayLose,
+}: Pick<GroupHealth, "canCommit" | "mayLose">): boolean {
+  return canCommit && mayLose > 0;
+}
+
+/** A group, as the reports of its members describe it. `Peer` is the type of the reporters' ids. */
+export interface ObservedGroup<Peer extends string = string>
+  extends Omit<GroupHealth, "leaderName"> {
+  /** The members' reports, by peer id. */
+  readonly reports: ReadonlyMap<Peer, GroupMembership>;
+  /** The report that counts if the members disagree, and the peer that gave it. */
+  readonly best: GroupMembership & { readonly peer: Peer };
+  /** The voters, followed by the learners and the observers that have reported. */
+  readonly members: readonly ObservedMember[];
+  /** The peer ids of the voters that are disconnected. */
+  readonly missing: readonly string[];
+  /** The number of observers that receive committed entries from the reporting members. */
+  readonly observers: number;
+  /** The result of comparing state hashes. `differ` means that a member's state is corrupt. */
+  readonly states: "agree" | "differ" | "not compared";
+}
+
+/** A member or an observer of a group. */
+export interface ObservedMember
+  extends Pick<GroupMembership["members"][string], "peer" | "kind" | "voting" | "bonded" | "lag"> {
+  /** The id of the member. A node that loses its data comes back with a new member id. */
+  readonly id: string;
+  /** The member's own report, if it can be inspected. */
+  readonly own: GroupMembership | undefined;
+}
+
+type ReportingNode<Peer extends string = string> = { readonly peer: Peer } & Partial<
+  Pick<ObservedNode, "groups" | "earlier" | "access">
+>;
+
+/** The groups that nodes report, sorted by name. */
+export function groupsOf<Peer extends string>(
+  nodes: readonly ReportingNode<Peer>[],
+): ObservedGroup<Peer>[] {
+  const groups = new Map<string, Map<Peer, GroupMembership>>();
+  for (const { peer, groups: joined = {} } of nodes) {
+    for (const [id, report] of Object.entries(joined)) {
+      groups.set(id, (groups.get(id) ?? new Map<Peer, GroupMembership>()).set(peer, report));
+    }
+  }
+  const all = [...groups].map(([id, reports]) => groupOf(nodes, id, reports));
+  return all.sort((a, b) => (a.name + a.id < b.name + b.id ? -1 : 1));
+}
+
+/** Chooses the most trustworthy of one or more reports of a group. */
+export function bestReport<Peer extends string>(
+  reports: ReadonlyMap<Peer, GroupMembership>,
+): ObservedGroup<Peer>["best"] {
+  const [best] = [...reports].sort(([, a], [, b]) => rank(b) - rank(a) || b.term - a.term);
+  invariant(best !== undefined, "a group has at least one report");
+  const [peer, report] = best;
+  return { ...report, peer };
+}
+
+/**
+ * Ranks how trustworthy a report is. Observers are connected to few members, and a member that is
+ * cut off has outdated information.
+ */
+function rank({ preference, online, role }: GroupMembership): number {
+  return (preference === "observer" ? 0 : 4) + (online ? 2 : 0) + (role === "leader" ? 1 : 0);
+}
+
+function groupOf<Peer extends string>(
+  nodes: readonly ReportingNode[],
+  id: string,
+  reports: ReadonlyMap<Peer, GroupMembership>,
+): ObservedGroup<Peer> {
+  const best = bestReport(reports);
+  const all = [...reports.values()];
+  const members = Object.entries(best.members);
+  const voters = members.filter(([, { voting }]) => voting);
+  const isObserver = best.preference === "observer";
+  const missing = voters.filter(([id, { bonded }]) => !isObserver && !bonded && id !== best.me);
+  const present = voters.length - missing.length;
+  const peers = new Set(members.map(([, { peer }]) => peer));
+  const isWhole = nodes.every((node) => !peers.has(node.peer) || hasAnswered(node));
+  return {
+    id,
+    name: best.machine,
+    leader: best.leader === undefined ? undefined : best.members[best.leader]?.peer,
+    voters: voters.length,
+    present,
+    mayLose: present - Math.floor(voters.length / 2) - 1,
+    canCommit: !isWhole || all.some(({ online }) => online),
+    commitsPerSecond: commitRate(nodes, id),
+    reports,
+    best,
+    members: membersOf(reports, best),
+    missing: missing.map(([, { peer }]) => peer),
+    observers: all.reduce((sum, { observers }) => sum + observers, 0),
+    states: compareStates(all),
+  };
+}
+
+/** Until a node has answered or refused, missing data is not a problem. */
+function hasAnswered({ access, groups }: ReportingNode): boolean {
+  return access === "refused" || access === "silent" || groups !== undefined;
+}
+
+/** Returns the highest rate that any member reports, since all members apply the same log. */
+function commitRate(nodes: readonly ReportingNode[], id: string): number | undefined {
+  const rates = nodes.flatMap(({ groups, earlier }) => {
+    const [now, then] = [groups?.[id], earlier?.groups?.value[id]];
+    if (now === undefined || then?.instance !== now.instance) return [];
+    return perSecond(now.commit, then.commit, earlier?.groups?.elapsedMs) ?? [];
+  });
+  return rates.length === 0 ? undefined : Math.max(...rates);
+}
+
+function membersOf(
+  reports: ReadonlyMap<string, GroupMembership>,
+  best: GroupMembership,
+): ObservedMember[] {
+  const members = new Map<string, ObservedMember>();
+  for (const [id, member] of Object.entries(best.members)) {
+    const report = reports.get(member.peer);
+    members.set(id, { ...member, id, own: report?.me === id ? report : undefined });
+  }
+  for (const [peer, own] of reports) {
+    const { me: id, preference, source, lag } = own;
+    const listed = own.members[id];
+    if (preference === "observer") {
+      const bonded = source !== undefined;
+      members.set(id, { id, peer, kind: "observer", voting: false, bonded, lag, own });
+    } else if (listed !== undefined && !members.has(id)) {
+      // The best report does not know this member, for example because of a split brain.
+      members.set(id, { id, peer, kind: listed.kind, voting: listed.voting, bonded: false, own });
+    }
+  }
+  return [...members.values()].sort(
+    (a, b) => Number(b.voting) - Number(a.voting) || (a.peer < b.peer ? -1 : 1),
+  );
+}
+
+function compareStates(reports: readonly GroupMembership[]): ObservedGroup["states"] {
+  const hashes = new Map<string, string>();
+  for (const { checkpoint, instance } of reports) {
+    if (checkpoint === undefined) continue;
+    const place = `${instance} ${checkpoint.position}`;
+    const known = hashes.get(place);
+    if (known !== undefined && known !== checkpoint.hash) return "differ";
+    hashes.set(place, checkpoint.hash);
+  }
+  return hashes.size > 0 ? "agree" : "not compared";
+}
