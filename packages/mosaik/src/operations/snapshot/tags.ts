@@ -1,8 +1,5 @@
-/**
- * The tags of tools that only observe or benchmark. They come and go, so they do not count as part
- * of the network.
- */
-const observerTags: readonly string[] = ["inspector", "cli", "bench"];
+/** The tags of tools that only observe. They come and go, so they do not count as part of the network. */
+const observerTags: readonly string[] = ["inspector", "cli"];
 
 /** Returns the name in a peer's `name=…` tag, if it has one. */
 export function givenName(tags: Iterable<string>): string | undefined {
@@ -23,10 +20,7 @@ export function roleFrom(tags: Iterable<string>): string {
   return [...tags].find((tag) => tag !== "" && !tag.includes("="))?.slice(0, 24) ?? "node";
 }
 
-/**
- * Returns true for a tool that only observes or benchmarks: a node tagged `inspector`, `cli` or
- * `bench`.
- */
+/** Returns true for a tool that only observes: a node tagged `inspector` or `cli`. */
 export function isObserver({ tags }: { readonly tags: Iterable<string> }): boolean {
   return [...tags].some((tag) => observerTags.includes(tag));
 }
