@@ -1,16 +1,16 @@
-import { dataProblems, isDataInMemory } from "./data-health.ts";
-import { diskProblems } from "./disk-health.ts";
-import { findGroups, formatMargin, type GroupHealth, groupProblems } from "./group-health.ts";
+import type { DisappearedNode } from "../snapshot/disappeared.ts";
+import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
 import {
-  type DisappearedNode,
-  type Look,
-  lookAt,
+  type NetworkSnapshot,
   type NetworkState,
-  roleFrom,
-} from "./network-state.ts";
-import { lostReader, nodeFaults, nodesAway } from "./node-health.ts";
-import { countOf, type FoundProblem, type Problem } from "./problem.ts";
-import { streamProblems } from "./stream-health.ts";
+  snapshotOf,
+} from "../snapshot/network-snapshot.ts";
+import { roleFrom } from "../snapshot/tags.ts";
+import { countOf, formatMargin } from "./format.ts";
+import type { FoundProblem, Problem } from "./problem.ts";
+import { isDataInMemory } from "./problems/data.ts";
+import { findProblems } from "./problems/index.ts";
+import { lostReader } from "./problems/nodes.ts";
 
 /**
  * The verdict on a network: its overall state, its problems, and how many failures its groups
@@ -94,9 +94,8 @@ const pastMs = 3_600_000;
  * interruptions such as elections are ignored, and a problem stays listed for ten seconds after its end.
  */
 export function assessNetwork(network: NetworkState, before?: NetworkHealth): NetworkHealth {
-  const look = lookAt(network);
-  const groups = findGroups(look);
-  const history = remember(findProblems(look, groups), look.at, before?.history);
+  const snapshot = snapshotOf(network);
+  const history = remember(findProblems(snapshot), snapshot.at, before?.history);
   const problems = history.seen
     .filter((one) => before === undefined || hasLasted(one))
     .map(problemOf)
@@ -104,31 +103,21 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
   const [worst] = problems;
   return {
     state: worst === undefined ? "healthy" : worst.severity === "error" ? "failing" : "degraded",
-    summary: summaryOf(look, groups, problems.length),
+    summary: summaryOf(snapshot, problems.length),
     problems,
     past: history.past,
-    groups: groups.map(({ reports, best, missing, gone, ...health }) => health),
-    missing: look.gone,
-    roles: rolesOf(look),
+    groups: snapshot.groups.map((group) => healthOf(snapshot, group)),
+    missing: snapshot.gone,
+    roles: rolesOf(snapshot),
     inDoubt: history.seen.some((one) => !hasLasted(one)),
     history,
   };
 }
 
-/**
- * Each step skips the nodes that earlier steps have blamed, so that one cause is reported as one
- * problem.
- */
-function findProblems(look: Look, groups: ReturnType<typeof findGroups>): FoundProblem[] {
-  const lost = lostReader(look);
-  if (lost !== undefined) return [lost];
-  const found: FoundProblem[] = [];
-  const steps = [nodeFaults, groupProblems, dataProblems, diskProblems, streamProblems, nodesAway];
-  for (const step of steps) {
-    const blamed = new Set(found.flatMap(({ causedBy }) => causedBy));
-    found.push(...step(look, groups, blamed));
-  }
-  return found;
+function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealth {
+  const { id, name, leader, voters, present, mayLose, canCommit, commitsPerSecond } = group;
+  const leaderName = leader === undefined ? undefined : nameOf(leader);
+  return { id, name, leader, leaderName, voters, present, mayLose, canCommit, commitsPerSecond };
 }
 
 function problemOf({ firstAt, lastAt, graceMs, ...problem }: SeenProblem): Problem {
@@ -165,7 +154,7 @@ function remember(
   return { from, seen: [...current, ...ended.filter(isHeld)], past: past.slice(0, pastMax) };
 }
 
-function rolesOf({ nodes, gone }: Look): RoleHealth[] {
+function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
   const roles = new Map<string, { now: number; usual: number }>();
   const count = (tags: readonly string[], now: number): void => {
     const known = roles.get(roleFrom(tags)) ?? { now: 0, usual: 0 };
@@ -178,25 +167,20 @@ function rolesOf({ nodes, gone }: Look): RoleHealth[] {
     .sort((a, b) => (a.role < b.role ? -1 : 1));
 }
 
-function summaryOf(look: Look, groups: readonly GroupHealth[], problems: number): string {
-  const { nodes } = look;
-  if (lostReader(look) !== undefined) return "State unknown: no node can be reached from here";
+function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
+  const { nodes, groups, streams } = snapshot;
+  if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
   const writable = groups.filter(({ canCommit }) => canCommit);
   const healthy = writable.length === groups.length ? "" : `${writable.length} of `;
-  const subscribed = nodes.flatMap(({ streams }) =>
-    Object.values(streams?.produced ?? {}).flatMap(({ stream, consumers }) =>
-      Object.keys(consumers).length > 0 ? [stream] : [],
-    ),
-  );
-  const active = new Set(subscribed).size;
+  const active = streams.filter(({ subscriptions }) => subscriptions.length > 0).length;
   const parts = [
     countOf(nodes.length, "node"),
     ...(groups.length > 0 ? [`${healthy}${countOf(groups.length, "group")} healthy`] : []),
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
     // Keeping data in memory is a deliberate choice. As a problem, it would raise an alert that
     // never ends.
-    ...(isDataInMemory(look) ? ["shared data in memory only"] : []),
+    ...(isDataInMemory(snapshot) ? ["shared data in memory only"] : []),
     problems === 0 ? "no problems" : countOf(problems, "problem"),
   ];
   const [weakest] = [...writable].sort((a, b) => a.mayLose - b.mayLose);

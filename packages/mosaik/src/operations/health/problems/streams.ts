@@ -1,0 +1,197 @@
+import { explainNoSubscription } from "../../connectivity.ts";
+import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../../snapshot/observed-node.ts";
+import { sumOf } from "../../snapshot/rates.ts";
+import type { ObservedStream, ObservedSubscription } from "../../snapshot/streams.ts";
+import { countOf, listOf } from "../format.ts";
+import { type FoundProblem, found } from "../problem.ts";
+
+/** A consumer is too slow if its send queue is at least this full. */
+const fullShare = 0.8;
+/**
+ * The same limit for the `disconnect` policy, whose producers start waiting when a queue is half
+ * full.
+ */
+const waitingShare = 0.5;
+
+/** Time that new consumers and producers need to find each other, ms. */
+const meetingMs = 2_000;
+
+/** The problems of streams: missing producers, refusals, and consumers that are too slow. */
+export function streamProblems(snapshot: NetworkSnapshot): FoundProblem[] {
+  const consumed = snapshot.streams.filter(({ consumers }) => consumers.length > 0);
+  const streams = consumed.flatMap((stream) => {
+    const producers = snapshot.producers.get(stream.id) ?? [];
+    if (producers.length === 0) return [withoutProducer(snapshot, stream)];
+    const different = incompatible(snapshot, stream);
+    return different === undefined ? refusedByAll(snapshot, stream, producers) : [different];
+  });
+  return [...streams, ...slowConsumers(snapshot)];
+}
+
+function withoutProducer(
+  snapshot: NetworkSnapshot,
+  { id, name, consumers }: ObservedStream,
+): FoundProblem {
+  const last = snapshot.gone.filter(({ offers }) => offers["stream.producer"]?.includes(id));
+  const names = listOf(last.map(({ peer }) => snapshot.nameOf(peer)).sort());
+  const wait = `${countOf(consumers.length, "consumer")} ${consumers.length === 1 ? "waits" : "wait"}`;
+  const isKnown = last.length > 0;
+  return found({
+    id: `producers ${id}`,
+    subject: { kind: "stream", id },
+    severity: isKnown ? "error" : "warning", // it may be for commands that come rarely
+    title: `${name} has no producer`,
+    evidence: isKnown ? `${wait}; ${names} disappeared unexpectedly` : wait,
+    remedy: isKnown ? `start ${names} again` : "start a node that produces it",
+    since: isKnown ? Math.max(...last.map(({ at }) => at)) : undefined,
+    causedBy: last.map(({ peer }) => peer),
+    graceMs: isKnown ? 0 : meetingMs,
+  });
+}
+
+/**
+ * Finds consumers and producers with incompatible definitions of a stream. No items pass between
+ * them.
+ */
+function incompatible(
+  snapshot: NetworkSnapshot,
+  { id, name, refusals }: ObservedStream,
+): FoundProblem | undefined {
+  const known = new Map(snapshot.nodes.map((node) => [node.peer, node]));
+  const pairs = refusals.flatMap((refusal) => {
+    if (refusal.by !== "consumer" || refusal.reason !== "incompatible") return [];
+    const [consumer, producer] = [known.get(refusal.consumer), known.get(refusal.producer)];
+    return consumer === undefined || producer === undefined ? [] : [{ consumer, producer }];
+  });
+  const [first] = pairs;
+  if (first === undefined) return undefined;
+  const names = (nodes: readonly ObservedNode[]): string =>
+    listOf([...new Set(nodes.map(({ peer }) => snapshot.nameOf(peer)))].sort());
+  const receivers = names(pairs.map(({ consumer }) => consumer));
+  const [cause] = explainNoSubscription(first.consumer, first.producer, id);
+  return found({
+    id: `format ${id}`,
+    severity: "error",
+    subject: { kind: "stream", id },
+    title: `${receivers} cannot read ${name} from ${names(pairs.map(({ producer }) => producer))}`,
+    evidence: cause?.text ?? "their definitions of the stream differ",
+    remedy: cause?.remedy ?? "define the stream with the same codec, version and schema on both",
+    graceMs: meetingMs,
+  });
+}
+
+/**
+ * Finds consumers that every producer refuses. A refusal by only some producers is taken to be
+ * intended.
+ */
+function refusedByAll(
+  snapshot: NetworkSnapshot,
+  { id, name, consumers }: ObservedStream,
+  producers: readonly string[],
+): FoundProblem[] {
+  const known = new Map(snapshot.nodes.map((node) => [node.peer, node]));
+  return [...Map.groupBy(consumers, ({ peer }) => peer)].flatMap(([peer, own]) => {
+    const consumer = known.get(peer) ?? { peer };
+    if (own.some((one) => Object.keys(one.producers).length > 0)) return [];
+    const others = producers.filter((producer) => producer !== peer);
+    const causes = others.map((producer) =>
+      explainNoSubscription(consumer, known.get(producer) ?? { peer: producer }, id).at(0),
+    );
+    const [first] = causes;
+    if (first === undefined || causes.includes(undefined)) return [];
+    return [
+      found({
+        id: `refused ${id} ${consumer.peer}`,
+        severity: "error",
+        graceMs: meetingMs,
+        subject: { kind: "stream", id },
+        title: `${snapshot.nameOf(consumer.peer)} receives nothing from ${name}`,
+        evidence: `no subscription to ${countOf(others.length, "producer")}: ${first.text}`,
+        remedy: first.remedy,
+      }),
+    ];
+  });
+}
+
+/** True if a subscription loses items, or if its send queue is nearly full. */
+export function isFallingBehind(subscription: ObservedSubscription): boolean {
+  const { lag, policy, droppedPerSecond = 0, waitingItems, waitingMax } = subscription;
+  if (lag === "latest") return false; // the consumer has asked to skip items
+  const share = policy === "disconnect" ? waitingShare : fullShare;
+  return droppedPerSecond > 0 || (waitingMax > 0 && waitingItems >= share * waitingMax);
+}
+
+/** A consumer with the figures of all its subscriptions to one stream. */
+interface ConsumerSum {
+  readonly consumer: string;
+  readonly stream: string;
+  readonly name: string;
+  readonly waiting: number;
+  readonly room: number;
+  readonly dropped: number;
+  /** Items per second; absent without an earlier report. */
+  readonly read: number | undefined;
+  readonly lost: number | undefined;
+}
+
+/** Consumers that are too slow for one or more streams. */
+function slowConsumers(snapshot: NetworkSnapshot): FoundProblem[] {
+  const present = new Set(snapshot.nodes.map(({ peer }) => peer));
+  const slow = snapshot.streams.flatMap(slowSums).filter(({ consumer }) => present.has(consumer));
+  const consumers = Map.groupBy(slow, ({ consumer }) => consumer);
+  return [...consumers].map(([consumer, streams]) => tooSlow(snapshot, consumer, streams));
+}
+
+/** The consumers of a stream that fall behind at least one of its producers. */
+function slowSums({ id, name, subscriptions }: ObservedStream): ConsumerSum[] {
+  const queued = subscriptions.filter(({ lag }) => lag !== "latest");
+  return [...Map.groupBy(queued, ({ consumer }) => consumer)]
+    .filter(([, own]) => own.some(isFallingBehind))
+    .map(([consumer, own]) => ({
+      consumer,
+      stream: id,
+      name,
+      waiting: own.reduce((sum, { waitingItems }) => sum + waitingItems, 0),
+      room: own.reduce((sum, { waitingMax }) => sum + waitingMax, 0),
+      dropped: own.reduce((sum, { dropped }) => sum + dropped, 0),
+      read: sumOf(own.map(({ itemsPerSecond }) => itemsPerSecond)),
+      lost: sumOf(own.map(({ droppedPerSecond }) => droppedPerSecond)),
+    }));
+}
+
+function tooSlow(
+  snapshot: NetworkSnapshot,
+  consumer: string,
+  streams: readonly ConsumerSum[],
+): FoundProblem {
+  const name = snapshot.nameOf(consumer);
+  const names = listOf(streams.map((one) => one.name).sort());
+  // A slow consumer grants credit in batches, so a pause alone does not mean that it has stopped.
+  const isSilent = snapshot.nodes.some(
+    ({ peer, access }) => peer === consumer && access === "silent",
+  );
+  const hasStopped = isSilent && streams.every(({ read, waiting }) => read === 0 && waiting > 0);
+  const parts = streams.map((one) => {
+    const { waiting, room, dropped, read, lost } = one;
+    const about = streams.length === 1 ? "" : `${one.name}: `;
+    const queue = `${waiting} of at most ${room} items are queued`;
+    if (read === undefined || lost === undefined)
+      return `${about}${queue}, ${dropped} were dropped`;
+    const total = Math.round(read + lost);
+    return `${about}reads ${Math.round(read)}/s of ${total}/s, loses ${Math.round(lost)}/s; ${queue}`;
+  });
+  return found({
+    id: `slow ${consumer}`,
+    severity: "warning",
+    causedBy: [consumer],
+    subject: { kind: "stream", id: streams[0]?.stream ?? "" },
+    title: hasStopped
+      ? `${name} has stopped reading ${names}`
+      : `${name} cannot keep up with ${names}`,
+    evidence: parts.join("; "),
+    remedy: hasStopped
+      ? "it is frozen, cut off or blocked: check its log, or restart it"
+      : "the consumer is slow, not the producers: add another consumer, or let it skip items",
+  });
+}

@@ -1,0 +1,80 @@
+import type { EventFact } from "@mosaik/transport/advanced";
+import { dataNodesOf } from "./data-nodes.ts";
+import { type Disappearances, findGone } from "./disappeared.ts";
+import { groupsOf, type ObservedGroup } from "./groups.ts";
+import type { ObservedNode } from "./observed-node.ts";
+import { type ObservedStream, streamsOf } from "./streams.ts";
+import { isObserver, nameFrom } from "./tags.ts";
+
+/**
+ * The input of {@link assessNetwork}: the state of a network at one time, as seen by one of its
+ * nodes (the reader).
+ */
+export interface NetworkState {
+  /** The current time on the reader's clock, in milliseconds since 1970. */
+  readonly at: number;
+  /** All nodes in the catalog, and the reader itself. */
+  readonly nodes: readonly ObservedNode[];
+  /**
+   * The events of the last few minutes. Without them, problems such as frequent leader changes are
+   * not detected.
+   */
+  readonly events?: readonly ObservedEvent[];
+}
+
+/** An event that a node reported. */
+export interface ObservedEvent {
+  readonly at: number;
+  /** The peer that reported it. */
+  readonly peer: string;
+  readonly name: string;
+  readonly facts: Readonly<Record<string, EventFact>>;
+}
+
+/**
+ * A network as the checks see it. Observers are left out, but what they report about other nodes is
+ * used.
+ */
+export interface NetworkSnapshot extends Disappearances {
+  readonly at: number;
+  readonly nodes: readonly ObservedNode[];
+  readonly groups: readonly ObservedGroup[];
+  readonly streams: readonly ObservedStream[];
+  /** The reports of the data nodes, starting with the report to rely on. */
+  readonly dataNodes: ReturnType<typeof dataNodesOf<string>>;
+  /** Peers that offer to produce a stream, by its id. */
+  readonly producers: ReadonlyMap<string, readonly string[]>;
+  readonly events: readonly ObservedEvent[];
+  /** The name of a peer from its tag `name=…`, or else its shortened id. */
+  readonly nameOf: (peer: string) => string;
+}
+
+/** Prepares the state of a network for the checks. */
+export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSnapshot {
+  const { gone, departures } = findGone(nodes);
+  const tags = new Map([...gone, ...nodes].map((node) => [node.peer, node.tags]));
+  const producers = new Map<string, string[]>();
+  for (const { peer, offers } of nodes) {
+    for (const id of offers["stream.producer"] ?? []) {
+      producers.set(id, [...(producers.get(id) ?? []), peer]);
+    }
+  }
+  const counted = nodes.filter((node) => !isObserver(node));
+  return {
+    at,
+    nodes: counted,
+    groups: groupsOf(counted),
+    streams: streamsOf(counted),
+    dataNodes: dataNodesOf(counted),
+    producers,
+    gone,
+    departures,
+    events,
+    nameOf: (peer) => nameFrom(tags.get(peer) ?? [], peer),
+  };
+}
+
+/** Replaces the ids of peers in a text by their names. */
+export function withNames({ nameOf }: NetworkSnapshot, text: string): string {
+  return text.replaceAll(/\b[0-9a-f]{64}\b(?:#[0-9a-f]+)?/g, (id) => nameOf(id.slice(0, 64)));
+}

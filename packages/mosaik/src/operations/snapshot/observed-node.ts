@@ -1,0 +1,41 @@
+import type { ErrorCode } from "@mosaik/primitives";
+import type { NodeReport } from "../report.ts";
+import type { ComparedReport } from "./rates.ts";
+
+/** A node's report, together with its catalog entry and what the reader knows about it. */
+export interface ObservedNode extends Omit<ComparedReport, "catalog"> {
+  readonly tags: readonly string[];
+  /** The ids of what the node offers according to its catalog entry, by kind of offer. */
+  readonly offers: Readonly<Record<string, readonly string[]>>;
+  /**
+   * Whether the node can be inspected: `open` if it can, `opening` until it first answers,
+   * `refused` without the right key, and `silent` if it does not answer.
+   */
+  readonly access: "opening" | "open" | "refused" | "silent";
+  /** The reason why it cannot be inspected. */
+  readonly failure?: string | undefined;
+  /**
+   * The alarms of the node's catalog. The catalog's peers are left out, because there may be
+   * thousands.
+   */
+  readonly catalog?: Pick<NonNullable<NodeReport["catalog"]>, "refused" | "duplicate"> | undefined;
+}
+
+/** The error codes of nodes that are running but do not let the reader inspect them. */
+const refusals: ReadonlySet<string> = new Set<ErrorCode>([
+  "NOT_ALLOWED",
+  "UNSUPPORTED",
+  "OVERLOADED",
+]);
+
+/** Returns the `access` value for a node whose inspection failed with this error code. */
+export function accessAfter(code: string): "refused" | "silent" {
+  return refusals.has(code) ? "refused" : "silent";
+}
+/** How far a node's clock is ahead of the reader's clock, in milliseconds. */
+export function clockAheadMs({
+  node,
+  readAt,
+}: Pick<NodeReport, "node" | "readAt">): number | undefined {
+  return node === undefined || readAt === undefined ? undefined : node.now - readAt;
+}
