@@ -8,7 +8,7 @@ test("without options there are nine processes and a network of its own each tim
   const { sensors, aggregators, recorders } = first.cast;
   expect(1 + sensors + aggregators + recorders).toBe(9);
   expect(first.network).not.toBe(second.network);
-  expect(first).toMatchObject({ headless: false, json: false, seconds: 50, log: "error" });
+  expect(first).toMatchObject({ headless: false, json: false, log: "error" });
 });
 
 test("--json implies --headless", () => {
@@ -17,9 +17,9 @@ test("--json implies --headless", () => {
 
 test("what it does not understand is refused with the reason", () => {
   const misuse = { kind: "misuse", reason: expect.any(String) };
-  expect(readArguments(["--secnods", "3"])).toEqual(misuse);
-  expect(readArguments(["--seconds", "soon"])).toEqual(misuse);
-  expect(readArguments(["--seconds", "2"])).toEqual(misuse);
+  expect(readArguments(["--snesors", "3"])).toEqual(misuse);
+  expect(readArguments(["--sensors", "many"])).toEqual(misuse);
+  expect(readArguments(["--sensors", "2"])).toEqual(misuse);
   expect(readArguments(["--log", "loud"])).toEqual(misuse);
 });
 

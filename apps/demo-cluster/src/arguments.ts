@@ -13,8 +13,6 @@ export type Arguments =
       /** True if the story plays even where there is a terminal. */
       readonly headless: boolean;
       readonly json: boolean;
-      /** Duration of the story. */
-      readonly seconds: number;
       readonly network: string;
       readonly cast: Cast;
       readonly log: string;
@@ -30,7 +28,6 @@ times each step, and exits with 1 if a check fails.
 Usage: demo [options]
 
   --headless           play the story even on a terminal
-  --seconds <n>        skip optional acts that would exceed this time (default: 50; at least 15)
   --json               print the result as one line of JSON, and everything else to stderr
   --sensors <n>        number of sensors, 4 to 32 (default: 4)
   --aggregators <n>    number of aggregators, which are the data nodes, 3 to 7 (default: 3)
@@ -45,7 +42,6 @@ export function readArguments(args: readonly string[]): Arguments {
   const options = {
     headless: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
-    seconds: { type: "string", default: "50" },
     sensors: { type: "string", default: "4" },
     aggregators: { type: "string", default: "3" },
     metrics: { type: "boolean", default: false },
@@ -62,7 +58,6 @@ export function readArguments(args: readonly string[]): Arguments {
       kind: "run",
       headless: values.headless || values.json,
       json: values.json,
-      seconds: whole("--seconds", values.seconds, 15, 86_400),
       network: values.network ?? `demo-${randomBytes(4).toString("hex")}`,
       cast: {
         sensors: whole("--sensors", values.sensors, 4, 32),

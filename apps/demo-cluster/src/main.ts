@@ -16,14 +16,14 @@ const exitCodes = { ok: 0, failed: 1, misuse: 2, interrupted: 130 } as const;
 /** Plays the story. The exit code says whether every check passed. */
 async function story(run: Run, signal: AbortSignal): Promise<number> {
   const say = (line: string): void => (run.json ? console.error(line) : console.log(line));
-  say(`network ${run.network}: about ${run.seconds} s`);
+  say(`network ${run.network}`);
   const cluster = await createCluster({
     ...run,
     signal,
     say: (name, text) => say(`      ${name}: ${sanitizeText(text)}`),
   });
   say(`inspector: ${(await offerInspector(cluster)).link}`);
-  const result = await playStory({ ...run, cluster, signal, say });
+  const result = await playStory({ cluster, signal, say });
   const { ok, nodes, subscriptions, items, convergenceMs } = result;
   if (run.json) console.log(JSON.stringify(result));
   else {
@@ -97,7 +97,7 @@ async function main(): Promise<number> {
       const detail = error instanceof Error ? error.message : String(error);
       const checks = [{ name: "the cluster starts", ok: false, detail }];
       const nothing = { nodes: 0, streams: 0, subscriptions: 0, items: 0, convergenceMs: 0 };
-      console.log(JSON.stringify({ ok: false, ...nothing, checks, skipped: [] }));
+      console.log(JSON.stringify({ ok: false, ...nothing, checks }));
     }
     return interrupted.signal.aborted ? exitCodes.interrupted : exitCodes.failed;
   }

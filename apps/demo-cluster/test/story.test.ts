@@ -6,12 +6,8 @@ import { processesOf, start } from "./headless.ts";
 
 const bin = fileURLToPath(new URL("../../../packages/cli/src/bin.ts", import.meta.url));
 
-/** The acts that play only where there is time wait for half a minute until a cut or a death is noticed. */
-const isComplete = process.env["MOSAIK_COMPLETE"] !== undefined;
-const seconds = isComplete ? 300 : 15;
-
 test("the story without a terminal: all checks hold, and it ends with one line of JSON", async () => {
-  const demo = start(["--headless", "--seconds", String(seconds), "--json", "--metrics"]);
+  const demo = start(["--headless", "--json", "--metrics"]);
   await Promise.race([scraped(demo), demo.ended]);
   const code = await demo.ended;
   const lines = demo.stdout().trimEnd().split("\n");
@@ -19,7 +15,6 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   const failed = result.checks.filter((check: { ok: boolean }) => !check.ok);
   expect(failed, demo.stderr()).toEqual([]);
   expect(result).toMatchObject({ ok: true, streams: 3 });
-  expect(result.skipped).toHaveLength(isComplete ? 0 : 3);
   expect(result.nodes).toBeGreaterThanOrEqual(10);
   expect(result.items).toBeGreaterThan(1_000);
   expect(lines).toHaveLength(1);
@@ -30,6 +25,9 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  the job is completed exactly once");
   expect(demo.stderr()).toContain("pass  its presence entry disappears with it");
   expect(demo.stderr()).toContain("pass  a new process finishes the workflow");
+  expect(demo.stderr()).toContain("pass  all nodes reconnect when the partition ends");
+  expect(demo.stderr()).toContain("pass  the seed is found again at its address");
+  expect(demo.stderr()).toContain("pass  it continues over the same subscriptions");
   expect(demo.stderr()).toContain("pass  every process shuts down cleanly");
   expect(code).toBe(0);
   expect(processesOf(demo.network)).toEqual([]);

@@ -12,9 +12,6 @@ export interface Stage {
 /** A part of the story. */
 export interface Act {
   readonly title: string;
-  /** Its targets added up, milliseconds: without that much left an optional act is left out. */
-  readonly needsMs: number;
-  readonly optional: boolean;
   play(stage: Stage): Promise<void>;
 }
 

@@ -6,8 +6,6 @@ import { carriedOn, readingsWithout } from "./measures.ts";
 /** A process is killed (SIGKILL) and started again, as a new peer of the same tags. */
 export const killAndRestart: Act = {
   title: "a sensor is killed and comes back",
-  needsMs: 6_000,
-  optional: false,
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
     const victim = memberOf(stage, "sensor-2");
@@ -48,8 +46,6 @@ export const killAndRestart: Act = {
 /** A process is suspended for a while (SIGSTOP), as on an overloaded machine. */
 export const pauseAndResume: Act = {
   title: "a sensor is paused for two seconds",
-  needsMs: 4_000,
-  optional: true,
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
     const { view } = observer;
@@ -75,8 +71,6 @@ export const pauseAndResume: Act = {
 /** The seed dies; only nodes that join need it. */
 export const seedDies: Act = {
   title: "the seed dies and comes back",
-  needsMs: 12_000,
-  optional: true,
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
     const { view } = observer;
@@ -109,8 +103,6 @@ export const seedDies: Act = {
 /** A node is cut off in both directions. No connection is closed, so the others must detect it. */
 export const partitionAndHeal: Act = {
   title: "an aggregator is cut off from the network",
-  needsMs: 25_000,
-  optional: true,
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
     const { name, state } = memberOf(stage, "aggregator-2");

@@ -28,8 +28,6 @@ export async function join(stage: Stage): Promise<number> {
 /** A consumer joins a cluster that has been running. */
 export const newConsumer: Act = {
   title: "a new consumer joins",
-  needsMs: 4_000,
-  optional: false,
   async play(stage) {
     const late = await stage.cluster.supervisor.start("aggregator");
     await stage.checks.holds({

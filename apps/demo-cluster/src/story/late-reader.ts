@@ -25,8 +25,6 @@ function notTheSameView({ cluster }: Stage, peer: string): string[] {
 /** A reader joins late, and must get the complete replicated state. */
 export const lateReader: Act = {
   title: "a reader joins late",
-  needsMs: 4_000,
-  optional: false,
   async play(stage) {
     const late = await stage.cluster.supervisor.start("recorder");
     await stage.checks.holds({

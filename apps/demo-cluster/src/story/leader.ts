@@ -59,8 +59,6 @@ export async function compareLedger({ cluster, checks }: Stage): Promise<void> {
 /** The leader of the aggregators' group is killed while all of them write. */
 export const leaderDies: Act = {
   title: "the leader of the aggregators' group is killed under load",
-  needsMs: 9_000,
-  optional: false,
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
     const { view } = observer;

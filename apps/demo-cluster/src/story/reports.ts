@@ -36,8 +36,6 @@ function notShared(stage: Stage, firsts: ReadonlyMap<string, number>): string[] 
 /** A recorder is killed while it writes a report. */
 export const workerDies: Act = {
   title: "a recorder is killed in the middle of a job",
-  needsMs: 9_000,
-  optional: false,
   async play(stage) {
     const { supervisor, observer } = stage.cluster;
     const reports = await patiently(() => observer.node.open(Reports));

@@ -6,8 +6,6 @@ import { carriedOn, droppedFor, readingsWithout, untold } from "./measures.ts";
 /** A consumer reads much more slowly than the sensors send, then catches up and leaves. */
 export const slowReader: Act = {
   title: "a consumer reads far too slowly",
-  needsMs: 9_000,
-  optional: false,
   async play({ cluster: { supervisor, observer }, checks }) {
     const { view } = observer;
     const slow = await supervisor.start("slow-reader");

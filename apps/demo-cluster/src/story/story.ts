@@ -24,28 +24,15 @@ export interface StoryResult {
   /** Time from the start of the last node until the cluster had converged. */
   readonly convergenceMs: number;
   readonly checks: readonly CheckResult[];
-  /** Acts that were left out for lack of time. */
-  readonly skipped: readonly string[];
 }
 
 /** Settings of a story. */
 export interface StoryInit {
   readonly cluster: Cluster;
-  /** Time limit, beyond which optional acts are left out. */
-  readonly seconds: number;
   /** Aborts it. */
   readonly signal: AbortSignal;
   /** Called with each line of readable output. */
   readonly say: (line: string) => void;
-}
-
-/** Time reserved for the end: a dozen processes must stop on two processors. */
-const endingMs = 3_000;
-
-/** The results of the acts so far. */
-interface Played {
-  convergenceMs: number;
-  readonly skipped: string[];
 }
 
 const acts: readonly Act[] = [
@@ -62,22 +49,21 @@ const acts: readonly Act[] = [
 ];
 
 /** Plays the story on a cluster that is starting, and closes the cluster. */
-export async function playStory({
-  cluster,
-  seconds,
-  signal,
-  say,
-}: StoryInit): Promise<StoryResult> {
-  // Of a clock that begins with the process: the start of the cluster is part of the time.
-  const deadline = seconds * 1_000 - endingMs;
+export async function playStory({ cluster, signal, say }: StoryInit): Promise<StoryResult> {
   const { view } = cluster.observer;
   const tell = (result: CheckResult): void => say(lineOf(result));
   const checks = new Checks({ view, tell, signal });
   const stage = { cluster, checks };
   const peak = new Peak(stage);
-  const played: Played = { convergenceMs: 0, skipped: [] };
+  let convergenceMs = 0;
   try {
-    await playActs(stage, deadline, say, played);
+    say("-- nodes start with a network name, one seed and their tags");
+    convergenceMs = await join(stage);
+    for (const act of acts) {
+      say(`-- ${act.title}`);
+      await act.play(stage);
+      if (checks.results.some(({ ok }) => !ok)) break; // the others build on what failed
+    }
     checks.note(accounts(stage));
     await compareLedger(stage);
   } catch (error) {
@@ -92,30 +78,9 @@ export async function playStory({
     ok: checks.results.every((result) => result.ok),
     ...peak.figures,
     items: view.items,
-    convergenceMs: played.convergenceMs,
+    convergenceMs,
     checks: checks.results,
-    skipped: played.skipped,
   };
-}
-
-async function playActs(
-  stage: Stage,
-  deadline: number,
-  say: (line: string) => void,
-  played: Played,
-): Promise<void> {
-  say("-- nodes start with a network name, one seed and their tags");
-  played.convergenceMs = await join(stage);
-  for (const act of acts) {
-    if (act.optional && performance.now() + act.needsMs > deadline) {
-      played.skipped.push(act.title);
-      say(`-- skipped, no time left: ${act.title}`);
-    } else {
-      say(`-- ${act.title}`);
-      await act.play(stage);
-    }
-    if (stage.checks.results.some(({ ok }) => !ok)) break; // the others build on what failed
-  }
 }
 
 /** A check as a line of text. */

@@ -6,8 +6,6 @@ import { poll } from "./polling.ts";
 /** The recorder that runs a workflow is killed after the first step, and started again. */
 export const workflowSurvives: Act = {
   title: "a workflow's worker is killed with kill -9",
-  needsMs: 9_000,
-  optional: false,
   async play({ cluster: { supervisor, observer }, checks }) {
     const digests = await patiently(() => observer.node.open(Digests));
     const to = Date.now() - digestMs;
