@@ -1,8 +1,48 @@
-import { defineConfig } from "vitest/config";
+import { defineConfig, mergeConfig, type TestUserConfig } from "vitest/config";
+import shared from "./tooling/config/vitest.shared.ts";
+
+// The name of a test file says when it runs. CONTRIBUTING.md explains the tiers.
+const named = (suffix: string): string => `{apps,examples,packages,tooling}/**/*${suffix}`;
+const smoke = named(".smoke.test.ts");
+const integration = named(".integration.test.ts");
+const nightly = named(".nightly.test.ts");
+const release = "tooling/release/**/*.integration.test.ts";
+
+/** The tests that drive or run in Chromium have `tooling/config/vitest.browser.config.ts`. */
+const browser = "**/test/browser/**";
+/** The tests of a template belong to the projects that are made from it. */
+const templates = "tooling/templates/**";
+
+const project = (test: TestUserConfig) =>
+  mergeConfig(shared, {
+    test: { ...test, exclude: [browser, templates, ...(test.exclude ?? [])] },
+  });
 
 export default defineConfig({
   test: {
-    projects: ["packages/*", "apps/*", "tooling/*", "examples"],
+    projects: [
+      project({
+        name: "unit",
+        include: [named(".test.ts")],
+        exclude: [smoke, integration, nightly],
+        setupFiles: ["tooling/scripts/guard.ts"],
+      }),
+      project({ name: "smoke", include: [smoke] }),
+      project({ name: "integration", include: [integration], exclude: [release] }),
+      // These build, pack and install the packages. Their builds use every processor and write to
+      // the same `dist` folders, so they run after the other tests, and one at a time.
+      project({
+        name: "release",
+        include: [release],
+        maxWorkers: 1,
+        sequence: { groupOrder: 1 },
+        // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" leads to
+        // sources that Node does not load.
+        experimental: { viteModuleRunner: true },
+        env: { NODE_OPTIONS: "" }, // the processes load the installed packages, not our bundle
+      }),
+      project({ name: "nightly", include: [nightly], env: { NODE_OPTIONS: "" } }),
+    ],
     coverage: { provider: "v8", include: ["packages/*/src/**"] },
     reporters: ["minimal", "./tooling/scripts/count-reporter.ts"],
   },

@@ -14,10 +14,12 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - name: all tests, complete
+          - name: unit tests, complete
             run: MOSAIK_COMPLETE=1 pnpm test
-          - name: long tests, complete
-            run: MOSAIK_COMPLETE=1 pnpm test:long
+          - name: integration tests, complete
+            run: MOSAIK_COMPLETE=1 pnpm test:integration
+          - name: upgrade and outside validators
+            run: sudo apt-get update && tooling/scripts/install-validators.sh && pnpm test:nightly
           - name: groups
             run: pnpm sim groups --seeds 20000 --from "$FROM" --shrink
           - name: planted bugs

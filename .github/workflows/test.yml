@@ -27,7 +27,7 @@ jobs:
         with:
           node: ${{ matrix.node }}
       - run: pnpm test
-      - run: pnpm test:long
+      - run: pnpm test:integration
 
   tutorials:
     name: What the tutorials say

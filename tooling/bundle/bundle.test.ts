@@ -1,7 +1,11 @@
 import { basename, join } from "node:path";
-import { describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { bundle, configOf } from "./src/bundle.ts";
 import { firstLoad } from "./src/first-load.ts";
+
+// Pages are built like this. Libraries have larger parts for development.
+beforeAll(() => void vi.stubEnv("NODE_ENV", "production"));
+afterAll(() => void vi.unstubAllEnvs());
 
 describe("bundled for browsers", () => {
   it.each([

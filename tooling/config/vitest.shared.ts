@@ -17,7 +17,7 @@ declare module "vitest" {
 /** Set for a run with all seeds and cases of every test. */
 const { MOSAIK_COMPLETE } = process.env;
 
-/** The common vitest config of all packages. Packages are tested from their sources. */
+/** The settings that all tests share. Packages are tested from their sources. */
 export default defineConfig({
   resolve: { conditions: ["mosaik-source", ...defaultClientConditions] },
   test: {
@@ -34,10 +34,9 @@ export default defineConfig({
     expect: { poll: { timeout: 30_000 } },
     exclude: [
       ...configDefaults.exclude,
-      "test/browser/**", // see vitest.browser.config.ts
       "**/generated/**", // written by a test that was stopped
     ],
-    setupFiles: join(import.meta.dirname, "..", "scripts", "properties.ts"),
+    setupFiles: [join(import.meta.dirname, "..", "scripts", "properties.ts")],
     provide: {
       casesMax: MOSAIK_COMPLETE ? 1_000 : 2,
       fuzzCases: Number(process.env["FUZZ_CASES"] ?? (MOSAIK_COMPLETE ? 5_000 : 1_000)),

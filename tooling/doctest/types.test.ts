@@ -1,11 +1,9 @@
-import { execFile } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import { describe, expect, it } from "vitest";
 import { generate, isWhole, root } from "./src/generated.ts";
 
-const run = promisify(execFile);
 const { folder, modules } = await generate("types");
 
 describe("the examples of the documentation", () => {
@@ -13,7 +11,7 @@ describe("the examples of the documentation", () => {
     expect(modules.length).toBeGreaterThan(isWhole ? 100 : 0);
   });
 
-  it("pass the type checker", async () => {
+  it("pass the type checker", () => {
     writeFileSync(
       join(folder, "tsconfig.json"),
       JSON.stringify({
@@ -23,14 +21,12 @@ describe("the examples of the documentation", () => {
       }),
     );
     const tsc = join(root, "node_modules/.bin/tsc"); // one checker: each would read the same libraries
-    const output = await run(tsc, ["-p", folder, "--checkers", "1"], { cwd: root }).then(
-      () => "",
-      (error: { stdout: string; message: string }) => error.stdout || error.message,
-    );
-    const located = output.replaceAll(
+    const args = ["-p", folder, "--checkers", "1"];
+    const { stdout, stderr, status } = spawnSync(tsc, args, { cwd: root, encoding: "utf8" });
+    const located = stdout.replaceAll(
       /\S*example-(\d+)\.ts/g,
       (path, index: string) => modules[Number(index)]?.title ?? path,
     );
-    expect(located).toBe("");
+    expect({ located, stderr, status }).toEqual({ located: "", stderr: "", status: 0 });
   });
 });

@@ -1,4 +1,4 @@
-// The long tests run the programs of the framework guides from their files: see `loading.test.ts` and
+// Integration tests run the programs of the framework guides from their files: see `loading.test.ts` and
 // `examples/frameworks.test.ts`. This test keeps the pages equal to those files.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,28 +1,16 @@
 // Runs in a real Chromium what a browser runs. Arguments go to vitest. The last line is always
 // `N passed, N failed, N skipped`; where there is no Chromium, each file of tests is one skipped.
-//
-//   node tooling/scripts/test-browser.ts            all of them
-//   node tooling/scripts/test-browser.ts --short    those of `pnpm test`
-//   node tooling/scripts/test-browser.ts --long     those of `pnpm test:long`
 import { spawn } from "node:child_process";
 import { globSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
 import { browserTests, nodeTests, pageTests } from "./browser/tests.ts";
 import { processEnv } from "./processes/env.ts";
-import { longBrowserTests } from "./test-kinds.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 
-const given = process.argv.slice(2);
-const all = globSync([...browserTests, ...pageTests], { cwd: root, exclude: nodeTests });
-const parts = new Map([
-  ["--short", all.filter((file) => !longBrowserTests.includes(file))],
-  ["--long", longBrowserTests],
-]);
-
 if (findChromium() === undefined) {
-  const files = parts.get(given[0] ?? "") ?? all;
+  const files = globSync([...browserTests, ...pageTests], { cwd: root, exclude: nodeTests });
   process.stdout.write(`${enableBrowserTests}\n`);
   process.stdout.write(`0 passed, 0 failed, ${files.length} skipped\n`);
 } else {
@@ -33,9 +21,12 @@ if (findChromium() === undefined) {
     ...processEnv,
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
   };
-  // A part is given as a list of files, because `--exclude` has no effect on the tests in pages.
-  const selection = given.flatMap((argument) => parts.get(argument) ?? argument);
-  const args = ["run", "--config", "tooling/config/vitest.browser.config.ts", ...selection];
+  const args = [
+    "run",
+    "--config",
+    "tooling/config/vitest.browser.config.ts",
+    ...process.argv.slice(2),
+  ];
   const shell = process.platform === "win32"; // where commands of packages are scripts of its shell
   const child = spawn("vitest", args, {
     cwd: root,

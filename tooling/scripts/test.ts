@@ -1,25 +1,22 @@
-// Runs every check: first lint and types, then the tests. Tests of real processes and of browsers
-// mostly wait, so the tests that only compute run beside them at a lower priority.
+// Runs one tier of tests. The name of a test file decides its tier: see CONTRIBUTING.md.
 //
-//   node tooling/scripts/test.ts            everything except the long tests
-//   node tooling/scripts/test.ts --long     the long tests
-//   node tooling/scripts/test.ts FILTER…    the tests that match, without a browser; arguments go to vitest
+//   pnpm test               lint, types, unit tests and smoke tests
+//   pnpm test:integration   the tests with processes, sockets, packed packages and browsers
+//   pnpm test:nightly       the upgrade, and the checks by outside validators
+//   pnpm test FILTER…       the matching tests of any tier, without a browser; arguments go to vitest
 //
 // A step that passes prints one line, and a step that fails prints all of its output. The last line
 // is always `N passed, N failed, N skipped`.
 import { spawn } from "node:child_process";
-import { availableParallelism, setPriority } from "node:os";
+import { availableParallelism } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
-import { longTests, ofProcesses, releaseTests } from "./test-kinds.ts";
 
 interface Step {
   readonly name: string;
   readonly command: string;
   readonly args: readonly string[];
-  /** True if the step runs at a lower priority, so that it computes while other steps wait. */
-  readonly isPatient?: true;
 }
 
 interface Counts {
@@ -38,42 +35,19 @@ interface Outcome {
 
 const root = join(import.meta.dirname, "..", "..");
 const colors = process.stdout.isTTY ? "force" : "off"; // it minds no environment variable
-const filters = process.argv.slice(2);
 const bundled = join(root, "node_modules", ".cache", "bundled");
 
-/** A step that runs the given projects without their long tests. `!name` excludes a project. */
-const tests = (name: string, projects: readonly string[], config = "vitest.config.ts"): Step => ({
+const vitest = (name: string, ...args: readonly string[]): Step => ({
   name,
   command: "vitest",
-  args: [
-    "run",
-    `--config=${config}`,
-    ...projects.map((project) => `--project=${project}`),
-    ...[...longTests, ...releaseTests].map(
-      (file) => `--exclude=${join(root, file).replaceAll("\\", "/")}`,
-    ),
-  ],
+  args: ["run", ...args],
 });
 
-/**
- * This niceness gives about a tenth of a normal share. The lowest priority would starve on a busy
- * machine.
- */
-const patientPriority = 10;
-const others = ofProcesses.map((project) => `!${project}`);
-const computing: readonly Step[] = [
-  {
-    ...tests("unit and simulation tests", others, "tooling/config/vitest.computing.config.ts"),
-    isPatient: true,
-  },
-];
-const isLong = filters[0] === "--long";
 const browserTests: Step = {
-  name: isLong ? "long browser tests" : "browser tests",
+  name: "browser tests",
   command: "node",
-  args: ["tooling/scripts/test-browser.ts", isLong ? "--long" : "--short"],
+  args: ["tooling/scripts/test-browser.ts"],
 };
-const waiting: readonly Step[] = [tests("process tests", ofProcesses), browserTests];
 
 /** By default four checkers run, each with its own copy of the types: on two processors that is twice the work. */
 const typecheck: Step = {
@@ -93,25 +67,30 @@ const bundle: Step = {
   args: ["tooling/scripts/processes/bundle.ts", bundled],
 };
 
-/** Rows of lanes: the lanes of one row run side by side, the steps of one lane one after the other. */
-function plan(): readonly (readonly (readonly Step[])[])[] {
-  const only = (name: string, files: readonly string[]): Step => ({
-    name,
-    command: "vitest",
-    args: ["run", ...files],
-  });
-  if (isLong) {
-    const release = only("release tests", ["--no-file-parallelism", ...releaseTests]);
-    return [[[bundle]], [[only("long tests", longTests), release, browserTests]]];
+/** The stages of a tier run one after the other, and the steps of a stage run side by side. */
+function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
+  switch (args[0]) {
+    case undefined:
+      return [
+        [lint, typecheck, bundle],
+        [vitest("unit and smoke tests", "--project=unit", "--project=smoke")],
+      ];
+    case "--integration":
+      return [
+        [bundle],
+        [vitest("integration tests", "--project=integration")],
+        [vitest("release tests", "--project=release")],
+        [browserTests],
+      ];
+    case "--nightly":
+      return [[bundle], [vitest("nightly tests", "--project=nightly")]];
+    default:
+      return [[lint, typecheck, bundle], [vitest("tests", ...args)]];
   }
-  return [
-    [[lint], [typecheck], [bundle]],
-    filters.length > 0 ? [[only("tests", filters)]] : [waiting, computing],
-  ];
 }
 
 /** Runs a step and collects its output. */
-function run({ command, args, isPatient }: Step): Promise<Outcome> {
+function run({ command, args }: Step): Promise<Outcome> {
   const { PATH } = process.env;
   const env = {
     ...process.env,
@@ -127,7 +106,6 @@ function run({ command, args, isPatient }: Step): Promise<Outcome> {
     shell,
     stdio: ["ignore", "pipe", "pipe"],
   });
-  if (isPatient && child.pid !== undefined) setPriority(child.pid, patientPriority);
   let counts: Counts | undefined;
   const output: string[] = [];
   createInterface(child.stderr).on("line", (line) => output.push(line));
@@ -166,14 +144,10 @@ async function report(step: Step): Promise<void> {
   if (!passed) process.exitCode = 1;
 }
 
-for (const row of plan()) {
-  const names = row.flat().map((step) => step.name);
-  print(`Running: ${names.join(", ")}`);
-  await Promise.all(
-    row.map(async (lane) => {
-      for (const step of lane) await report(step);
-    }),
-  );
-  if (process.exitCode === 1) break;
+for (const steps of stagesOf(process.argv.slice(2))) {
+  print(`Running: ${steps.map((step) => step.name).join(", ")}`);
+  await Promise.all(steps.map(report));
+  // If the first stage fails, the code is not worth testing. Later stages do not depend on each other.
+  if (process.exitCode === 1 && steps.includes(bundle)) break;
 }
 print(formatCounts(total));

@@ -1,18 +1,16 @@
-import { execFile } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 import { version } from "../src/version.ts";
 import { invoke } from "./invoke.ts";
 
-const run = promisify(execFile);
-const sources = resolve(import.meta.dirname, "../../../templates/backend");
+const sources = resolve(import.meta.dirname, "../../../tooling/templates/backend");
 
 test("the command has the files of tooling/templates/backend (vitest -u copies them)", async () => {
   const listing = ["ls-files", "--cached", "--others", "--exclude-standard"];
-  const { stdout } = await run("git", listing, { cwd: sources });
+  const stdout = execFileSync("git", listing, { cwd: sources, encoding: "utf8" });
   const paths = stdout.trim().split("\n").sort();
   const files = paths.map((path) => [path, readFileSync(join(sources, path), "utf8")]);
   const text = `${JSON.stringify(Object.fromEntries(files), undefined, 2)}\n`;

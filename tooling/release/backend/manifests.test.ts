@@ -22,7 +22,7 @@ afterAll(() => rm(cwd, { recursive: true, force: true }));
 /** Runs an outside tool, or skips the test if it is not installed. */
 async function runTool({ skip }: TestContext, tool: string, ...args: string[]): Promise<string> {
   const isInstalled = await run(tool, ["--help"]).then(Boolean, () => false);
-  if (!isInstalled) skip(`${tool} is not installed: .ci/run shows how to get it`);
+  if (!isInstalled) skip(`${tool} is not installed: run tooling/scripts/install-validators.sh`);
   return run(tool, args, { cwd });
 }
 

@@ -1,11 +1,8 @@
-import { execFile } from "node:child_process";
+import { execFileSync } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { promisify } from "node:util";
 import ts from "typescript";
 import { type FileKind, kindOf } from "./file-kind.ts";
-
-const run = promisify(execFile);
 
 /** An `import` or `export … from`, static or dynamic. */
 export interface ImportLine {
@@ -58,7 +55,7 @@ export interface Repository {
 /** Reads the files that git knows or would take, without what is generated. */
 export async function readRepository(root: string): Promise<Repository> {
   const args = ["ls-files", "--cached", "--others", "--exclude-standard"];
-  const { stdout } = await run("git", args, { cwd: root, maxBuffer: 2 ** 26 });
+  const stdout = execFileSync("git", args, { cwd: root, encoding: "utf8", maxBuffer: 2 ** 26 });
   const texts = new Map<string, string>();
   for (const path of stdout.split("\n").sort()) {
     if (path === "" || path === "pnpm-lock.yaml" || /\.(png|svg|ico|woff2)$/.test(path)) continue;

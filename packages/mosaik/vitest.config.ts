@@ -1,7 +1,0 @@
-import { defineConfig, mergeConfig } from "vitest/config";
-import shared from "../../tooling/config/vitest.shared.ts";
-
-export default mergeConfig(
-  shared,
-  defineConfig({ test: { name: "mosaik", include: ["src/**/*.test.ts", "test/**/*.test.ts"] } }),
-);
