@@ -1,5 +1,5 @@
-// Integration tests run the programs of the framework guides from their files: see `loading.test.ts` and
-// `examples/frameworks.test.ts`. This test keeps the pages equal to those files.
+// Integration tests run the programs of the framework guides from their files: see `loading.integration.test.ts` and
+// `examples/frameworks.integration.test.ts`. This test keeps the pages equal to those files.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

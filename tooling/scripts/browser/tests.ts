@@ -9,7 +9,7 @@ const ofBrowsers = [
   "packages/*/test/browser/**/*.test.ts",
   "packages/{primitives,storage}/src/**/*.test.ts",
   "packages/transport/test/{link,loopback,memory-network}.test.ts",
-  "packages/discovery/test/service.test.ts",
+  "packages/discovery/test/service.integration.test.ts",
   "packages/streams/test/basics.test.ts",
   "packages/functions/test/calls.test.ts",
   "packages/mosaik/src/zones/test/zones.test.ts",
@@ -49,7 +49,6 @@ export const nodeTests: string[] = [
   "**/node_modules/**",
   "**/{node,libp2p}/**", // what only a process has
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
-  "packages/primitives/src/codec/superjson-buffer.test.ts", // Buffer
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
   "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
   "packages/primitives/src/watch.test.ts", // uncaught errors of the process

@@ -1,4 +1,4 @@
-// One Socket.IO server of processes.test.ts. Its arguments are its seeds.
+// One Socket.IO server of processes.integration.test.ts. Its arguments are its seeds.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

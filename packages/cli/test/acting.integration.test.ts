@@ -7,7 +7,7 @@ import { type Cluster, nextMessage, startCluster } from "./cluster.ts";
 import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
 import { normalised } from "./transcript.ts";
 
-// The output of these commands, and their failures, are in the transcripts of live.test.ts.
+// The output of these commands, and their failures, are in the transcripts of live.integration.test.ts.
 let cluster: Cluster;
 beforeAll(async () => {
   cluster = await startCluster();

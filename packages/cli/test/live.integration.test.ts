@@ -113,7 +113,7 @@ describe("data", () => {
       ["data", "backup", "golden.backup"],
       ["data", "backup", "other.backup", "--json"],
     ));
-  // A restore that succeeds is in backup.test.ts, and a recovery in operations.test.ts.
+  // A restore that succeeds is in backup.integration.test.ts, and a recovery in operations.integration.test.ts.
   test("restore", () =>
     golden(
       "data-restore-refused",

@@ -1,4 +1,4 @@
-// Checks the contents of the packed packages. `rehearsal.test.ts` publishes, installs and runs them.
+// Checks the contents of the packed packages. `rehearsal.integration.test.ts` publishes, installs and runs them.
 import { globSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
