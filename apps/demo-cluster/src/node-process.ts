@@ -12,7 +12,7 @@ import { Reporter } from "./reporter.ts";
 import { type Work, work } from "./roles/role.ts";
 import { dataFounders, inBackground } from "./shared-data.ts";
 
-/** The deadline for closing the node, in milliseconds. The supervisor kills the process a little later. */
+/** The deadline for closing the node, in milliseconds. */
 const leaveTimeoutMs = 4_000;
 
 const { values } = parseArgs({

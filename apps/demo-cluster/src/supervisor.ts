@@ -45,8 +45,11 @@ export interface SupervisorInit {
 /** Roles that restart as the same peer with their disk. The others are new peers after each restart. */
 const remembering: readonly Role[] = ["aggregator", "recorder"];
 
-/** Time for a clean stop, after which a process is killed. */
-const leaveTimeoutMs = 5_000;
+/**
+ * A process that has not left after this many milliseconds hangs, and is killed. One that is still
+ * starting has to finish that first, which takes many seconds on a busy machine.
+ */
+const leaveTimeoutMs = 30_000;
 
 /** Starts, stops, kills and pauses the processes of a cluster. Does not see their messages to each other. */
 export class Supervisor {
@@ -77,7 +80,7 @@ export class Supervisor {
     return [...this.#pids, this.#reaper.pid];
   }
 
-  /** The names of the processes that exited with an error code. */
+  /** The names of the processes that exited with an error code, or hung when they should leave. */
   get crashed(): readonly string[] {
     return this.#crashed;
   }
@@ -131,7 +134,10 @@ export class Supervisor {
     return this.#end(name, (child) => {
       child.kill("SIGCONT");
       if (child.connected) child.send({ kind: "leave" } satisfies Command);
-      const late = setTimeout(() => child.kill("SIGKILL"), leaveTimeoutMs);
+      const late = setTimeout(() => {
+        this.#crashed.push(name);
+        child.kill("SIGKILL");
+      }, leaveTimeoutMs);
       child.once("exit", () => clearTimeout(late));
     });
   }

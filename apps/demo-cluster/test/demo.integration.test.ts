@@ -7,7 +7,8 @@ test("Ctrl-C stops all processes cleanly, even those that are still starting", a
   demo.child.kill("SIGINT");
   expect(await demo.ended).toBe(130);
   expect(demo.stdout()).toContain("interrupted by SIGINT");
-  expect(demo.stdout()).not.toContain("ended (code 1)");
+  const endings = demo.stdout().match(/ended \(.*\)/g);
+  expect(endings, demo.stdout()).toEqual(Array(9).fill("ended (code 0)"));
   expect(processesOf(demo.network)).toEqual([]);
 });
 
@@ -18,7 +19,7 @@ test("a supervisor that is killed leaves no process behind, not even a paused on
   process.kill(await pidOf(demo.network, "sensor-1"), "SIGSTOP");
   demo.child.kill("SIGKILL");
   await demo.ended;
-  await expect.poll(() => processesOf(demo.network), { timeout: 20_000 }).toEqual([]);
+  await expect.poll(() => processesOf(demo.network)).toEqual([]);
 });
 
 test("a wrong option is refused, and --help explains", async () => {

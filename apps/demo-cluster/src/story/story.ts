@@ -112,7 +112,7 @@ function cleanStop({ pids, crashed }: Cluster["supervisor"]): CheckResult {
     }
   });
   const wrong = [
-    ...crashed.map((name) => `${name} exited with an error`),
+    ...crashed.map((name) => `${name} exited with an error, or hung`),
     ...left.map((pid) => `process ${pid} is still running`),
   ];
   return {
