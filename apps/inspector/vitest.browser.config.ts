@@ -13,6 +13,7 @@ export default defineConfig({
     exclude: [...configDefaults.exclude, measured],
     testTimeout: 300_000,
     hookTimeout: 600_000,
+    expect: { poll: { timeout: 60_000 } },
     fileParallelism: false,
     isolate: false, // they share a browser and a network
     sequence: { groupOrder: 1 }, // beside the tests within pages

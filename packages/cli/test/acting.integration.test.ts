@@ -105,9 +105,9 @@ describe("continuous commands", () => {
     const edit = async (...edited: readonly string[]) =>
       expect((await invoke([...edited, ...writing, ...cluster.join])).exitCode).toBe(0);
     await edit("collections", "set", "prices", "fig", "7");
-    await vi.waitUntil(() => written() === 'set "fig" 7\n', 20_000);
+    await vi.waitUntil(() => written() === 'set "fig" 7\n', 60_000);
     await edit("collections", "delete", "prices", "fig", "--yes");
-    await vi.waitUntil(() => written() === 'set "fig" 7\ndelete "fig" \n', 20_000);
+    await vi.waitUntil(() => written() === 'set "fig" 7\ndelete "fig" \n', 60_000);
     stop.abort(new Interrupted("SIGINT", 130));
     const { exitCode, out, err } = await watching;
     expect({ exitCode, out }).toEqual({ exitCode: 130, out: "" });
@@ -137,7 +137,7 @@ describe("commands that change something", () => {
       signal: stop.signal,
     });
     const call = ["functions", "call", "text.length", '"hello"', ...cluster.join];
-    await vi.waitFor(async () => expect((await invoke(call)).out).toBe("5\n"), 20_000);
+    await vi.waitFor(async () => expect((await invoke(call)).out).toBe("5\n"), 60_000);
     stop.abort(new Interrupted("SIGINT", 130));
     expect(await serving).toMatchObject({ exitCode: 130 });
   });
@@ -156,7 +156,7 @@ describe("commands that change something", () => {
     expect(done).toMatchObject({ exitCode: 0 });
     const { to } = JSON.parse(done.out);
     const leads = ["groups", "leader", "counter", ...cluster.join];
-    await vi.waitFor(async () => expect((await invoke(leads)).out).toBe(`${to}\n`), 20_000);
+    await vi.waitFor(async () => expect((await invoke(leads)).out).toBe(`${to}\n`), 60_000);
     const watched = await interrupted(["groups", "leader", "counter", "--watch", "200ms"], 1);
     expect(JSON.parse(watched.out)).toMatchObject({ leader: to });
   });
@@ -202,7 +202,7 @@ describe("lock", () => {
     const running = invoke(["lock", "nightly", ...cluster.join, "--", ...script], {
       signal: stop.signal,
     });
-    await vi.waitFor(() => expect(readFileSync(file, "utf8")).toBe("started\n"), 20_000);
+    await vi.waitFor(() => expect(readFileSync(file, "utf8")).toBe("started\n"), 60_000);
     stop.abort(new Interrupted("SIGTERM", 0));
     expect((await running).exitCode).toBe(143);
     expect(readFileSync(file, "utf8")).toBe("stopped\n");

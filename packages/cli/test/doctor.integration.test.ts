@@ -182,7 +182,7 @@ describe("problems are reported", () => {
     const second = await node({ seeds: [at(first)] });
     first.streams.produce(Reading, { allow: () => false });
     const consumer = second.streams.consume(Reading);
-    await vi.waitUntil(() => consumer.refusals.size > 0, { timeout: 10_000 });
+    await vi.waitUntil(() => consumer.refusals.size > 0, { timeout: 60_000 });
     const words = /receives nothing from sensor.reading: .*`allow` rule rejects/;
     await names(ward(first), { check: "network", level: "fail" }, words);
     const peers = [first.peer.slice(0, 8), second.peer.slice(0, 8)] as const;

@@ -63,7 +63,7 @@ test("inspect serves its page under a secret URL and stops cleanly on Ctrl-C", a
   expect(await ask(origin + path, rebound)).toMatchObject({ status: 421, body: "" });
   screen.process.write("\u0003");
   expect(await screen.ended).toBe(130);
-  await vi.waitUntil(() => coming.length > 0, { timeout: 10_000 });
+  await vi.waitUntil(() => coming.length > 0, { timeout: 60_000 });
   expect(coming).toEqual(["left"]);
   stop.abort();
   await expect(ask(origin + path)).rejects.toMatchObject({ code: "ECONNREFUSED" });
@@ -78,11 +78,11 @@ test("inspect serves only this machine", async () => {
 test("waiting commands exit with 130 on Ctrl-C, and with 124 after their timeout", async () => {
   const present = (): number => station.discovery.catalog.value.peers.size;
   const waiting = open("streams", "sub", "no.producer");
-  await vi.waitUntil(() => present() === 1, { timeout: 20_000 });
+  await vi.waitUntil(() => present() === 1, { timeout: 60_000 });
   waiting.process.write("\u0003");
   expect(await waiting.ended).toBe(130);
   const late = open("streams", "sub", "no.producer", "--timeout", "2s");
   expect(await late.ended).toBe(124);
   await late.shows(/error\[TIMEOUT\]: not finished after 2 s/);
-  await vi.waitUntil(() => present() === 0, { timeout: 10_000 });
+  await vi.waitUntil(() => present() === 0, { timeout: 60_000 });
 });

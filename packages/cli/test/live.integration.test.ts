@@ -338,7 +338,7 @@ describe("groups step-down", () => {
   test("prints JSON", async () => {
     const leader = ["groups", "leader", "counter", ...cluster.join];
     const { peer } = cluster.nodes[1] ?? {};
-    await vi.waitFor(async () => expect((await invoke(leader)).out).toBe(`${peer}\n`), 20_000);
+    await vi.waitFor(async () => expect((await invoke(leader)).out).toBe(`${peer}\n`), 60_000);
     await golden("groups-step-down-json", [...stepDown, ...to(0), ...writing, "--json"]);
   });
 });

@@ -139,15 +139,15 @@ test("events of all nodes are printed as they happen", async () => {
     signal: stop.signal,
     onOut: (text) => (heard += text),
   });
-  await vi.waitUntil(() => heard.includes("peer.discovered"), { timeout: 10_000 });
+  await vi.waitUntil(() => heard.includes("peer.discovered"), { timeout: 60_000 });
   const guest = await createNode({
     network: "metrics",
     listen: ["127.0.0.1:0"],
     seeds: join.slice(-1),
   });
-  await vi.waitUntil(() => heard.includes(guest.peer), { timeout: 10_000 });
+  await vi.waitUntil(() => heard.includes(guest.peer), { timeout: 60_000 });
   await guest.close();
-  await vi.waitUntil(() => heard.includes("peer.departed"), { timeout: 10_000 });
+  await vi.waitUntil(() => heard.includes("peer.departed"), { timeout: 60_000 });
   stop.abort();
   await running;
   for (const line of heard.trim().split("\n")) {

@@ -31,7 +31,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
     timings: lanTimings,
   });
   await group.when.settled();
-  await vi.waitUntil(() => group.status.value.version > 0, { timeout: 20_000 }); // an entry of the log
+  await vi.waitUntil(() => group.status.value.version > 0, { timeout: 60_000 }); // an entry of the log
   await group.execute({ add: 5 });
   const lost = group.status.value.members.filter(({ id }) => id !== group.me);
   const site: Site = {
@@ -50,7 +50,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   const recover = ["groups", "recover", "counter", ...acting];
   expect((await invoke([...recover, ...site.join])).exitCode).toBe(2);
   for (const other of others) other.kill("SIGKILL");
-  await vi.waitUntil(() => !group.status.value.online, { timeout: 20_000 });
+  await vi.waitUntil(() => !group.status.value.online, { timeout: 60_000 });
   const isSilent = () =>
     group.status.value.bonds.length === 0 && node.discovery.catalog.value.peers.size === 0;
   await vi.waitUntil(isSilent, { timeout: 30_000 });

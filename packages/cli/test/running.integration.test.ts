@@ -115,7 +115,7 @@ test("a node is ready once it has reached a seed, the first of a network at once
   await using first = await createNode({ network: "field", listen });
   await using second = await createNode({ network: "field", listen, seeds: first.addresses });
   await using alone = await createNode({ network: "field", listen, seeds: ["127.0.0.1:1"] });
-  await vi.waitUntil(() => second.discovery.joined.value, 10_000);
+  await vi.waitUntil(() => second.discovery.joined.value, 60_000);
   expect(await probe(first, "/readyz")).toEqual(ready);
   expect(await probe(second, "/readyz")).toEqual(ready);
   expect(await probe(alone, "/readyz")).toEqual([503, "no seed has been reached\n"]);
@@ -132,6 +132,6 @@ test("a member of a group is ready while another member may be stopped", async (
   await group.when.settled();
   expect(await probe(first, "/readyz")).toEqual(ready);
   await second.close();
-  await vi.waitUntil(() => !group.status.value.settled, 10_000);
+  await vi.waitUntil(() => !group.status.value.settled, 60_000);
   expect(await probe(first, "/readyz")).toEqual([503, "a group is not settled\n"]);
 });

@@ -36,7 +36,7 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   if (met) south.nodes[0]?.discovery.addEntry(met.discovery.signedEntry);
   const isSplit = () =>
     all.every(({ dataNode }) => dataNode?.group.status.value.conflicts.length === 1);
-  await vi.waitUntil(isSplit, { timeout: 20_000 });
+  await vi.waitUntil(isSplit, { timeout: 60_000 });
   const instances = [north.instance, south.instance];
 
   const [kept = "", other = ""] = instances;

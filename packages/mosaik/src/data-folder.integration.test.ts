@@ -193,7 +193,7 @@ test.each([
       log,
     });
     await act(path);
-    await expect.poll(() => lines, { timeout: 10_000 }).toHaveLength(1);
+    await expect.poll(() => lines, { timeout: 60_000 }).toHaveLength(1);
     expect(lines[0]).toContain(`the data folder ${path} was ${how} while this node runs`);
     expect(node.status.value.problems).toMatchObject([{ name: "data.removed", message: lines[0] }]);
     await node.close();

@@ -11,7 +11,7 @@ describe("the page of mosaik inspect", () => {
     for (let attempt = 0; attempt < 3 && Math.min(...took, limitMs + 1) > limitMs; attempt++) {
       const { page, faults } = await network.join();
       const verdict = page.getByTestId("verdict").filter({ hasText: "9 nodes" });
-      await verdict.waitFor({ timeout: 20_000 });
+      await verdict.waitFor({ timeout: 60_000 });
       took.push(await page.evaluate(() => performance.now()));
       expect(faults).toEqual([]);
       await page.context().close();

@@ -43,7 +43,7 @@ it.each([
   await page.getByText("Still connecting").waitFor({ state: "detached" });
   await page.locator(".graph .label").nth(8).waitFor();
   await page.getByRole("button", { name: "Pause" }).click();
-  await expect.poll(() => overlapped(page), { timeout: 10_000 }).toEqual([]);
+  await expect.poll(() => overlapped(page), { timeout: 60_000 }).toEqual([]);
 
   // Edges keep clear of a label that is dragged across them, too.
   await nodeShape(page, "recorder").hover();

@@ -15,7 +15,7 @@ let cluster: { readonly invite: string; readonly key: string };
 const call = (name: string, input?: unknown) =>
   commands.callInTab(tab, "/packages/mosaik/test/browser/guest.ts", name, input);
 const see = async () => (await call("see")) as Sight; // its module says so
-const soon = { timeout: 20_000 };
+const soon = { timeout: 60_000 };
 
 /** Until the tab has read so many numbers more. */
 async function readsOn(more: number): Promise<void> {

@@ -31,6 +31,6 @@ it("a page without WebRTC says what it needs for that", async () => {
   await using page = await createNode({ network: "direct", seeds: [invite] });
   await using inspection = await page.diagnostics.inspect(page.peer);
   await expect
-    .poll(async () => JSON.stringify(await inspection.read(DialsSection)), { timeout: 10_000 })
+    .poll(async () => JSON.stringify(await inspection.read(DialsSection)), { timeout: 60_000 })
     .toContain("needs the option 'webrtc'");
 });

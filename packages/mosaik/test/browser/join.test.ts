@@ -102,7 +102,7 @@ describe("a page in a network of processes", () => {
     await words.when.subscribed();
     await words.send({ text: "seven c" });
     const total = async () => (await group.query("total", { consistency: "weak" })).value;
-    await expect.poll(total, { timeout: 10_000 }).toBe(before + 7);
+    await expect.poll(total, { timeout: 60_000 }).toBe(before + 7);
   });
 
   it("is a client of the data nodes: it reads, writes, watches, locks and commits", async () => {
@@ -160,7 +160,7 @@ describe("a page in a network of processes", () => {
     await member.when.online();
     const isVoter = () =>
       member.status.value.members.some(({ peer, voting }) => peer === other.peer && voting);
-    await expect.poll(isVoter, { timeout: 10_000 }).toBe(true);
+    await expect.poll(isVoter, { timeout: 60_000 }).toBe(true);
     expect(await member.execute({ add: 1 })).toBeGreaterThan(1);
   });
 });

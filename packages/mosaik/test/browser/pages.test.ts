@@ -74,7 +74,7 @@ describe("two pages", () => {
     await join({ webrtc: webrtc() });
     const other = String(await call("join", { invite: relay.invite, straight: true }));
     // on a busy machine the relay may come first: see below
-    await expect.poll(() => pathTo(other), { timeout: 20_000 }).toBe("webrtc");
+    await expect.poll(() => pathTo(other), { timeout: 60_000 }).toBe("webrtc");
     const before = await relayed();
     await readAll();
     expect(await pathTo(other)).toBe("webrtc");

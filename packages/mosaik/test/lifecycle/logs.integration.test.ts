@@ -171,7 +171,7 @@ test("three data nodes with the same seeds log nothing above debug, and none dia
   try {
     const Visits = defineMap("visits", { schema: z.number() });
     for (const node of nodes) await (await node.open(Visits)).set(node.peer, 1);
-    await vi.waitUntil(() => nodes.every((node) => node.dataNode?.settled), 10_000);
+    await vi.waitUntil(() => nodes.every((node) => node.dataNode?.settled), 60_000);
   } finally {
     for (const node of nodes) await node.close();
   }

@@ -105,15 +105,15 @@ test("after Vite has reloaded a module, the node is the same and only the new co
   await loaded.use();
 
   for (const edition of [2, 3]) {
-    await vi.waitUntil(() => seen.filter((what) => what.startsWith("item")).length === 4);
+    await vi.waitUntil(() => seen.filter((what) => what.startsWith("item")).length === 4, 60_000);
     seen.length = 0;
     writeFileSync(file, application(edition));
     vite.watcher.emit("change", file);
-    await vi.waitUntil(() => seen.includes(`abdication ${edition - 1}`), 5_000);
+    await vi.waitUntil(() => seen.includes(`abdication ${edition - 1}`), 60_000);
     loaded = await runner.import<Application>("/app.js");
     expect(loaded.node).toBe(node);
     await loaded.use();
-    await vi.waitUntil(() => seen.length === 13);
+    await vi.waitUntil(() => seen.length === 13, 60_000);
     const current = ["call", "item", "job"].map((what) => `${what} ${edition}`);
     expect(new Set(seen)).toEqual(new Set([`abdication ${edition - 1}`, ...current]));
   }

@@ -2,7 +2,6 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 
 /** A data node and its client in one process, which also has a timer that would keep it alive for ever. */
@@ -22,6 +21,10 @@ const program = `
   const node = await createNode({ network: "signals", listen: [], seeds: [data.invite()], closeOnSignals: { beforeExit } });
   const results = await node.open(defineMap("results", { schema: z.number() }));
   const jobs = await node.open(defineQueue("jobs", { schema: z.null() }));
+  // The process sends the echo itself, because the test might not get a processor within half a second.
+  for (const signal of process.env.MODE === "echo" ? ["SIGTERM", "SIGINT"] : []) {
+    process.once(signal, () => process.kill(process.pid, signal));
+  }
   const answered = Promise.withResolvers();
   const server = createServer(async (_, response) => {
     console.log("ready");
@@ -72,9 +75,7 @@ test.each([
 ] as const)(
   "%s and its echo finish the request, then the job, then beforeExit, and end the process with %i",
   async (signal, code) => {
-    const { child, output, printed, answer, exit } = await start("healthy");
-    child.kill(signal);
-    await printed(/closing/);
+    const { child, output, answer, exit } = await start("echo");
     child.kill(signal);
     expect(await answer).toBe("stored");
     expect(await exit).toEqual([code, null]);
@@ -90,8 +91,9 @@ test("a second signal ends the process at once", async () => {
   const { child, printed, answer, exit } = await start("hanging");
   child.kill("SIGTERM");
   await printed(/closing/);
-  await pause(600); // an earlier signal counts as an echo of the first
-  child.kill("SIGTERM");
+  // The process takes the signals of the first half second for echoes, so repeat until one counts.
+  const repeating = setInterval(() => child.kill("SIGTERM"), 100);
+  onTestFinished(() => clearInterval(repeating));
   expect([await exit, await answer]).toEqual([[143, null], "cut off"]);
 }, 60_000);
 

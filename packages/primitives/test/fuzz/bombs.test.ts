@@ -101,3 +101,13 @@ it("objects met twice cannot be multiplied by marks", () => {
   const bytes = text(JSON.stringify({ json, meta: { v: 1, referentialEqualities: marks } }));
   expect(decodeTotally(superjsonCodec.decode, bytes)).toBe(true);
 });
+
+it("superjson takes time in proportion to its bytes, however the annotations are arranged", () => {
+  const json = Array.from({ length: 20_000 }, () => "1");
+  const children = Object.fromEntries(json.map((_, index) => [index, ["bigint"]]));
+  const bytes = text(JSON.stringify({ json, meta: { v: 1, values: ["set", children] } }));
+  const begin = process.cpuUsage();
+  expect(superjsonCodec.decode(bytes)).toMatchObject({ ok: true });
+  const { user, system } = process.cpuUsage(begin);
+  expect((user + system) / 1_000).toBeLessThan(1_000);
+});

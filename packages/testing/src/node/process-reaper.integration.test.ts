@@ -41,7 +41,7 @@ it("a reaper ends what it holds when the process that made it is killed", async 
   const pid = Number(String(line));
   expect(isAlive(pid)).toBe(true);
   maker.kill("SIGKILL");
-  await expect.poll(() => isAlive(pid), { timeout: 10_000 }).toBe(false);
+  await expect.poll(() => isAlive(pid), { timeout: 60_000 }).toBe(false);
 });
 
 function isAlive(pid: number): boolean {

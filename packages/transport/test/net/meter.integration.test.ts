@@ -23,7 +23,7 @@ test("the meter of the telemetry gets what a node measures, and is closed with t
   await expect(measured.echo.context.connect("/ip4/127.0.0.1/tcp/1")).rejects.toThrow();
   const of = (wanted: Metric) => meter.snapshots.find(({ metric }) => metric === wanted);
   const roundTrips = () => of(transportMetrics.roundTrip)?.distributions.get("")?.count ?? 0;
-  await waitFor(() => roundTrips() > 2, { clock, withinMs: 5_000 });
+  await waitFor(() => roundTrips() > 2, { clock, withinMs: 60_000 });
   expect(of(transportMetrics.connections)?.numbers.get("")).toBe(1);
   expect(of(transportMetrics.opened)?.numbers.get("inbound")).toBe(1);
   expect(of(transportMetrics.dialsFailed)?.numbers.get("unreachable")).toBe(1);

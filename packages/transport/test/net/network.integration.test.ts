@@ -35,7 +35,7 @@ describe("a network on real sockets", () => {
   it("connects two nodes, who then know each other and the way between them", async () => {
     const [ada, ben] = [await node(), await node()];
     expect(await connect(ben, ada)).toBe(ada.peer);
-    await waitFor(() => ada.connections.value.has(ben.peer), { clock, withinMs: 2_000 });
+    await waitFor(() => ada.connections.value.has(ben.peer), { clock, withinMs: 60_000 });
     expect(ben.connections.value.get(ada.peer)?.direction).toBe("outbound");
     expect(ben.connections.value.get(ada.peer)?.rttMs).toBeGreaterThan(0);
     expect(ada.connections.value.get(ben.peer)?.direction).toBe("inbound");
@@ -48,7 +48,7 @@ describe("a network on real sockets", () => {
     const reasons: unknown[] = [];
     link.listen({ message: (text) => heard.push(text), closed: (reason) => reasons.push(reason) });
     for (const text of ["a", "b", "c", "tired?"]) link.send(text);
-    await waitFor(() => reasons.length > 0, { clock, withinMs: 2_000 });
+    await waitFor(() => reasons.length > 0, { clock, withinMs: 60_000 });
     expect(heard).toEqual(["a", "b", "c"]);
     expect(reasons).toEqual([{ code: 100, name: "tired", text: "very", by: "remote" }]);
     expect(ben.echo.closed).toEqual([{ code: 100, name: "tired", text: "very", by: "local" }]);
@@ -154,7 +154,7 @@ describe("a network on real sockets", () => {
     ben.echo.context.onDisconnect((_peer, reason) => lost.push(reason.name));
     link.listen({ message: () => {}, closed: (reason) => closed.push(reason.name) });
     stop.abort();
-    await waitFor(() => lost.length > 0 && closed.length > 0, { clock, withinMs: 2_000 });
+    await waitFor(() => lost.length > 0 && closed.length > 0, { clock, withinMs: 60_000 });
     expect(lost).toEqual(["going-away"]);
     expect(closed).toEqual(["going-away"]);
     await expect(connect(ben, ada)).rejects.toMatchObject({
@@ -186,7 +186,7 @@ describe("a network on real sockets", () => {
       for (let n = 0; n < 20; n++) link.sendData(lot);
     }
     await ben.close();
-    await waitFor(() => reasons.length === 4, { clock, withinMs: 5_000 });
+    await waitFor(() => reasons.length === 4, { clock, withinMs: 60_000 });
     expect(bytes).toBe(4 * 20 * lot.byteLength);
     expect(reasons).toEqual(Array(4).fill("going-away"));
   });

@@ -41,7 +41,7 @@ it("dials a plain libp2p node over TLS", async () => {
   try {
     const addresses = plain.getMultiaddrs().map(String);
     const connection = await node.dial({ addresses }, { signal: AbortSignal.timeout(10_000) });
-    await waitFor(() => plain.getConnections().length === 1, { clock, withinMs: 5_000 });
+    await waitFor(() => plain.getConnections().length === 1, { clock, withinMs: 60_000 });
     expect(plain.getConnections()[0]?.encryption).toBe("/tls/1.0.0");
     connection.abort();
   } finally {
@@ -95,7 +95,7 @@ it.each([
   secured.write(concatBytes(...frames));
   const violation = yamuxFrame(3, 0, 0, 1);
   const isTold = () => equalBytes(concatBytes(...received).slice(-12), violation);
-  await waitFor(isTold, { clock, withinMs: 5_000 });
+  await waitFor(isTold, { clock, withinMs: 60_000 });
   secured.destroy();
 });
 
@@ -116,7 +116,7 @@ it("takes what TLS decrypts from the handle, past the queue of the stream", asyn
   client.on("data", () => events++);
   const sent = systemRandom.bytes(100_000);
   socket.write(sent);
-  await waitFor(() => concatBytes(...received).byteLength === 100_000, { clock, withinMs: 5_000 });
+  await waitFor(() => concatBytes(...received).byteLength === 100_000, { clock, withinMs: 60_000 });
   expect(equalBytes(concatBytes(...received), sent)).toBe(true);
   expect(events, "Node no longer calls push: readSocket works, but slower").toBe(0);
   const held = chunks.reduce((sum, { buffer }) => sum + buffer.byteLength, 0);

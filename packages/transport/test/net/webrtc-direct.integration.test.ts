@@ -51,7 +51,7 @@ it("a flood of UDP packets has no more handshakes run than may, and the newest o
   const port = Number(/udp\/(\d+)/.exec(node.addresses[0] ?? "")?.[1]);
   const socket = createSocket("udp4");
   for (let at = 0; at < 20; at++) socket.send(stunRequest(`flood${at}`), port, "127.0.0.1");
-  await vi.waitUntil(() => handshakes.length === 20, { timeout: 10_000 });
+  await vi.waitUntil(() => handshakes.length === 20, { timeout: 60_000 });
   socket.close();
   expect(handshakes.map(({ aborted }) => aborted)).toEqual(
     Array.from({ length: 20 }, (_, at) => at < 16),

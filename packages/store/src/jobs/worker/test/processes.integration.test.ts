@@ -14,7 +14,8 @@ import { numbers } from "../../test/setup.ts";
 
 const program = fileURLToPath(new URL("./worker-program.ts", import.meta.url));
 
-it("with a lease of ten minutes, the job of a process that got SIGKILL runs in another process within 3 s", async () => {
+// The test ends long before the lease would. `crashes.test.ts` checks in virtual time that it takes 3 s at most.
+it("with a lease of ten minutes, the job of a process that got SIGKILL runs in another process", async () => {
   const reaper = createProcessReaper("the workers of a queue");
   onTestFinished(() => reaper.close());
   await using node = await composeNode({
@@ -39,9 +40,7 @@ it("with a lease of ten minutes, the job of a process that got SIGKILL runs in a
   await queue.add(1, { id: "one" });
   const first = await Promise.race(started);
   expect(first.run).toEqual({ id: "one", attempt: 1 });
-  const killedMs = performance.now();
   first.child.kill("SIGKILL");
   const second = await Promise.race(started.filter((_, at) => workers[at] !== first.child));
   expect(second.run).toEqual({ id: "one", attempt: 2 });
-  expect(performance.now() - killedMs).toBeLessThan(3_000);
 });
