@@ -4,7 +4,7 @@
 import { ChildProcess } from "node:child_process";
 import dgram from "node:dgram";
 import net from "node:net";
-import { afterAll, afterEach } from "vitest";
+import { afterAll, afterEach, vi } from "vitest";
 import { systemClock } from "../../packages/primitives/src/system/node.ts";
 
 /** Every node sets timers of at least this many milliseconds, and the tests of the clock itself do not. */
@@ -37,7 +37,9 @@ const original = Symbol.for("mosaik.tests.after");
 const after: typeof systemClock.after = Reflect.get(systemClock, original) ?? systemClock.after;
 Reflect.set(systemClock, original, after);
 systemClock.after = (ms, run) =>
-  ms < timeoutMsMin ? after(ms, run) : refuse("set a timeout on the real clock");
+  ms < timeoutMsMin || vi.isFakeTimers()
+    ? after(ms, run)
+    : refuse("set a timeout on the real clock");
 
 afterEach(failIfRefused);
 afterAll(failIfRefused);

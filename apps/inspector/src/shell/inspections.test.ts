@@ -1,10 +1,12 @@
 import type { PeerId } from "@mosaik/primitives";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { inspectorLimits } from "./config.ts";
 import type { NewFact } from "./fact-queue.ts";
 import { Inspections } from "./inspections.ts";
 
 it("records nothing about a peer that left while it waited for its turn to be inspected", async () => {
+  vi.useFakeTimers(); // a failed inspection is retried after a pause
+  onTestFinished(() => void vi.useRealTimers());
   const slow = Array.from(
     { length: inspectorLimits.openingMax },
     (_, at) => `slow ${at}` as PeerId,
