@@ -1,0 +1,353 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { readSnapshot } from "@mosaik/groups";
+import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { KeptNodes } from "../src/network/kept-nodes.ts";
+import { type Cluster, startCluster } from "./cluster.ts";
+import { Counter } from "./counter.ts";
+import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
+import { golden as goldenAt, type Run } from "./transcript.ts";
+
+let cluster: Cluster;
+const kept = new KeptNodes();
+beforeAll(async () => {
+  cluster = await startCluster();
+});
+afterAll(async () => {
+  await kept.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+const key = { GOLDEN_KEY: "218ba46e5312d3b5c0a70bace4b41922" };
+
+/** Compares transcripts of commands in the cluster. */
+const golden = (name: string, ...runs: readonly (Run | readonly string[])[]) =>
+  goldenAt(
+    { ...cluster, kept },
+    name,
+    ...runs.map((run) => ({ env: key, ...("args" in run ? run : { args: run }) })),
+  );
+
+/** Interrupts a command after a number of lines. */
+const lines = (count: number): Pick<Run, "until"> => ({ until: new RegExp(`(.*\n){${count}}`) });
+const writing = asAuthority;
+
+describe("before other commands are in the network, which these would show:", () => {
+  test("join", () =>
+    golden(
+      "join",
+      ["join", cluster.nodes[1]?.address ?? "", "--once"],
+      ["join", "mosaik:rubbish", "--once", "--network", "golden"],
+    ));
+  test("peers watch", () =>
+    golden("peers-watch", { args: ["peers", "watch"], ...lines(3) }, [
+      "peers",
+      "watch",
+      ...elsewhere("other"),
+    ]));
+});
+
+// before others subscribe, which it would show
+test("events", () =>
+  golden(
+    "events",
+    { args: ["events", "--old", "--kind", "stream.subscribed"], ...lines(2), sorted: true },
+    ["events", ...elsewhere("other")],
+  ));
+
+describe("peers", () => {
+  test("ls", () =>
+    golden(
+      "peers-ls",
+      ["peers", "ls"],
+      ["peers", "ls", "--with-tag", "member-2"],
+      ["peers", "ls", "--network", "golden"],
+    ));
+  test("show", () =>
+    golden(
+      "peers-show",
+      ["peers", "show", cluster.nodes[1]?.peer.slice(0, 8) ?? ""],
+      ["peers", "show", "ffffffff"],
+    ));
+  test("ping", () =>
+    golden(
+      "peers-ping",
+      ["peers", "ping", cluster.nodes[2]?.peer ?? "", "--count", "2"],
+      ["peers", "ping", "ffffffff"],
+    ));
+  test("graph", () =>
+    golden(
+      "peers-graph",
+      ["peers", "graph"],
+      ["peers", "graph", "--as", "mermaid"],
+      ["peers", "graph", "--network", "golden", "--seed", "127.0.0.1:1"],
+    ));
+  test("why", () => {
+    const [first = "", second = ""] = cluster.nodes.map(({ peer }) => peer.slice(0, 8));
+    return golden(
+      "peers-why",
+      ["peers", "why", first, second],
+      ["peers", "why", first, "ffffffff"],
+    );
+  });
+});
+
+describe("data", () => {
+  test("status", () =>
+    golden("data-status", ["data", "status"], ["data", "status", "--timeout", "1ms"]));
+  test("locks", () =>
+    golden("data-locks", ["data", "locks"], ["data", "locks", "--timeout", "1ms"]));
+  test("schedules", () =>
+    golden("data-schedules", ["data", "schedules"], ["data", "schedules", "--timeout", "1ms"]));
+  test("backup", () =>
+    golden(
+      "data-backup",
+      ["data", "backup", "golden.backup"],
+      ["data", "backup", "golden.backup"],
+      ["data", "backup", "other.backup", "--json"],
+    ));
+  // A restore that succeeds is in backup.integration.test.ts, and a recovery in operations.integration.test.ts.
+  test("restore", () =>
+    golden(
+      "data-restore-refused",
+      ["data", "restore", "golden.backup", ...writing],
+      ["data", "restore", "none.backup", ...writing],
+    ));
+  test("lock", () =>
+    golden(
+      "lock",
+      ["lock", "nightly", "--", "true"],
+      ["lock", "stocktaking", "--wait", "0", "--", "true"],
+      ["lock", "nightly"],
+    ));
+});
+
+describe("collections", () => {
+  test("ls", () =>
+    golden("collections-ls", ["collections", "ls"], ["collections", "ls", "--timeout", "1ms"]));
+  test("get", () =>
+    golden(
+      "collections-get",
+      ["collections", "get", "prices", "apple"],
+      ["collections", "get", "prices", "none"],
+    ));
+  test("keys", () =>
+    golden(
+      "collections-keys",
+      ["collections", "keys", "prices"],
+      ["collections", "keys", "prices", "--prefix", "p"],
+      ["collections", "keys", "none"],
+    ));
+  test("watch", () =>
+    golden(
+      "collections-watch",
+      { args: ["collections", "watch", "prices", "--prefix", "pe"], ...lines(1) },
+      ["collections", "watch", "none"],
+      ["collections", "watch", "prices", "apple", "pear"],
+    ));
+  test("set and delete", () => {
+    const set = ["collections", "set", "prices", "plum"];
+    const del = ["collections", "delete", "prices", "plum"];
+    return golden(
+      "collections-set-delete",
+      [...set, "5", ...writing],
+      [...set, "5"],
+      [...set, "none", ...writing],
+      [...set, "5", "--ttl", "1h", ...writing],
+      ["collections", "get", "prices", "plum"],
+      [...del, ...writing],
+      [...del, "--yes", ...writing],
+      [...del, "--yes", ...writing],
+      [...set, "5", ...writing, "--json"],
+      [...del, "--yes", ...writing, "--json"],
+    );
+  });
+  test("export", () =>
+    golden(
+      "collections-export",
+      ["collections", "export", "prices"],
+      ["collections", "export", "none"],
+    ));
+  test("import of what was exported", async () => {
+    const { out } = await invoke(["collections", "export", "prices", ...cluster.join]);
+    const args = ["collections", "import", "prices", ...writing];
+    await golden(
+      "collections-import",
+      { args, input: out },
+      { args, input: "rubbish" },
+      { args: ["collections", "import", "prices"], input: out },
+    );
+  });
+});
+
+describe("streams", () => {
+  test("show", () =>
+    golden("streams-show", ["streams", "show", "sensor.reading"], ["streams", "show", "none"]));
+  test("ls", () =>
+    golden("streams-ls", ["streams", "ls"], ["streams", "ls", ...elsewhere("other")]));
+  test("sub", () => {
+    const sub = ["streams", "sub", "sensor.reading", "--limit", "2"];
+    return golden(
+      "streams-sub",
+      sub,
+      [...sub, "-o", "value", "--filter", "celsius >= 21"],
+      [...sub, "--filter", "warm"],
+      ["streams", "sub", "no.producer", "--timeout", "1500ms"],
+    );
+  });
+  test("pub", () =>
+    golden(
+      "streams-pub",
+      ["streams", "pub", "sensor.command", '{"do":"reset"}', "--count", "2"],
+      ["streams", "pub", "sensor.command", "reset"],
+      ["streams", "pub", "no.consumer", "1", "--timeout", "1500ms"],
+    ));
+});
+
+describe("functions", () => {
+  test("call", () => {
+    const call = ["functions", "call", "pricing.quote"];
+    return golden(
+      "functions-call",
+      [...call, '{"sku":"A1"}'],
+      [...call, '{"sku":"A1"}', "--all"],
+      [...call, '{"sku":"B2"}'],
+      [...call, "A1"],
+      ["functions", "call", "no.function"],
+    );
+  });
+  test("serve", () => {
+    const serve = ["functions", "serve", "text.length"];
+    return golden(
+      "functions-serve",
+      { args: [...serve, "--", "wc", "-c"], ...lines(1) },
+      { args: [...serve, ...elsewhere("other"), "--", "wc", "-c"] },
+    );
+  });
+  test("bench", () => {
+    const bench = ["functions", "bench", "pricing.quote"];
+    return golden(
+      "functions-bench",
+      [...bench, '{"sku":"A1"}', "--duration", "300ms"],
+      [...bench, '{"sku":"B2"}'],
+    );
+  });
+  test("ls", () =>
+    golden("functions-ls", ["functions", "ls"], ["functions", "ls", ...elsewhere("other")]));
+});
+
+describe("groups", () => {
+  test("ls", () =>
+    golden("groups-ls", ["groups", "ls"], ["groups", "ls", "--secret-env", "GOLDEN_KEY"]));
+  test("status", () =>
+    golden("groups-status", ["groups", "status", "counter"], ["groups", "status", "x"]));
+  test("leader", () =>
+    golden("groups-leader", ["groups", "leader", "counter"], ["groups", "leader", "x"]));
+  test("log", () =>
+    golden("groups-log", ["groups", "log", "counter", "--limit", "5"], ["groups", "log", "x"]));
+  test("snapshot", async () => {
+    const cwd = join(emptyFolder, "snapshots");
+    mkdirSync(cwd);
+    const snapshot = ["groups", "snapshot", "counter", "--out"];
+    await golden(
+      "groups-snapshot",
+      { args: [...snapshot, "counter.state"], cwd },
+      { args: [...snapshot, "counter.state"], cwd },
+      { args: [...snapshot, "nowhere/counter.state"], cwd },
+      { args: ["groups", "snapshot", "x", "--out", "x.state"], cwd },
+      { args: [...snapshot, "again.state", "--json"], cwd },
+    );
+    expect(readdirSync(cwd)).toEqual(["again.state", "counter.state"]);
+    const { head, machine } = await readSnapshot(Counter, [readFileSync(join(cwd, "again.state"))]);
+    expect(head).toMatchObject({ machine: "counter", position: 4 });
+    expect(machine.query("total")).toBe(3);
+  });
+});
+
+describe("diagnostics", () => {
+  test("doctor", () => golden("doctor", ["doctor"], ["doctor", ...elsewhere("other")]));
+  test("metrics", () =>
+    golden(
+      "metrics",
+      {
+        args: ["metrics", cluster.nodes[0]?.peer ?? ""],
+        show: (out) => out.match(/.*mosaik_group_lag.*\n/g)?.join("") ?? "",
+      },
+      ["metrics", "ffffffff"],
+      { args: ["metrics", "--json"], show: (out) => `${out.slice(0, 8)}…\n` },
+    ));
+  test("top", () => golden("top", ["top"]));
+  test("names", () =>
+    golden(
+      "names",
+      ["names", "peers"],
+      ["names", "groups"],
+      ["names", "streams"],
+      ["names", "collections"],
+      ["names", "rubbish"],
+    ));
+  test("debug bundle", () =>
+    golden("debug-bundle", ["debug", "bundle"], ["debug", "bundle", "--out", "nowhere/bundle"]));
+  test("inspect", () => {
+    const inspect = ["inspect", "--page", ".", "--no-open", "--port"];
+    return golden("inspect", { args: [...inspect, "0"], until: /http.*\n/ }, [
+      ...inspect,
+      "0.0.0.0:1",
+    ]);
+  });
+});
+
+test("groups configure", () => {
+  const configure = ["groups", "configure", "counter"];
+  const change = ["--min-voters", "1", "--yes"];
+  return golden(
+    "groups-configure",
+    configure,
+    [...configure, ...change],
+    [...configure, ...change, ...writing, "--json"],
+  );
+});
+
+// last, since the leader changes
+describe("groups step-down", () => {
+  const stepDown = ["groups", "step-down", "counter"];
+  const to = (at: number): readonly string[] => ["--to", cluster.nodes[at]?.peer ?? "", "--yes"];
+
+  test("needs a confirmation and a key, and prints the new leader", () =>
+    golden(
+      "groups-step-down",
+      stepDown,
+      [...stepDown, "--yes"],
+      ["groups", "step-down", "none", "--yes"],
+      [...stepDown, ...to(1), ...writing],
+    ));
+  test("prints JSON", async () => {
+    const leader = ["groups", "leader", "counter", ...cluster.join];
+    const { peer } = cluster.nodes[1] ?? {};
+    await vi.waitFor(async () => expect((await invoke(leader)).out).toBe(`${peer}\n`), 60_000);
+    await golden("groups-step-down-json", [...stepDown, ...to(0), ...writing, "--json"]);
+  });
+});
+
+test("gateway", () => {
+  const shop = join(import.meta.dirname, "../../adapters/src/gateway/test/shop.ts");
+  writeFileSync(join(emptyFolder, "shop.mjs"), `export * from "${pathToFileURL(shop)}";`);
+  writeFileSync(join(emptyFolder, "no-lists.mjs"), "export const Mails = {};");
+  writeFileSync(join(emptyFolder, "tokens.txt"), "0123456789abcdef\nfedcba9876543210\n");
+  const token = ["--token-file", "tokens.txt"];
+  return golden(
+    "gateway",
+    { args: ["gateway", "shop.mjs", ...token, "--http", ":0"], until: /openapi\.json/ },
+    ["gateway", "shop.mjs"],
+    ["gateway", "shop.mjs", "--token", "short"],
+    ["gateway", "shop.mjs", ...token, "--http", "8080"],
+    ["gateway", "no-lists.mjs", ...token],
+    ["gateway", "missing.mjs", ...token],
+  );
+});
+
+/** Options for another network, with a seed of the cluster. */
+function elsewhere(network: string): readonly string[] {
+  return ["--network", network, "--seed", cluster.nodes[0]?.address ?? ""];
+}
