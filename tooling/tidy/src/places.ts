@@ -40,16 +40,10 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
   "packages/mosaik/src/operations/health/": [],
   // These two use the names by which the key space appears in the catalog and among the groups.
-  "packages/mosaik/src/operations/health/data-health.ts": ["@mosaik/store", "@mosaik/primitives"],
-  "packages/mosaik/src/operations/health/group-health.ts": ["@mosaik/store"],
-  "packages/store/src/history/frames.ts": ["@mosaik/transport/advanced"],
   "packages/mosaik/src/operations/health/problems/data.ts": ["@mosaik/store", "@mosaik/primitives"],
   "packages/mosaik/src/operations/health/problems/groups.ts": ["@mosaik/store"],
   "packages/mosaik/src/operations/snapshot/": ["@mosaik/primitives"],
-  "packages/store/src/history/frames.ts": [
-    "@mosaik/streams/advanced",
-    "@mosaik/transport/advanced",
-  ],
+  "packages/store/src/history/frames.ts": ["@mosaik/transport/advanced"],
   "packages/store/src/history/retention/retained-blocks.ts": ["@mosaik/primitives"],
   "packages/store/src/history/position.ts": [],
   "packages/store/src/history/replay/holdings.ts": [],

@@ -642,12 +642,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "serve the network's problems as Prometheus metrics on this address, such as 127.0.0.1:9465",
       )
       .addHelpText("after", examples("mosaik status -n weather -s 10.0.0.1:4180 || ./alarm.sh"))
-      .action(run(async () => (await import("../status.ts")).showStatus)),
+      .action(run(async () => (await import("./status.ts")).showStatus)),
 
     command("top", inspecting, "show a live dashboard of peers, streams and groups")
       .option("--every <duration>", "refresh interval (default: 1s)", parseDuration)
       .addHelpText("after", examples("mosaik top -n weather -s 10.0.0.1:4180"))
-      .action(run(async () => (await import("../top/top.ts")).top)),
+      .action(run(async () => (await import("./top/top.ts")).top)),
 
     command("events", inspecting, "stream events from all nodes (Ctrl-C to stop)")
       .option(
@@ -666,7 +666,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
     )
       .option("--dir <path>", "also check that data can be stored in this folder")
       .addHelpText("after", examples("mosaik doctor --dir /var/lib/weather"))
-      .action(run(async () => (await import("../doctor/doctor.ts")).doctor)),
+      .action(run(async () => (await import("./doctor/doctor.ts")).doctor)),
 
     command("inspect", acting, "open the inspector in a browser")
       .option("--port <address>", "local address to serve it on (default: 127.0.0.1:4181)")
@@ -677,7 +677,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
     area("debug", "collect data for bug reports", [
       command("bundle", inspecting, "write the diagnostics of all nodes to a file, without secrets")
         .option("--out <file>", "output file (default: mosaik-bundle.json.gz)")
-        .action(run(async () => (await import("../doctor/bundle.ts")).bundle)),
+        .action(run(async () => (await import("./doctor/bundle.ts")).bundle)),
     ]),
 
     command("metrics", inspecting, "print the metrics of nodes in Prometheus format")

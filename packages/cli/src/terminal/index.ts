@@ -4,8 +4,8 @@
  *
  * @module
  */
-export { type DashboardEnd, type DashboardOptions, showDashboard } from "../top/dashboard.ts";
-export type { DashboardPage } from "../top/view.ts";
+export { type DashboardEnd, type DashboardOptions, showDashboard } from "../commands/top/dashboard.ts";
+export type { DashboardPage } from "../commands/top/view.ts";
 export { clockOf, verdictLine } from "./overview.ts";
 export { logLevels, stderrLog } from "./stderr-log.ts";
 export { cell, type Line, type Style, type TextSpan } from "./text.ts";

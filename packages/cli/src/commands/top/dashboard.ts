@@ -1,7 +1,7 @@
 import { type NodeReport, watchNetwork } from "mosaik/operations";
-import { pause } from "../output/repeat.ts";
-import { openScreen, type Screen } from "../terminal/screen.ts";
-import { paint } from "../terminal/text.ts";
+import { pause } from "../../output/repeat.ts";
+import { openScreen, type Screen } from "../../terminal/screen.ts";
+import { paint } from "../../terminal/text.ts";
 import { initialState, press, rowsOf, type TopRows, type TopState } from "./state.ts";
 import { type DashboardPage, renderTop } from "./view.ts";
 

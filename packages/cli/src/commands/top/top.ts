@@ -1,8 +1,8 @@
-import type { InspectFlags } from "../config/options.ts";
-import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
-import { readKeyOf } from "../network/inspect.ts";
-import { withNode } from "../network/join.ts";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { readKeyOf } from "../../network/inspect.ts";
+import { withNode } from "../../network/join.ts";
 import { showDashboard } from "./dashboard.ts";
 
 /** Options of `top`. */

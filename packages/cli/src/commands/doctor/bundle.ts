@@ -11,15 +11,15 @@ import {
   type MissedEvents,
 } from "@mosaik/transport/advanced";
 import { readReport } from "mosaik/operations";
-import type { InspectFlags } from "../config/options.ts";
-import { readSecret } from "../config/secrets.ts";
-import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
-import { inspectablePeers, inspectNodes, readKeyOf } from "../network/inspect.ts";
-import { withNode } from "../network/join.ts";
-import { Printer } from "../output/printer.ts";
-import { redacted } from "../terminal/stderr-log.ts";
-import { version } from "../version.ts";
+import type { InspectFlags } from "../../config/options.ts";
+import { readSecret } from "../../config/secrets.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
+import { withNode } from "../../network/join.ts";
+import { Printer } from "../../output/printer.ts";
+import { redacted } from "../../terminal/stderr-log.ts";
+import { version } from "../../version.ts";
 
 /** Options of `debug bundle`. */
 export type BundleOptions = InspectFlags & { readonly out?: string | undefined };

@@ -1,13 +1,13 @@
 import type { NetworkHealth } from "mosaik/operations";
 import { serveVerdict, watchNetwork } from "mosaik/operations";
-import type { InspectFlags } from "./config/options.ts";
-import type { Environment } from "./environment.ts";
-import { Exit, exitCodes } from "./errors.ts";
-import { readKeyOf } from "./network/inspect.ts";
-import { type CliNode, type NodeSession, withNode } from "./network/join.ts";
-import { notice, Printer } from "./output/printer.ts";
-import { whenAborted } from "./output/repeat.ts";
-import { stateStyles } from "./terminal/overview.ts";
+import type { InspectFlags } from "../config/options.ts";
+import type { Environment } from "../environment.ts";
+import { Exit, exitCodes } from "../errors.ts";
+import { readKeyOf } from "../network/inspect.ts";
+import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
+import { notice, Printer } from "../output/printer.ts";
+import { whenAborted } from "../output/repeat.ts";
+import { stateStyles } from "../terminal/overview.ts";
 
 /**
  * The time between two reports of a node, in milliseconds. Slow consumers show up in the difference

@@ -1,12 +1,12 @@
 import { resolve } from "node:path";
 import { isMosaikError } from "@mosaik/primitives";
-import type { InspectFlags } from "../config/options.ts";
-import type { Environment } from "../environment.ts";
-import { hintFor } from "../error-pages.ts";
-import { Exit, exitCodes } from "../errors.ts";
-import { withNode } from "../network/join.ts";
-import type { Column } from "../output/printer.ts";
-import { Printer } from "../output/printer.ts";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { hintFor } from "../../error-pages.ts";
+import { Exit, exitCodes } from "../../errors.ts";
+import { withNode } from "../../network/join.ts";
+import type { Column } from "../../output/printer.ts";
+import { Printer } from "../../output/printer.ts";
 import { assessOnce } from "../status.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
 import {
