@@ -7,13 +7,8 @@ import { createMemoryNetwork } from "@mosaik/transport/memory";
 import type { ServiceFactories, ServicesOf } from "mosaik/advanced";
 import { announceMs, disturbance, joinMs, skipping, startUpMs, waitLimitsMs } from "./config.ts";
 import { Driver, describeMs } from "./driver.ts";
-import {
-  Machine,
-  type MachineInit,
-  type Surroundings,
-  type TestNode,
-  whileTrue,
-} from "./machine.ts";
+import { Machine, type MachineInit, type Surroundings, type TestNode } from "./machine.ts";
+import { whileTrue } from "./node-process.ts";
 import {
   type AddNodeOptions,
   addNodeNames,
@@ -212,11 +207,12 @@ export interface TestCluster extends TestTime, AsyncDisposable {
 
 const disturbNames: OptionNames<DisturbOptions> = { forMs: true, nodes: true };
 
-class Cluster implements TestCluster {
+/** The class behind {@link createTestCluster}. Our own simulator begins with an empty one, and adds its processes. */
+export class Cluster implements TestCluster {
   readonly now: TestTime["now"];
   readonly advance: TestTime["advance"];
   readonly advanceUntil: TestTime["advanceUntil"];
-  readonly #surroundings: Surroundings;
+  readonly surroundings: Surroundings;
   readonly #driver: Driver;
   /** The machines whose node has started at least once. */
   readonly #machines: Machine[] = [];
@@ -242,12 +238,13 @@ class Cluster implements TestCluster {
     }
   }
 
-  private constructor(settings: ClusterSettings) {
+  constructor(settings: ClusterSettings) {
+    const leadMs = skipping.leadMs[settings.dataNodes === 1 ? "soleDataNode" : "cluster"];
     const driver = new Driver({
       seed: settings.seed,
       startMs: settings.startMs - startUpMs,
       patienceMs: settings.patienceMs,
-      leadMs: skipping.leadMs[settings.dataNodes === 1 ? "soleDataNode" : "cluster"],
+      leadMs: settings.skipsIdleTime ? leadMs : Number.POSITIVE_INFINITY,
       outlooks: () =>
         this.#running().flatMap(({ node }) => (node.dataNode && outlookOf(node.dataNode)) ?? []),
     });
@@ -260,7 +257,7 @@ class Cluster implements TestCluster {
     // Nodes that close together complain of each other's absence.
     const log = whileTrue(settings.log ?? errorsOnly(libp2pLog()), () => !this.#closing);
     this.#driver = driver;
-    this.#surroundings = { driver, network, settings, log };
+    this.surroundings = { driver, network, settings, log };
     ({ now: this.now, advance: this.advance, advanceUntil: this.advanceUntil } = testTime(driver));
   }
 
@@ -273,7 +270,7 @@ class Cluster implements TestCluster {
   ): Promise<TestNode & ServicesOf<Added>> {
     checkOptions("addNode()", options, addNodeNames);
     checkOpen(this.#driver, "addNode()");
-    const clients = this.#lastNumber - this.#surroundings.settings.dataNodes;
+    const clients = this.#lastNumber - this.surroundings.settings.dataNodes;
     const { name = `node-${clients + 1}`, hasDisk = false, setup, ...own } = options;
     checkType("name", "a string", name, typeof name === "string");
     checkType("setup", "a function", setup, setup === undefined || typeof setup === "function");
@@ -320,7 +317,7 @@ class Cluster implements TestCluster {
   }
 
   heal(): void {
-    this.#surroundings.network.heal();
+    this.surroundings.network.heal();
     this.#driver.disturbed();
   }
 
@@ -369,7 +366,7 @@ class Cluster implements TestCluster {
   }
 
   async #close(timeoutMs: number): Promise<void> {
-    this.#surroundings.network.heal();
+    this.surroundings.network.heal();
     for (const machine of this.#machines) if (machine.state === "paused") machine.resume();
     try {
       // The clients go first, since they need the data nodes to release their leases.
@@ -389,7 +386,7 @@ class Cluster implements TestCluster {
   }
 
   async #addMachine(init: Omit<MachineInit, "number">): Promise<Machine> {
-    const machine = new Machine(this.#surroundings, { ...init, number: ++this.#lastNumber });
+    const machine = new Machine(this.surroundings, { ...init, number: ++this.#lastNumber });
     await this.#finish(`the start of ${init.name}`, machine.start());
     this.#machines.push(machine);
     return machine;
@@ -437,7 +434,7 @@ class Cluster implements TestCluster {
   #partition(groups: readonly (readonly Machine[])[]): Disposable {
     this.#driver.disturbed();
     const peers = groups.map((group) => group.map(({ node }) => node.peer));
-    return this.#surroundings.network.partition(...peers);
+    return this.surroundings.network.partition(...peers);
   }
 
   #machineOf(node: TestNode): Machine {

@@ -2,12 +2,12 @@ import { groups } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import { type Clock, type Logger, type Random, sleep } from "@mosaik/primitives";
 import { dataNode, keyspaceClient } from "@mosaik/store";
-import type { VirtualClock } from "@mosaik/testing";
 import type { ServiceFactories } from "@mosaik/transport";
 import type { MemoryNetwork } from "@mosaik/transport/memory";
-import { type Node, startNode } from "../node.ts";
+import type { Node } from "../node.ts";
 import type { Driver, Life } from "./driver.ts";
 import { Handles } from "./handles.ts";
+import { NodeProcess } from "./node-process.ts";
 import type { ClusterSettings, OwnNodeOptions } from "./options.ts";
 import { checkDuration, type TestTime, testTime } from "./test-time.ts";
 
@@ -50,10 +50,8 @@ export interface MachineInit {
 }
 
 /** One run of the node of a machine. */
-interface Process {
-  readonly life: { -readonly [Key in keyof Life]: Life[Key] };
-  readonly node: Node;
-  readonly clock: VirtualClock;
+interface Run {
+  readonly process: NodeProcess;
   readonly handles: Handles;
 }
 
@@ -68,7 +66,7 @@ export class Machine {
   readonly #random: Random;
   readonly #secretKey: Uint8Array;
   readonly #disk: MemoryDisk;
-  #process: Process | undefined;
+  #run: Run | undefined;
   #testNode: TestNode | undefined;
 
   constructor(surroundings: Surroundings, init: MachineInit) {
@@ -84,13 +82,13 @@ export class Machine {
   }
 
   get state(): Life["state"] | "closed" {
-    const { life, node } = this.#current;
-    return life.state === "running" && node.closing.aborted ? "closed" : life.state;
+    const { state, node } = this.#current.process;
+    return state === "running" && node.closing.aborted ? "closed" : state;
   }
 
   /** The node itself. Awaiting its calls does not advance time. */
   get node(): Node {
-    return this.#current.node;
+    return this.#current.process.node;
   }
 
   /** The node as the test gets it. */
@@ -99,62 +97,54 @@ export class Machine {
     return this.#testNode;
   }
 
-  get #current(): Process {
-    if (this.#process === undefined) throw new Error(`${this.init.name} has not started`);
-    return this.#process;
+  get #current(): Run {
+    if (this.#run === undefined) throw new Error(`${this.init.name} has not started`);
+    return this.#run;
   }
 
   async start(): Promise<void> {
     const { driver, network, settings, log } = this.#surroundings;
     const { number, name, options } = this.init;
-    const life: Process["life"] = { name, state: "running" };
     const clock = driver.timeline.machineClock();
     const dataNodes = Array.from({ length: settings.dataNodes }, (_, index) => index + 1);
-    const node = await startNode(
-      {
+    const process = await NodeProcess.start({
+      name,
+      network,
+      clock,
+      log: log.child(name),
+      options: {
         ...options,
         network: "test",
         seeds: dataNodes.filter((other) => other !== number).map((other) => `/memory/${other}`),
         secretKey: this.#secretKey,
         transport: network.transport({ address: `/memory/${number}` }),
-        log: whileTrue(log.child(name), () => life.state !== "crashed"),
         tuning: { system: { clock, random: this.#random } },
         ...(this.isDataNode && { data: "memory", quotaBytes: settings.quotaBytes }),
       },
-      (services) => this.#simulated(services, clock),
-    );
-    // It has the standard services, as every node of `createNode` has.
-    this.#process = { life, node: node as Node, clock, handles: new Handles(driver, life) };
+      adapt: (services) => this.#simulated(services, clock),
+    });
+    this.#run = { process, handles: new Handles(driver, process) };
   }
 
   /** Runs the application's `setup`. */
   async setUp(): Promise<void> {
     const { setup } = this.init;
     if (setup === undefined) return;
-    const run = { what: "setup()", life: this.#current.life, callback: setup, lasts: false };
+    const run = { what: "setup()", life: this.#current.process, callback: setup, lasts: false };
     await this.#surroundings.driver.run(run, () => setup(this.testNode));
   }
 
   crash(): void {
-    const { life, node, clock } = this.#current;
-    life.state = "crashed";
-    this.#surroundings.network.kill(node.peer);
-    clock.pause();
+    this.#current.process.crash();
     this.#disk.kill();
   }
 
   pause(): void {
-    const { life, node, clock } = this.#current;
-    life.state = "paused";
-    clock.pause();
-    this.#surroundings.network.freeze(node.peer);
+    this.#current.process.pause();
   }
 
   resume(): void {
-    const { life, node, clock } = this.#current;
-    life.state = "running";
-    this.#surroundings.network.thaw(node.peer);
-    clock.resume();
+    this.#current.process.resume();
   }
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
@@ -191,8 +181,9 @@ export class Machine {
       ...testTime(driver),
       sleep: (ms, signal) => {
         if (ms !== Number.POSITIVE_INFINITY) checkDuration("ms", ms);
-        const { clock, handles } = this.#current;
-        const after: Clock["after"] = (afterMs, run) => driver.timeline.alarm(clock, afterMs, run);
+        const { process, handles } = this.#current;
+        const after: Clock["after"] = (afterMs, run) =>
+          driver.timeline.alarm(process.clock, afterMs, run);
         const kind = ms === Number.POSITIVE_INFINITY ? "endless" : "sleep";
         return handles.awaitable("node.sleep()", kind, sleep({ after }, ms, signal));
       },
@@ -206,15 +197,4 @@ export class Machine {
     }
     return own as TestNode; // it has every member of the node now
   }
-}
-
-/** A log that is silent unless a condition holds. */
-export function whileTrue(log: Logger, isOn: () => boolean): Logger {
-  return {
-    error: (...line) => void (isOn() && log.error(...line)),
-    warn: (...line) => void (isOn() && log.warn(...line)),
-    info: (...line) => void (isOn() && log.info(...line)),
-    debug: (...line) => void (isOn() && log.debug(...line)),
-    child: (name) => whileTrue(log.child(name), isOn),
-  };
 }

@@ -100,6 +100,8 @@ export interface ClusterSettings {
   readonly latencyMs: readonly [min: number, max: number];
   readonly log: Logger | undefined;
   readonly quotaBytes: number | undefined;
+  /** False if every heartbeat is simulated, however long nothing else happens. */
+  readonly skipsIdleTime: boolean;
 }
 
 /** @throws `TypeError` or `RangeError` if an option is not valid. */
@@ -116,5 +118,5 @@ export function readClusterSettings(options: TestClusterOptions): ClusterSetting
   const isRange = min >= 0 && max >= min && Number.isFinite(max);
   checkType("latencyMs", "a range of milliseconds such as [1, 20]", latencyMs, isRange);
   const log = options.log === undefined ? undefined : adaptLogger(options.log);
-  return { seed, startMs, patienceMs, dataNodes, latencyMs, log, quotaBytes };
+  return { seed, startMs, patienceMs, dataNodes, latencyMs, log, quotaBytes, skipsIdleTime: true };
 }
