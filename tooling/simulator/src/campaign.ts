@@ -1,0 +1,102 @@
+// Runs of many seeds in one process.
+import { getEventListeners } from "node:events";
+import { type Outcome, planSeed, simulate } from "./simulate.ts";
+import type { PlantedBug, Workload } from "./workload.ts";
+
+/** Which seeds to run. */
+export interface Seeds {
+  readonly from: number;
+  readonly count: number;
+}
+
+/** The sum of many seeds. */
+export interface Tally {
+  readonly seeds: number;
+  readonly cpuMsPerSeed: number;
+  readonly counts: Record<string, number>;
+  readonly failedSeeds: readonly number[];
+}
+
+/** What has gone wrong in a seed. */
+export function problemsOf({ violations, errors }: Outcome): string[] {
+  return [...errors, ...violations];
+}
+
+/** Runs seeds one after the other, and tells `note` of each one that fails. */
+export async function runSeeds(
+  workloads: readonly Workload[],
+  { from, count }: Seeds,
+  note: (line: string) => void,
+): Promise<Tally> {
+  const counts: Record<string, number> = {};
+  const failedSeeds: number[] = [];
+  const before = process.cpuUsage();
+  for (let seed = from; seed < from + count; seed++) {
+    const outcome = await simulateAndForget(workloads, seed);
+    for (const [what, times] of Object.entries(outcome.counts))
+      counts[what] = (counts[what] ?? 0) + times;
+    const [problem] = problemsOf(outcome);
+    if (problem !== undefined) {
+      failedSeeds.push(seed);
+      note(`seed ${seed}: ${problem}`);
+    }
+    const done = seed - from + 1;
+    if (done % 500 === 0) note(`${done} of ${count} seeds, of which ${failedSeeds.length} failed`);
+  }
+  const { user, system } = process.cpuUsage(before);
+  const cpuMsPerSeed = Math.round((user + system) / 1_000 / count);
+  return { seeds: count, cpuMsPerSeed, counts, failedSeeds };
+}
+
+/**
+ * Looks for a planted bug in the seeds in which it can show. It is caught if a model reports a violation in a seed that
+ * passes without the bug. An error is not enough, since it would not show that the model works.
+ */
+export async function hunt(
+  workloads: readonly Workload[],
+  bug: PlantedBug,
+  { from, count }: Seeds,
+  note: (line: string) => void,
+): Promise<boolean> {
+  const owner = workloads.findIndex(({ plantedBugs }) => plantedBugs.includes(bug));
+  for (let seed = bug.seed ?? from, tried = 0; tried < count; seed++) {
+    const { plans, conditions } = planSeed(workloads, seed);
+    if (bug.needs?.(plans[owner], conditions) === false) continue;
+    tried++;
+    globalThis.plantedBug = bug.name;
+    const [violation] = (await simulateAndForget(workloads, seed)).violations;
+    globalThis.plantedBug = undefined;
+    if (violation === undefined) continue;
+    if (problemsOf(await simulateAndForget(workloads, seed)).length > 0) {
+      note(`seed ${seed} fails even without ${bug.name}`);
+      return false;
+    }
+    note(`caught ${bug.name} after ${tried} seeds, in seed ${seed}: ${violation.slice(0, 160)}`);
+    return true;
+  }
+  note(`MISSED ${bug.name} in ${count} seeds: ${bug.bug}`);
+  return false;
+}
+
+/**
+ * A seed leaves its nodes running, and Node.js keeps a combined signal alive for as long as it has a listener. That would
+ * keep every seed in memory, about a megabyte each, so this removes the listeners afterwards.
+ */
+async function simulateAndForget(workloads: readonly Workload[], seed: number): Promise<Outcome> {
+  const combined: AbortSignal[] = [];
+  const { any } = AbortSignal;
+  AbortSignal.any = (signals) => {
+    const signal = any.call(AbortSignal, signals);
+    combined.push(signal);
+    return signal;
+  };
+  try {
+    return await simulate(workloads, seed);
+  } finally {
+    AbortSignal.any = any;
+    for (const signal of combined) {
+      for (const listener of getEventListeners(signal, "abort"))
+        signal.removeEventListener("abort", listener as () => void);
+    }
+  }
+}

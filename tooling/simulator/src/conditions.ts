@@ -1,0 +1,51 @@
+import type { Dice } from "./dice.ts";
+import type { FaultName } from "./faults/index.ts";
+
+/** The cluster and the faults of a seed. */
+export interface Conditions {
+  /** How many data nodes the cluster begins with. Up to three are founders, and the others are spares. */
+  readonly dataNodes: number;
+  /** Whether the data nodes keep their data on disk rather than in memory. */
+  readonly isDurable: boolean;
+  /** The length of the log after which a data node takes a checkpoint, or in memory a snapshot. Default: as in production. */
+  readonly snapshotEntries: number | undefined;
+  /** A message takes between one and this many milliseconds. */
+  readonly latencyMsMax: number;
+  /** What the nemesis chooses from. A few faults that meet often find more bugs than all at once (swarm testing). */
+  readonly faults: readonly FaultName[];
+  /** The mean time between the beginnings of two faults, in milliseconds. */
+  readonly faultEveryMs: number;
+  /** For how long faults begin, in milliseconds. Each then lasts for its own time. */
+  readonly stormMs: number;
+}
+
+const defaults: Conditions = {
+  dataNodes: 3,
+  isDurable: true,
+  snapshotEntries: undefined,
+  latencyMsMax: 8,
+  faults: [],
+  faultEveryMs: 1_000,
+  stormMs: 5_000,
+};
+
+/** The conditions under which workloads run together: the largest cluster and the hardest storm that any has asked for. */
+export function combineConditions(
+  wishes: readonly Partial<Conditions>[],
+  excludedFaults: readonly FaultName[],
+  dice: Dice,
+): Conditions {
+  const all = wishes.map((wish) => ({ ...defaults, ...wish }));
+  const snapshots = all.flatMap(({ snapshotEntries }) => snapshotEntries ?? []);
+  // With the faults of every workload, no seed would be calm, and the checks that need calm would never apply.
+  const faults = dice.sample(all, dice.between(1, all.length)).flatMap((one) => one.faults);
+  return {
+    dataNodes: Math.max(...all.map((one) => one.dataNodes)),
+    isDurable: all.some((one) => one.isDurable),
+    snapshotEntries: snapshots.length === 0 ? undefined : Math.min(...snapshots),
+    latencyMsMax: Math.max(...all.map((one) => one.latencyMsMax)),
+    faults: faults.filter((fault) => !excludedFaults.includes(fault)),
+    faultEveryMs: Math.min(...all.map((one) => one.faultEveryMs)),
+    stormMs: Math.max(...all.map((one) => one.stormMs)),
+  };
+}

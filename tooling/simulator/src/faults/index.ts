@@ -1,0 +1,20 @@
+// To add a fault, add an entry to the table of one of these files. The workload `data` draws from all faults, and other
+// workloads name the faults that they want.
+import { clockFaults } from "./clocks.ts";
+import { diskFaults } from "./disks.ts";
+import { networkFaults } from "./network.ts";
+import { operatorFaults } from "./operator.ts";
+import { processFaults } from "./processes.ts";
+
+/** All faults, by their names. */
+export const faults = {
+  ...networkFaults,
+  ...processFaults,
+  ...diskFaults,
+  ...clockFaults,
+  ...operatorFaults,
+};
+
+export type FaultName = keyof typeof faults;
+
+export const faultNames = Object.keys(faults) as readonly FaultName[]; // `Object.keys` forgets the type

@@ -1,0 +1,136 @@
+import { downloadSnapshot, RecoverAction, uploadSnapshot } from "@mosaik/groups";
+import { isMosaikError } from "@mosaik/primitives";
+import type { Machine } from "../machine.ts";
+import { type Fault, keep, risky, type Strike } from "./fault.ts";
+
+/** What operators do to data nodes, on purpose or by mistake. */
+export const operatorFaults = {
+  scale: { victim: "several", inflict: scale },
+  leave: { victim: "data node", inflict: delicately(leave) },
+  transfer: { victim: "data node", inflict: transfer },
+  configure: { victim: "data node", inflict: configure },
+  clone: { victim: "data node", inflict: risky(clone) },
+  "shared-disk": { victim: "data node", inflict: risky(shareDisk) },
+  restore: { victim: "several", inflict: delicately(restore) },
+  recover: { victim: "several", inflict: delicately(recover) },
+} satisfies Record<string, Fault>;
+
+function delicately(inflict: Fault["inflict"]): Fault["inflict"] {
+  return (strike) => strike.nemesis.delicately(() => inflict(strike));
+}
+
+async function scale({ sim }: Strike): Promise<void> {
+  if (sim.dataNodes.length < 5) await sim.addDataNode().start();
+}
+
+/** Takes a data node out for good, after adding another if fewer than three would be left. */
+async function leave({ sim, victim }: Strike): Promise<void> {
+  if (sim.dataNodes.length <= 3) await sim.addDataNode().start();
+  if (!(await sim.until(() => sim.isSettled, 10_000))) return;
+  await victim.group?.leave().catch(ignoreMosaikError);
+  if (victim.status?.state !== "closed") return;
+  victim.remove();
+  await victim.stop();
+  sim.count("left");
+}
+
+/** Makes the victim the leader. */
+async function transfer({ sim, victim }: Strike): Promise<void> {
+  if (victim.group !== undefined) sim.leader?.group?.transferLeadership(victim.group.me);
+}
+
+async function configure({ dice, victim }: Strike): Promise<void> {
+  const configuring = victim.group?.configure({ votersMax: dice.between(3, 5) });
+  // The promises of a process that crashes never settle.
+  await Promise.race([configuring?.catch(ignoreMosaikError), victim.process?.ended]);
+}
+
+/** Starts a second process with the key of a data node, on a copy of its disk. */
+async function clone({ sim, nemesis, victim, ms }: Strike): Promise<void> {
+  // Until it is noticed, a clone votes too, so a new leader could lose what the original has confirmed. The
+  // documentation says so. The clone is therefore started only while the leader can be expected to stay.
+  if (sim.leader === victim || nemesis.ongoing.length > 1) return;
+  const twin = sim.addDataNode({ machine: victim, disk: "copied" });
+  await twin.startOnce();
+  sim.count("twins");
+  await sim.sleep(ms + nemesis.drawMs());
+  // The operator throws away the one without a vote, because the group counts on the data of the other.
+  const own = sim.leader?.status?.members.find(({ id }) => id === twin.group?.me);
+  const hasReplaced = own?.voting === true && own.id !== victim.group?.me;
+  const [kept, discarded] = hasReplaced ? [twin, victim] : [victim, twin];
+  discarded.crash();
+  discarded.remove();
+  // The simulated network knows processes by their keys, so it has disconnected both.
+  kept.crash();
+  await kept.start();
+}
+
+/** Tries to start a second process on the disk of a data node. */
+async function shareDisk({ sim, victim }: Strike): Promise<void> {
+  const twin = sim.addDataNode({ machine: victim, disk: "shared" });
+  const refusal = await twin.startOnce().catch((error: unknown) => error);
+  if (!isMosaikError(refusal, "STORAGE_LOCKED"))
+    sim.violation(`a second process on a disk that is in use was not locked out: ${refusal}`);
+  twin.remove();
+  sim.count("twins");
+}
+
+/** Restores a backup that was taken a moment ago. */
+async function restore(strike: Strike): Promise<void> {
+  const { sim, dice, ms } = strike;
+  const member = quietMember(strike, dice.sample(sim.dataNodes, 1)[0]);
+  if (member === undefined) return;
+  await using inspection = await member.node.diagnostics.inspect(member.node.peer);
+  const backup = await Array.fromAsync(downloadSnapshot(inspection, member.group));
+  await sim.sleep(ms);
+  await startEpoch(strike, async () => {
+    await uploadSnapshot(inspection, member.group, backup);
+    sim.count("epochs");
+  });
+}
+
+/** Lets the leader continue alone, as if the other data nodes were lost. */
+async function recover(strike: Strike): Promise<void> {
+  const { sim } = strike;
+  const member = quietMember(strike, sim.leader);
+  if (member === undefined) return;
+  await using inspection = await member.node.diagnostics.inspect(member.node.peer);
+  // A healthy group may refuse to be recovered, which changes nothing.
+  await startEpoch(strike, () =>
+    inspection
+      .act(RecoverAction, { group: member.group })
+      .then(() => sim.count("epochs"), ignoreMosaikError),
+  );
+}
+
+/** The node and the group of a data node, if an operator would work on it now. */
+function quietMember({ sim, nemesis }: Strike, machine: Machine | undefined) {
+  // An operator works on a quiet cluster. Clients that are cut off stay so, since they are the ones at risk.
+  const others = nemesis.ongoing.slice(0, -1);
+  if (!others.every(({ name }) => name === "isolate" || name === "isolate-client")) return;
+  const node = machine?.process?.node;
+  // A backup from before the key space first began belongs to no key space, and its restore is reported as a loss.
+  if (node?.dataNode?.settled !== true) return;
+  return { node, group: node.dataNode.group.id };
+}
+
+/** Begins a new epoch of the key space. Half of the time, a client is cut off meanwhile and still relies on its leases. */
+async function startEpoch({ sim, nemesis, dice }: Strike, act: () => Promise<void>): Promise<void> {
+  if (!sim.isSettled) return;
+  const cutOff = dice.sample(nemesis.clients, dice.between(0, 1));
+  const cuts = cutOff.map(({ peer }) =>
+    keep({ sim, ms: nemesis.drawMs() }, sim.network.partition([peer])),
+  );
+  const period = { from: sim.now, to: Number.POSITIVE_INFINITY };
+  sim.restores.push(period);
+  await act();
+  await sim.sleep(100);
+  await sim.until(() => sim.isSettled, 60_000);
+  period.to = sim.now;
+  await Promise.all(cuts);
+}
+
+/** There may be no leader, or the node may stop meanwhile. */
+function ignoreMosaikError(error: unknown): void {
+  if (!isMosaikError(error)) throw error;
+}

@@ -1,0 +1,81 @@
+import type { CrashMode, Machine } from "../machine.ts";
+import { type Fault, keep, type Strike } from "./fault.ts";
+
+/** Faults that pause, kill or close processes. A machine whose process has ended starts the next one when the fault is over. */
+export const processFaults = {
+  pause: { victim: "any", inflict: pause },
+  "pause-client": { victim: "client", inflict: pause },
+  "pause-data-node": { victim: "data node", inflict: pause },
+  "pause-leader": { victim: "leader", inflict: pause },
+  "short-pauses": { victim: "several", inflict: shortPauses },
+  kill: { victim: "any", inflict: kill },
+  "kill-client": { victim: "client", inflict: kill },
+  "kill-data-node": { victim: "data node", inflict: kill },
+  "kill-leader": { victim: "leader", inflict: kill },
+  "kill-leader-with-client": { victim: "several", inflict: killLeaderWithClient },
+  "power-loss": { victim: "any", inflict: powerLoss },
+  "power-loss-in-write": { victim: "any", inflict: powerLossInWrite },
+  "crash-data-nodes": { victim: "several", inflict: together("dataNodes", powerLoss) },
+  "crash-everything": { victim: "several", inflict: together("machines", powerLoss) },
+  restart: { victim: "any", inflict: restart },
+  "restart-client": { victim: "client", inflict: restart },
+  "restart-data-nodes": { victim: "several", inflict: together("dataNodes", restart) },
+  "restart-everything": { victim: "several", inflict: together("machines", restart) },
+  deploy: { victim: "several", inflict: (strike) => rollingRestart(strike, "close") },
+  "deploy-kill": { victim: "several", inflict: (strike) => rollingRestart(strike, "killed") },
+} satisfies Record<string, Fault>;
+
+function pause(strike: Strike): Promise<void> {
+  return keep(strike, strike.victim.pause());
+}
+
+/** Pauses as short as those of a garbage collector, on one machine after the other. */
+async function shortPauses({ sim, nemesis, dice }: Strike): Promise<void> {
+  for (let count = 0; count < 10 && nemesis.isStormy; count++)
+    await keep({ sim, ms: 150 * dice.next() }, dice.pick(nemesis.targets).pause());
+}
+
+function kill({ nemesis, victim, ms }: Strike): Promise<void> {
+  return nemesis.restart(victim, "killed", ms);
+}
+
+/** The new leader has never heard from the client, and has to find out that it is dead. */
+async function killLeaderWithClient(strike: Strike): Promise<void> {
+  const { sim, nemesis, dice } = strike;
+  const victims: Machine[] = [sim.leader ?? strike.victim, ...dice.sample(nemesis.clients, 1)];
+  await Promise.all(victims.map((victim) => kill({ ...strike, victim })));
+}
+
+function powerLoss({ nemesis, dice, victim, ms }: Strike): Promise<void> {
+  const mode = dice.pick(["dropped", "dropped", "kept", "torn", "torn", "reordered"]);
+  return nemesis.restart(victim, mode, ms);
+}
+
+/** The worst moment for a power loss is the middle of a write. */
+async function powerLossInWrite(strike: Strike): Promise<void> {
+  const { sim, nemesis, victim } = strike;
+  await Promise.race([victim.nextSync(), sim.sleep(nemesis.drawMs())]);
+  await powerLoss(strike);
+}
+
+function restart({ nemesis, victim, ms }: Strike): Promise<void> {
+  return nemesis.restart(victim, "close", ms);
+}
+
+/** Ends many processes at the same instant. Each comes back in its own time. */
+function together(whom: "dataNodes" | "machines", end: Fault["inflict"]): Fault["inflict"] {
+  return async (strike) => {
+    const { sim, nemesis } = strike;
+    if (!sim.conditions.isDurable) return;
+    const victims = sim[whom].filter(({ isSpared }) => !isSpared);
+    await Promise.all(victims.map((victim) => end({ ...strike, victim, ms: nemesis.drawMs() })));
+  };
+}
+
+/** Restarts one machine after the other, each as soon as the data nodes have settled again. */
+async function rollingRestart({ sim, nemesis }: Strike, how: CrashMode | "close"): Promise<void> {
+  for (const machine of nemesis.targets) {
+    await sim.until(() => sim.isSettled || !nemesis.isStormy, sim.conditions.stormMs);
+    if (nemesis.isStormy) await nemesis.restart(machine, how, 300);
+  }
+}

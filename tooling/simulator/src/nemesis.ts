@@ -1,0 +1,139 @@
+import type { Dice } from "./dice.ts";
+import type { Fault } from "./faults/fault.ts";
+import { type FaultName, faults } from "./faults/index.ts";
+import type { CrashMode, Machine } from "./machine.ts";
+import type { Period } from "./period.ts";
+import type { Simulation } from "./simulation.ts";
+
+/** A fault that has begun. */
+export interface FaultRecord extends Period {
+  readonly name: FaultName;
+  /** It is missing if the fault may hit any number of machines. */
+  readonly victim: Machine | undefined;
+  /** How long it is meant to last, in milliseconds. A fault of several steps can take longer. */
+  readonly ms: number;
+}
+
+/** What a workload may decide about a fault that it asks for. The seed decides the rest. */
+export interface InflictOptions {
+  readonly victim?: Machine | undefined;
+  readonly ms?: number | undefined;
+}
+
+/** Decides when faults begin and whom they hit, and keeps them from destroying what mosaik does not promise to keep. */
+export class Nemesis {
+  readonly faults: FaultRecord[] = [];
+  readonly listeners: ((fault: FaultRecord) => void)[] = [];
+  readonly #sim: Simulation;
+  readonly #dice: Dice;
+  readonly #running = new Map<FaultRecord, Promise<void>>();
+  #isStormy = false;
+  /** Set while the data is one loss away from being gone, or an operator is at work. No other fault begins meanwhile. */
+  #isDelicate = false;
+
+  constructor(sim: Simulation) {
+    this.#sim = sim;
+    this.#dice = sim.dice("nemesis");
+  }
+
+  get isStormy(): boolean {
+    return this.#isStormy;
+  }
+
+  /** The faults that have not ended yet. */
+  get ongoing(): FaultRecord[] {
+    return this.faults.filter(({ to }) => to === Number.POSITIVE_INFINITY);
+  }
+
+  /** The machines that faults may hit. */
+  get targets(): Machine[] {
+    return this.#sim.machines.filter(({ isSpared }) => !isSpared);
+  }
+
+  get clients(): Machine[] {
+    return this.targets.filter(({ isDataNode }) => !isDataNode);
+  }
+
+  /** Begins random faults for the length of the storm. */
+  async storm(): Promise<void> {
+    const sim = this.#sim;
+    const { faults: names, faultEveryMs, stormMs } = sim.conditions;
+    const endMs = sim.now + stormMs;
+    const sleep = (ms: number): Promise<void> => sim.sleep(Math.min(ms, endMs - sim.now));
+    this.#isStormy = true;
+    await sleep(faultEveryMs * this.#dice.next());
+    while (sim.now < endMs) {
+      if (names.length > 0 && !this.#isDelicate) void this.inflict(this.#dice.pick(names));
+      await sleep(faultEveryMs * (0.5 + this.#dice.next()));
+    }
+    this.#isStormy = false;
+    sim.trace("no further faults begin");
+  }
+
+  /** Resolves when no fault is under way. */
+  async healed(): Promise<void> {
+    while (this.#running.size > 0) await Promise.all(this.#running.values());
+  }
+
+  /** Begins a fault at once, unless there is no machine that it could hit. The promise resolves when the fault is over. */
+  inflict(name: FaultName, options: InflictOptions = {}): Promise<void> {
+    const sim = this.#sim;
+    const fault: Fault = faults[name];
+    const { victim = this.#chooseVictim(fault), ms = this.drawMs() } = options;
+    if (victim === undefined) return Promise.resolve();
+    const named = fault.victim === "several" ? undefined : victim;
+    const record = { name, victim: named, ms, from: sim.now, to: Number.POSITIVE_INFINITY };
+    sim.trace(`fault: ${name} of ${named?.name ?? "several machines"} for ${ms} ms`);
+    sim.count("faults");
+    this.faults.push(record);
+    for (const listener of this.listeners) listener(record);
+    const running = fault
+      .inflict({ sim, nemesis: this, dice: this.#dice, victim, ms })
+      .catch((error: unknown) => void sim.errors.push(error))
+      .finally(() => {
+        record.to = sim.now;
+        this.#running.delete(record);
+      });
+    this.#running.set(record, running);
+    return running;
+  }
+
+  /** How long a fault lasts, in milliseconds. Many outlast a lease, and some the timeout of a silent connection. */
+  drawMs(): number {
+    if (this.#dice.chance(0.15)) return this.#dice.between(5_000, 14_000);
+    return Math.ceil(7_000 * this.#dice.next() ** 2);
+  }
+
+  /** Restarts a machine, unless that could lose the data. In memory, the data survives only one restart at a time. */
+  async restart(machine: Machine, how: CrashMode | "close", downMs: number): Promise<void> {
+    const restart = (): Promise<void> => machine.restart(how, downMs);
+    if (!machine.isDataNode) return restart();
+    if (!this.#sim.conditions.isDurable) return this.delicately(restart);
+    if (!this.#isDelicate) return restart();
+  }
+
+  /** Does something that the data survives only while all data nodes are healthy, and waits until they are again. */
+  async delicately(act: () => Promise<void>): Promise<void> {
+    const sim = this.#sim;
+    if (this.#isDelicate || !sim.isSettled) return;
+    this.#isDelicate = true;
+    try {
+      await act();
+      await sim.until(() => sim.isSettled || !this.#isStormy, 60_000);
+    } finally {
+      this.#isDelicate = false;
+    }
+  }
+
+  #chooseVictim({ victim }: Fault): Machine | undefined {
+    const { dataNodes, leader } = this.#sim;
+    const candidates = {
+      any: this.targets,
+      several: this.targets,
+      client: this.clients,
+      "data node": dataNodes,
+      leader: leader === undefined ? dataNodes : [leader],
+    };
+    return this.#dice.sample(candidates[victim], 1)[0];
+  }
+}

@@ -1,0 +1,18 @@
+import { data } from "../../../packages/mosaik/test/model/workload.ts";
+import { quota } from "../../../packages/mosaik/test/quota/workload.ts";
+import type { Workload } from "./workload.ts";
+
+/** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */
+const sociable: readonly Workload[] = [data];
+
+/** The workloads that need a cluster to themselves. */
+const solitary: readonly Workload[] = [
+  // Its model predicts the size of the whole key space to the byte, and in the end it fills the key space.
+  quota,
+];
+
+/** What `pnpm sim` can run, by name. */
+export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
+  ...[...sociable, ...solitary].map((workload) => [workload.name, [workload]] as const),
+  ["all", sociable],
+]);

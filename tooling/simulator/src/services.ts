@@ -1,0 +1,45 @@
+// What a simulated node has in place of the real world.
+import { groups } from "@mosaik/groups";
+import { memoryStorage } from "@mosaik/groups/memory";
+import { dataNode } from "@mosaik/keyspace";
+import { modelEngine } from "@mosaik/keyspace/memory";
+import { type Ed25519, peerId, WatchSource } from "@mosaik/primitives";
+import { diagnostics, type ServiceFactories, type TransportFactory } from "@mosaik/transport";
+import type { Conditions } from "./conditions.ts";
+import type { Machine } from "./machine.ts";
+
+/** Signatures that cost nothing. Real ones would take most of the time of a seed, and no node here lies. */
+export const unsigned: Ed25519 = {
+  identity: (key) => ({
+    peer: peerId(key),
+    sign: () => new Uint8Array(64),
+    exportSecretKey: () => key,
+  }),
+  verify: () => true,
+};
+
+/** The services that replace those of `createNode`, because they would use real files. */
+export function simulatedServices(machine: Machine, conditions: Conditions): ServiceFactories {
+  // The segments are small, so that even a short log has several files.
+  const onDisk = memoryStorage({ disk: machine.disk, tuning: { segmentBytesMax: 16_384 } });
+  const services = { groups: groups({ storage: onDisk }), diagnostics: diagnostics() };
+  if (!machine.isDataNode) return services;
+  const { dataNodes, isDurable, snapshotEntries } = conditions;
+  return {
+    ...services,
+    dataNode: dataNode({
+      founders: Math.min(dataNodes, 3),
+      storage: isDurable ? onDisk : memoryStorage(),
+      engine: modelEngine,
+      quotaBytes: machine.quotaBytes,
+      tuning: snapshotEntries === undefined ? {} : { snapshotEntries, snapshotTrailing: 10 },
+      timings: { bootstrapDelayMs: 500 },
+    }),
+  };
+}
+
+/** A transport that announces no address, so that nobody can dial it. */
+export function withoutAddresses(create: TransportFactory): TransportFactory {
+  return async (context) =>
+    Object.defineProperty(await create(context), "addresses", { value: new WatchSource([]) });
+}

@@ -1,0 +1,93 @@
+import { World } from "@mosaik/testing";
+import { type Conditions, combineConditions } from "./conditions.ts";
+import { Dice } from "./dice.ts";
+import { Simulation } from "./simulation.ts";
+import { Cluster, readClusterSettings } from "./test-kit.ts";
+import type { Workload, WorkloadRun } from "./workload.ts";
+
+/** What a seed does. */
+export interface SeedPlan {
+  /** The plan of each workload, in the order of the workloads. */
+  readonly plans: readonly unknown[];
+  readonly conditions: Conditions;
+}
+
+/** The result of a seed. It has passed if it has neither violations nor errors. */
+export interface Outcome {
+  /** The broken promises that the models have found. */
+  readonly violations: readonly string[];
+  /** What was thrown and not caught, by mosaik, a workload or a fault. */
+  readonly errors: readonly string[];
+  /** How often each thing happened. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** A hash of the trace, which is the same whenever the seed is run. */
+  readonly hash: number;
+}
+
+/** A run that takes longer than this hangs, in virtual milliseconds. */
+const runMsMax = 1_800_000;
+
+/** Draws the plans of a seed. A workload has the same plan whether it runs alone or beside others. */
+export function planSeed(workloads: readonly Workload[], seed: number): SeedPlan {
+  const world = new World({ seed });
+  const dice = (concern: string): Dice => new Dice(world.random(concern));
+  const plans = workloads.map((workload) => workload.plan(dice(`plan of ${workload.name}`), seed));
+  const wishes = workloads.map((workload, at) => workload.conditions(plans[at]));
+  const excluded = workloads.flatMap(({ excludedFaults = [] }) => excludedFaults);
+  return { plans, conditions: combineConditions(wishes, excluded, dice("conditions")) };
+}
+
+/** Runs workloads together on one cluster, under the faults of a seed. `print` gets each line of the trace. */
+export async function simulate(
+  workloads: readonly Workload[],
+  seed: number,
+  print?: (line: string) => void,
+): Promise<Outcome> {
+  const { plans, conditions } = planSeed(workloads, seed);
+  const settings = readClusterSettings({
+    seed,
+    latencyMs: [1, conditions.latencyMsMax],
+    patienceMs: 3_600_000, // nothing here waits for the real world, so a slow machine is no reason for a warning
+  });
+  await using cluster = new Cluster({ ...settings, skipsIdleTime: false });
+  const sim = new Simulation(cluster, conditions, print);
+  sim.trace(JSON.stringify({ plans, conditions }));
+  const runs = workloads.map((workload, at) =>
+    workload.create(sim, plans[at], sim.dice(`workload ${workload.name}`)),
+  );
+
+  // A rejection that nobody handles would end a real process. An error in a timer arrives in the same way.
+  const fail = (error: unknown): void => void sim.errors.push(error);
+  process.on("unhandledRejection", fail);
+  let isOver = false;
+  void play(sim, runs)
+    .catch(fail)
+    .finally(() => {
+      isOver = true;
+    });
+  const hasEnded = (): boolean => isOver || sim.violations.length + sim.errors.length > 0;
+  await cluster.advanceUntil(hasEnded, { withinMs: runMsMax }).catch(fail);
+  process.off("unhandledRejection", fail);
+
+  sim.count("virtualSeconds", Math.round(sim.now / 1_000));
+  const found = runs.flatMap((run) => [...run.check()]);
+  return {
+    violations: [...sim.violations, ...found],
+    errors: sim.errors.map((error) => String(error instanceof Error ? error.stack : error)),
+    counts: { ...sim.counts },
+    hash: sim.hash,
+  };
+}
+
+async function play(sim: Simulation, runs: readonly WorkloadRun[]): Promise<void> {
+  await Promise.all([...sim.dataNodes, ...runs].map((one) => one.start()));
+  await sim.untilSettled();
+
+  await Promise.all([sim.nemesis.storm(), ...runs.map((run) => run.act?.())]);
+
+  for (const run of runs) {
+    await sim.nemesis.healed();
+    await sim.untilSettled();
+    await run.settle();
+  }
+}

@@ -1,0 +1,182 @@
+import { hashText } from "@mosaik/primitives";
+import type { World } from "@mosaik/testing";
+import type { MemoryConditions, MemoryNetwork } from "@mosaik/transport/memory";
+import type { Conditions } from "./conditions.ts";
+import { Dice } from "./dice.ts";
+import type { FaultName } from "./faults/index.ts";
+import { Machine, type MachineOptions } from "./machine.ts";
+import { type FaultRecord, type InflictOptions, Nemesis } from "./nemesis.ts";
+import type { Period } from "./period.ts";
+import type { Cluster } from "./test-kit.ts";
+
+/** The time in which everything must work again once the faults have ended, in milliseconds. */
+export const recoveryMs = 90_000;
+
+/** The run of one seed, as workloads and faults see it: the time, the network, the machines and what has happened. */
+export class Simulation {
+  readonly conditions: Conditions;
+  readonly world: World;
+  readonly network: MemoryNetwork;
+  readonly nemesis: Nemesis;
+  /** When an operator was restoring or recovering the key space, until all data nodes had followed. */
+  readonly restores: Period[] = [];
+  /** When a data node had started while the clock of one was behind, so that no majority may have known the time. */
+  readonly timeUnknown: Period[] = [];
+  readonly violations: string[] = [];
+  /** What was thrown and not caught. Like a violation, an error ends the run. */
+  readonly errors: unknown[] = [];
+  /** How often each thing has happened. */
+  readonly counts: Record<string, number> = {};
+  readonly #machines: Machine[] = [];
+  readonly #degradations = new Set<Partial<MemoryConditions>>();
+  readonly #print: ((line: string) => void) | undefined;
+  #hash = 0;
+
+  constructor(cluster: Cluster, conditions: Conditions, print?: (line: string) => void) {
+    this.conditions = conditions;
+    this.world = cluster.surroundings.driver.timeline.world;
+    this.network = cluster.surroundings.network;
+    this.#print = print;
+    this.nemesis = new Nemesis(this);
+    for (let left = conditions.dataNodes; left > 0; left--) this.addDataNode();
+  }
+
+  /** The true time, in virtual milliseconds since the run began. */
+  get now(): number {
+    return this.world.elapsedMs;
+  }
+
+  /** A hash of the trace, which is the same whenever the seed is run. */
+  get hash(): number {
+    return this.#hash;
+  }
+
+  /** The machines that belong to the cluster, whether they run or not. */
+  get machines(): Machine[] {
+    return this.#machines.filter(({ isRemoved }) => !isRemoved);
+  }
+
+  get dataNodes(): Machine[] {
+    return this.machines.filter(({ isDataNode }) => isDataNode);
+  }
+
+  /** The data node that leads. A leader that was cut off may not know yet that it has a successor, so the highest term counts. */
+  get leader(): Machine | undefined {
+    const leaders = this.dataNodes.filter(({ status }) => status?.role === "leader");
+    return leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
+  }
+
+  /** Whether all data nodes run in one instance of the key space, and each says that another may be stopped. */
+  get isSettled(): boolean {
+    const instance = this.leader?.status?.instance;
+    return this.dataNodes.every(
+      ({ status, process }) =>
+        status?.settled && status.instance === instance && !process?.isClosing && !process?.isPaused,
+    );
+  }
+
+  /** Whether the nemesis still begins faults. */
+  get isStormy(): boolean {
+    return this.nemesis.isStormy;
+  }
+
+  /** All faults so far, including those that workloads have asked for. */
+  get faults(): readonly FaultRecord[] {
+    return this.nemesis.faults;
+  }
+
+  /** Calls a listener just before each fault begins. */
+  onFault(listener: (fault: FaultRecord) => void): void {
+    this.nemesis.listeners.push(listener);
+  }
+
+  /** Begins a fault at once. The promise resolves when the fault is over, and never rejects. */
+  inflict(name: FaultName, options?: InflictOptions): Promise<void> {
+    return this.nemesis.inflict(name, options);
+  }
+
+  /** Adds a machine, which the caller has to start. */
+  addMachine(options: MachineOptions): Machine {
+    const machine = new Machine(this, this.#machines.length, options);
+    this.#machines.push(machine);
+    return machine;
+  }
+
+  addDataNode(twinOf?: MachineOptions["twinOf"]): Machine {
+    const name = `data node ${this.#machines.length}`;
+    return this.addMachine({ name, isDataNode: true, ...(twinOf && { twinOf }) });
+  }
+
+  /** The addresses that a machine dials first: those of the data nodes, or without data nodes those of the first clients. */
+  seedsOf(machine: Machine): string[] {
+    const known = this.conditions.dataNodes > 0 ? this.dataNodes : this.machines;
+    const others = known.filter((other) => other !== machine && other.isListening);
+    return others.slice(0, 3).map(({ address }) => address);
+  }
+
+  /** Makes the whole network worse until the result is disposed of. Several such changes may overlap. */
+  degradeNetwork(change: Partial<MemoryConditions>): Disposable {
+    const latencyMs = [1, this.conditions.latencyMsMax];
+    const apply = (): void => {
+      const healthy = { latencyMs, connectionLoss: 0, connectFailure: 0, split: 0 };
+      this.network.change(Object.assign(healthy, ...this.#degradations));
+    };
+    const own = { ...change };
+    this.#degradations.add(own);
+    apply();
+    return {
+      [Symbol.dispose]: () => {
+        this.#degradations.delete(own);
+        apply();
+      },
+    };
+  }
+
+  /** The randomness of one concern. Drawing from it does not affect any other concern. */
+  dice(concern: string): Dice {
+    return new Dice(this.world.random(concern));
+  }
+
+  /** Waits for some of the true time. A program waits on the clock of its process instead, which a pause stops. */
+  sleep(ms: number): Promise<void> {
+    return this.world.sleep(ms);
+  }
+
+  /** Waits until a condition holds, and returns false if it does not within a time. */
+  async until(holds: () => boolean, withinMs: number): Promise<boolean> {
+    const endMs = this.now + withinMs;
+    while (!holds() && this.now < endMs) await this.sleep(50);
+    return holds();
+  }
+
+  /** Waits until a condition holds. It is a violation if it does not within a time. */
+  async expect(what: string, holds: () => boolean, withinMs = recoveryMs): Promise<void> {
+    if (await this.until(holds, withinMs)) return;
+    const states = this.dataNodes.map(({ name, status }) =>
+      `${name}: ${status?.state} ${status?.role} ${status?.reason ?? ""}`.trim(),
+    );
+    this.violation(`after ${withinMs} ms, it is still not true that ${what} [${states.join("; ")}]`);
+    await new Promise(() => {}); // the run ends here
+  }
+
+  untilSettled(): Promise<void> {
+    return this.expect("the data nodes have settled", () => this.isSettled);
+  }
+
+  /** Adds a line to the trace, which `--trace` prints. */
+  trace(text: string): void {
+    const line = `${this.now.toFixed(1).padStart(8)} ${text}`;
+    this.#hash = hashText(`${this.#hash}${line}`);
+    this.#print?.(line);
+  }
+
+  count(what: string, times = 1): void {
+    this.counts[what] = (this.counts[what] ?? 0) + times;
+  }
+
+  /** Reports a broken promise, which ends the run. */
+  violation(text: string): void {
+    this.trace(`VIOLATION: ${text}`);
+    this.violations.push(text);
+  }
+}

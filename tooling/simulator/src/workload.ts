@@ -1,0 +1,49 @@
+import type { Conditions } from "./conditions.ts";
+import type { Dice } from "./dice.ts";
+import type { FaultName } from "./faults/index.ts";
+import type { Simulation } from "./simulation.ts";
+
+/**
+ * What a feature adds to the simulator: an application that uses the feature, and a model that judges what it saw.
+ *
+ * A workload has its own clients and its own names for collections and streams. It shares the data nodes, the network
+ * and the faults with other workloads, so its model must take the faults from the {@link Simulation}, not from its plan.
+ */
+export interface Workload<Plan = unknown> {
+  readonly name: string;
+  /** Draws what the application does in a seed. A plan is plain data, and is the first line of a trace. */
+  plan(dice: Dice, seed: number): Plan;
+  /** The cluster and the faults that a plan asks for. Beside other workloads, it may get more. */
+  conditions(plan: Plan): Partial<Conditions>;
+  /** Faults that the model cannot judge, such as a restore that takes acknowledged writes back. */
+  readonly excludedFaults?: readonly FaultName[];
+  readonly plantedBugs: readonly PlantedBug<Plan>[];
+  /** Prepares a run. The machines of the data nodes exist by now, but have not started. */
+  create(sim: Simulation, plan: Plan, dice: Dice): WorkloadRun;
+}
+
+/** The phases of a workload in one seed, in their order. */
+export interface WorkloadRun {
+  /** Starts the clients, while the data nodes are starting too. No fault has begun yet. */
+  start(): Promise<void>;
+  /** Uses the feature beside the nemesis, usually for as long as `sim.isStormy`. */
+  act?(): Promise<void>;
+  /**
+   * Waits for everything that must happen in the end. All faults are over, and the data nodes have settled. Workloads
+   * settle one after the other, so a workload may cause more faults here.
+   */
+  settle(): Promise<void>;
+  /** Describes each broken promise. It is also called if the run has ended early. */
+  check(): Iterable<string>;
+}
+
+/** A bug in the product's source that can be switched on, to show that the model finds it. */
+export interface PlantedBug<Plan = unknown> {
+  readonly name: string;
+  /** What goes wrong, in a sentence. */
+  readonly bug: string;
+  /** Chooses the seeds in which the bug can show. Default: all. */
+  needs?(plan: Plan, conditions: Conditions): boolean;
+  /** The first seed to try, for a bug that shows rarely. Default: 1. */
+  readonly seed?: number;
+}
