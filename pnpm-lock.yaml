@@ -23,6 +23,9 @@ importers:
       '@changesets/cli':
         specifier: 3.0.3
         version: 3.0.3
+      '@mosaik/simulator':
+        specifier: workspace:*
+        version: link:tooling/simulator
       '@types/node':
         specifier: 24.10.1
         version: 24.10.1
@@ -1011,6 +1014,27 @@ importers:
       zod:
         specifier: 4.6.7
         version: 4.6.7
+
+  tooling/simulator:
+    dependencies:
+      '@mosaik/groups':
+        specifier: workspace:*
+        version: link:../../packages/groups
+      '@mosaik/primitives':
+        specifier: workspace:*
+        version: link:../../packages/primitives
+      '@mosaik/store':
+        specifier: workspace:*
+        version: link:../../packages/store
+      '@mosaik/testing':
+        specifier: workspace:*
+        version: link:../../packages/testing
+      '@mosaik/transport':
+        specifier: workspace:*
+        version: link:../../packages/transport
+      mosaik:
+        specifier: workspace:*
+        version: link:../../packages/mosaik
 
   tooling/site:
     dependencies:

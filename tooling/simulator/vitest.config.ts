@@ -1,4 +1,4 @@
 import { defineConfig, mergeConfig } from "vitest/config";
-import shared from "../../vitest.shared.ts";
+import shared from "../config/vitest.shared.ts";
 
 export default mergeConfig(shared, defineConfig({ test: { name: "simulator" } }));

@@ -154,7 +154,11 @@ export class Machine {
   async startOnce(): Promise<void> {
     const sim = this.#sim;
     const dice = this.#dice;
-    const { keepsIdentity = this.isDataNode || dice.chance(0.5), options, services } = this.#options;
+    const {
+      keepsIdentity = this.isDataNode || dice.chance(0.5),
+      options,
+      services,
+    } = this.#options;
     if (!keepsIdentity && this.processes.length > 0) this.#key = dice.bytes(32);
     const errorAtStartMs = this.#clockErrorMs;
     // Even good clocks differ by some milliseconds, and no two machines have been up for the same time.

@@ -51,7 +51,11 @@ async function run(workloads: readonly Workload[], args: string[]): Promise<bool
     say(JSON.stringify(tally));
     return tally.failedSeeds.length === 0;
   }
-  const outcome = await simulate(workloads, wholeNumber(values.seed), values.trace ? say : undefined);
+  const outcome = await simulate(
+    workloads,
+    wholeNumber(values.seed),
+    values.trace ? say : undefined,
+  );
   say(JSON.stringify(outcome));
   return problemsOf(outcome).length === 0;
 }

@@ -1,9 +1,9 @@
 // What a simulated node has in place of the real world.
 import { groups } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { dataNode } from "@mosaik/keyspace";
-import { modelEngine } from "@mosaik/keyspace/memory";
 import { type Ed25519, peerId, WatchSource } from "@mosaik/primitives";
+import { dataNode } from "@mosaik/store";
+import { modelEngine } from "@mosaik/store/memory";
 import { diagnostics, type ServiceFactories, type TransportFactory } from "@mosaik/transport";
 import type { Conditions } from "./conditions.ts";
 import type { Machine } from "./machine.ts";

@@ -71,7 +71,10 @@ export class Simulation {
     const instance = this.leader?.status?.instance;
     return this.dataNodes.every(
       ({ status, process }) =>
-        status?.settled && status.instance === instance && !process?.isClosing && !process?.isPaused,
+        status?.settled &&
+        status.instance === instance &&
+        !process?.isClosing &&
+        !process?.isPaused,
     );
   }
 
@@ -155,7 +158,9 @@ export class Simulation {
     const states = this.dataNodes.map(({ name, status }) =>
       `${name}: ${status?.state} ${status?.role} ${status?.reason ?? ""}`.trim(),
     );
-    this.violation(`after ${withinMs} ms, it is still not true that ${what} [${states.join("; ")}]`);
+    this.violation(
+      `after ${withinMs} ms, it is still not true that ${what} [${states.join("; ")}]`,
+    );
     await new Promise(() => {}); // the run ends here
   }
 

@@ -1,6 +1,7 @@
+import { overlaps } from "@mosaik/simulator";
 import type { Operation, Values } from "./events.ts";
 import type { FinalLog, Step } from "./final-log.ts";
-import { type Holding, type Journal, overlaps } from "./journal.ts";
+import type { Holding, Journal } from "./journal.ts";
 import { accounts, centsOf, openingCents, seatsMax, tickEveryMs } from "./program.ts";
 
 /** How far the time of the key space may be from the true time: the skew of good clocks, plus a message's delay. */

@@ -1,10 +1,5 @@
+import { overlaps, type Period } from "@mosaik/simulator";
 import type { Event, Operation, StructureOperation } from "./events.ts";
-
-/** A stretch of time. It has no end while it lasts. */
-export interface Period {
-  readonly from: number;
-  to: number;
-}
 
 /** Something exclusive, from when a program got it until its signal aborted, it was given up, or its process died. */
 export type Holding = Extract<Event, { kind: "held" }> & { endedAt: number; isLost: boolean };
@@ -25,12 +20,21 @@ export class Journal {
   readonly exits: { readonly process: number; readonly at: number; readonly isCrash: boolean }[] =
     [];
   /** When an operator was restoring or recovering the key space, until all data nodes had followed. */
-  readonly restores: Period[] = [];
+  readonly restores: Period[];
   /** When a data node had started while the clock of one was behind, so that no majority may have known the time. */
-  readonly timeUnknown: Period[] = [];
+  readonly timeUnknown: readonly Period[];
 
   /** When processes warned that they were closing without being able to record the end of a scheduled run. */
   readonly unrecorded: (Period & { readonly process: number })[] = [];
+
+  /** The lists of the faults may still grow. */
+  constructor({
+    restores = [],
+    timeUnknown = [],
+  }: Partial<Pick<Journal, "restores" | "timeUnknown">> = {}) {
+    this.restores = restores;
+    this.timeUnknown = timeUnknown;
+  }
 
   take(event: Event): void {
     switch (event.kind) {
@@ -80,9 +84,4 @@ export class Journal {
       to,
     );
   }
-}
-
-/** Whether any of some periods touches the time between two moments. */
-export function overlaps(periods: readonly Period[], from: number, to: number): boolean {
-  return periods.some((period) => period.from <= to && period.to >= from);
 }

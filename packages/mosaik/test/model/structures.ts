@@ -1,10 +1,11 @@
 // The list, the set and the priority queue of the simulation: their calls, their models, and the check against the log.
 import { isDeepStrictEqual } from "node:util";
+import { overlaps } from "@mosaik/simulator";
 import { defineList, definePriorityQueue, defineSet } from "mosaik";
 import { z } from "zod";
 import type { StructureCall, StructureOperation, StructureResult } from "./events.ts";
 import type { Step } from "./final-log.ts";
-import { type Journal, overlaps } from "./journal.ts";
+import type { Journal } from "./journal.ts";
 
 const capacity = 3;
 

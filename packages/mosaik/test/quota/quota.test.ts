@@ -1,11 +1,12 @@
+import { simulate } from "@mosaik/simulator";
 import { expect, test } from "vitest";
-import { simulate } from "./simulation.ts";
+import { quota } from "./workload.ts";
 
 test.each([1, 3])(
   "the quota, limits and eviction do what their model says, seed %i",
   async (seed) => {
-    const { violations, counts } = await simulate(seed);
-    expect(violations).toEqual([]);
+    const { violations, errors, counts } = await simulate([quota], seed);
+    expect([...errors, ...violations]).toEqual([]);
     expect(Object.keys(counts)).toEqual(expect.arrayContaining(["written", "evicted", "filled"]));
   },
 );

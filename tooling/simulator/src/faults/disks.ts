@@ -53,7 +53,9 @@ async function corrupt(strike: Strike): Promise<void> {
   let hasDamagedState = false;
   await whileDown(strike, (disk, group) => {
     const state = stateFileOf(disk, group);
-    const log = disk.files(group).find(({ name, bytes }) => name.startsWith("log-") && bytes >= 700);
+    const log = disk
+      .files(group)
+      .find(({ name, bytes }) => name.startsWith("log-") && bytes >= 700);
     if (state !== undefined && dice.chance(0.6)) {
       const how = dice.pick(["flip", "flip", "flip", "truncate", "remove"]);
       if (how === "remove") disk.remove(group, state.name);

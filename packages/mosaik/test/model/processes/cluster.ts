@@ -7,7 +7,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Random, randomInteger } from "@mosaik/primitives";
 import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
 import { processEnv } from "../../../../../tooling/scripts/processes/env.ts";
-import { withSources } from "../../../../groups/test/plant.ts";
 import { Journal } from "../journal.ts";
 import type { Role } from "../program.ts";
 import {
@@ -244,7 +243,7 @@ export class Host {
       execArgv: ["--conditions=mosaik-source"],
       env: {
         NODE_COMPILE_CACHE: processEnv["NODE_COMPILE_CACHE"],
-        ...(launch.planted === undefined ? process.env : withSources()),
+        ...process.env,
       },
       stdio: ["ignore", output, output, "ipc"],
     });

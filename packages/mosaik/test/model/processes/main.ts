@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { seededRandom } from "@mosaik/primitives";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { askPorcupine } from "../../../../groups/test/processes/porcupine.ts";
-import { mutants } from "../mutants.ts";
+import { plantedBugs } from "../planted-bugs.ts";
 import { audit, expectRecovery, historyOf } from "./audit.ts";
 import { expectBallast, storeBallast } from "./ballast.ts";
 import { Cluster } from "./cluster.ts";
@@ -23,7 +23,7 @@ import { Witness } from "./witness.ts";
  *   --seed 1         decides the faults, but not their timing
  *   --megabytes 0    stores this much data first, and reads all of it back in the end
  *   --history FILE   keeps the history that Porcupine checks; see tooling/porcupine
- *   --planted NAME   plants a bug of ../mutants.ts in the processes, such as stale-read, so that the run should fail
+ *   --planted NAME   plants a bug of ../planted-bugs.ts in the processes, such as stale-read, so that the run should fail
  *
  * The last line is the result. After a violation, the events and the output of all processes are kept.
  */
@@ -45,8 +45,8 @@ if (!Number.isSafeInteger(seed))
 const megabytes = Number(values.megabytes);
 if (!Number.isSafeInteger(megabytes) || megabytes < 0)
   throw new RangeError(`--megabytes must be a whole number, got ${values.megabytes}`);
-if (values.planted !== undefined && !mutants.some(({ name }) => name === values.planted)) {
-  throw new RangeError(`unknown planted bug "${values.planted}": see mutants.ts`);
+if (values.planted !== undefined && !plantedBugs.some(({ name }) => name === values.planted)) {
+  throw new RangeError(`unknown planted bug "${values.planted}": see planted-bugs.ts`);
 }
 
 const story = positionals[0] === "operations" ? operations : storm;

@@ -1,13 +1,12 @@
 // One client writes through the public API, and a model says for each write whether it must be stored, refused, or must
 // evict. Between the rounds, data nodes crash and come back with other capacities. At the end the key space is filled,
 // and everything that is promised to go on has to go on, within the reserves.
-import { deepStrictEqual, ok } from "node:assert/strict";
-import { isMosaikError, randomInteger, rawCodec, seededRandom } from "@mosaik/primitives";
-import { defineMap, type SharedMap } from "@mosaik/store";
-import { defineQueue } from "@mosaik/store/jobs";
+import { AssertionError, deepStrictEqual, ok } from "node:assert/strict";
+import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import { defineMap, defineQueue, isMosaikError, type Node, rawCodec, type SharedMap } from "mosaik";
 import { z } from "zod";
-import { type Client, type Cluster, inCluster, type Server } from "../../../store/test/cluster.ts";
 import { type Edit, Model, type ModelMap } from "./model.ts";
+import { plantedBugs } from "./planted-bugs.ts";
 
 const KiB = 1_024;
 /** The reserves of a quota that is as small as those here. */
@@ -21,28 +20,14 @@ export interface Plan {
   readonly dataNodes: number;
 }
 
-export function planOf(seed: number): Plan {
-  return { dataNodes: seed % 3 === 0 ? 1 : 3 };
-}
-
-export async function simulate(
-  seed: number,
-  trace: (line: string) => void = () => {},
-): Promise<{ violations: string[]; counts: Record<string, number> }> {
-  const counts: Record<string, number> = {};
-  const note = (what: string, detail = ""): void => {
-    counts[what] = (counts[what] ?? 0) + 1;
-    trace(`${what} ${detail}`);
-  };
-  try {
-    await inCluster(async (cluster) => new Run(cluster, await cluster.client(), seed, note).all(), {
-      seed,
-    });
-    return { violations: [], counts };
-  } catch (error) {
-    return { violations: [String(error instanceof Error ? error.stack : error)], counts };
-  }
-}
+/** The quota, the limits of collections, and eviction. It causes its own faults, between its writes. */
+export const quota: Workload<Plan> = {
+  name: "quota",
+  plan: (_, seed) => ({ dataNodes: seed % 3 === 0 ? 1 : 3 }),
+  conditions: ({ dataNodes }) => ({ dataNodes, snapshotEntries: 50, latencyMsMax: 3, stormMs: 0 }),
+  plantedBugs,
+  create: (sim, _, dice) => new QuotaRun(sim, dice),
+};
 
 /** The detail of a `QUOTA_EXCEEDED`, or `undefined` if the call succeeds. */
 async function refusalOf(call: Promise<unknown>): Promise<string | undefined> {
@@ -55,45 +40,66 @@ async function refusalOf(call: Promise<unknown>): Promise<string | undefined> {
   }
 }
 
-class Run {
-  readonly #cluster: Cluster;
-  readonly #client: Client;
-  readonly #plan: Plan;
-  readonly #note: (what: string, detail?: string) => void;
-  readonly #below: (bound: number) => number;
+class QuotaRun implements WorkloadRun {
+  readonly #sim: Simulation;
+  readonly #dice: Dice;
+  readonly #machine: Machine;
   readonly #model = new Model();
-  readonly #servers: { node: Server; quotaBytes: number }[] = [];
   readonly #definitions = new Map<string, ReturnType<typeof defineMap<string, Uint8Array>>>();
   readonly #evicted = { expected: [] as string[], watched: [] as string[] };
   /** The bytes that the encodings add to a key and to a value. */
   #extra = { key: 0, value: 0 };
 
-  constructor(
-    cluster: Cluster,
-    client: Client,
-    seed: number,
-    note: (what: string, detail?: string) => void,
-  ) {
-    this.#cluster = cluster;
-    this.#client = client;
-    this.#plan = planOf(seed);
-    this.#note = note;
-    const random = seededRandom(seed);
-    this.#below = (bound) => randomInteger(random, 0, bound - 1);
+  constructor(sim: Simulation, dice: Dice) {
+    this.#sim = sim;
+    this.#dice = dice;
+    this.#machine = sim.addMachine({ name: "quota client" });
+    for (const dataNode of sim.dataNodes) dataNode.quotaBytes = this.#someQuota();
   }
 
-  async all(): Promise<void> {
-    for (let started = 0; started < this.#plan.dataNodes; started++) {
-      const quotaBytes = this.#someQuota();
-      const tuning = { snapshotEntries: 50 };
-      const node = await this.#cluster.dataNode({
-        founders: this.#plan.dataNodes,
-        quotaBytes,
-        tuning,
-      });
-      this.#servers.push({ node, quotaBytes });
+  start(): Promise<void> {
+    return this.#machine.start();
+  }
+
+  /** Each answer is compared with the model at once, and the first difference ends the run. */
+  async act(): Promise<void> {
+    try {
+      await this.#writeInRounds();
+      await this.#checkWhatGoesOn();
+    } catch (error) {
+      if (!(error instanceof AssertionError)) throw error;
+      this.#sim.violation(String(error.stack));
     }
-    await this.#settle();
+  }
+
+  /** The data nodes have survived all that, and every node can still shut down. */
+  async settle(): Promise<void> {
+    for (const { name, status } of this.#sim.dataNodes)
+      if (status?.state !== "running") this.#sim.violation(`${name} is ${status?.state}`);
+    await Promise.all(this.#sim.machines.map((machine) => machine.stop()));
+  }
+
+  check(): string[] {
+    return [];
+  }
+
+  get #client(): Node {
+    const { process } = this.#machine;
+    if (process === undefined) throw new Error("the client has not started");
+    return process.node;
+  }
+
+  #note(what: string, detail = ""): void {
+    this.#sim.count(what);
+    this.#sim.trace(`${what} ${detail}`);
+  }
+
+  #below(bound: number): number {
+    return this.#dice.between(0, bound - 1);
+  }
+
+  async #writeInRounds(): Promise<void> {
+    await this.#agreeOnQuota();
     await this.#define("plain", {});
     await this.#define("limited", {
       entries: 4 + this.#below(8),
@@ -109,7 +115,7 @@ class Run {
     const watching = this.#watchEvictions();
     for (let round = 0; round < 3; round++) {
       for (let step = 0; step < 50; step++) await this.#step();
-      await this.#cluster.sleep(ttlMs + 500);
+      await this.#sim.sleep(ttlMs + 500);
       for (const { entries } of this.#model.maps.values())
         for (const [key, { hasTtl }] of entries) if (hasTtl) entries.delete(key);
       deepStrictEqual([...replica.keys()], [...this.#model.map("cache").entries.keys()].sort());
@@ -118,31 +124,26 @@ class Run {
       if (round === 1) await this.#turnIntoCache("limited");
       await this.#compareContents();
     }
-    await this.#checkWhatGoesOn();
-    for (const { node } of this.#servers)
-      deepStrictEqual(node.dataNode.group.status.value.state, "running");
   }
 
   #someQuota(): number {
     return (64 + this.#below(100)) * KiB;
   }
 
-  async #settle(): Promise<void> {
-    await this.#cluster.until(
-      () => this.#servers.every(({ node }) => node.dataNode.settled),
-      30_000,
+  async #agreeOnQuota(): Promise<void> {
+    const sim = this.#sim;
+    await sim.expect("the data nodes have settled", () => sim.isSettled, 30_000);
+    await sim.sleep(1_000);
+    this.#model.quotaBytes = Math.min(
+      ...sim.dataNodes.flatMap(({ quotaBytes }) => quotaBytes ?? []),
     );
-    await this.#cluster.sleep(1_000);
-    this.#model.quotaBytes = Math.min(...this.#servers.map(({ quotaBytes }) => quotaBytes));
   }
 
-  async #restartOne(quotaBytes = this.#someQuota()): Promise<void> {
-    const server = this.#servers[this.#below(this.#servers.length)];
-    ok(server);
-    this.#cluster.kill(server.node);
-    server.quotaBytes = quotaBytes;
-    server.node = await this.#cluster.restart(server.node, {}, { quotaBytes });
-    await this.#settle();
+  async #restartOne(): Promise<void> {
+    const victim = this.#dice.pick(this.#sim.dataNodes);
+    victim.quotaBytes = this.#someQuota();
+    await this.#sim.inflict("kill-data-node", { victim, ms: 0 });
+    await this.#agreeOnQuota();
     this.#note(
       this.#model.usedBytes > this.#model.quotaBytes ? "quota lowered below the data" : "restart",
     );
@@ -276,7 +277,7 @@ class Run {
     await this.#define(name, { entries: 3, whenFull: "evict" });
     const { entries } = this.#model.map(name);
     for (const key of entries.keys()) if (entries.size > 3) entries.delete(key);
-    await this.#cluster.sleep(200);
+    await this.#sim.sleep(200);
   }
 
   async #compareContents(): Promise<void> {
@@ -309,7 +310,7 @@ class Run {
     void client.schedule("tick", "* * * * * *", () => void ticks++);
     const clock = await client.open(defineQueue("clock", { schema: z.number() }));
     await clock.schedule("each-second", "* * * * * *", 1);
-    await this.#cluster.sleep(2_500);
+    await this.#sim.sleep(2_500);
     ok(ticks > 0 && (await clock.status()).counts.waiting > 0, "schedules go on");
     await client.data.drop("clock");
 
@@ -319,7 +320,7 @@ class Run {
       completed++;
       return "x".repeat(resultBytes);
     });
-    await this.#cluster.sleep(2_000);
+    await this.#sim.sleep(2_000);
     ok(completed >= reserveBytes / resultBytes - 2, `jobs go on, but only ${completed} have run`);
     const usedBytes = await this.#usedBytes();
     ok(
@@ -328,7 +329,7 @@ class Run {
     );
     await this.#checkLocks();
     for (let job = 0; job < jobs / 2; job++) await queue.remove(`job-${job}`);
-    await this.#cluster.until(() => completed === jobs, 5_000);
+    await this.#sim.expect("all jobs run when there is room", () => completed === jobs, 5_000);
     this.#note("filled");
   }
 
@@ -338,7 +339,7 @@ class Run {
     void client.elect("leader", () => {
       isElected = true;
     });
-    await this.#cluster.until(() => isElected);
+    await this.#sim.expect("someone is elected in a full key space", () => isElected, 3_000);
     // Locks with long names use up their reserve soon.
     const names = Array.from({ length: 250 }, (_, at) => String(at).padEnd(500, "."));
     const attempts = await Promise.allSettled(

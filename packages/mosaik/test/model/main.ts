@@ -1,8 +1,0 @@
-// `pnpm sim data`: the simulation of data nodes and clients. See `runCampaign` for its options.
-import { runCampaign } from "../../../groups/test/campaign.ts";
-import { mutants, plantable } from "./mutants.ts";
-
-const load = () => import("./simulation.ts");
-process.exitCode = (await runCampaign({ program: import.meta.filename, mutants, plantable, load }))
-  ? 0
-  : 1;
