@@ -4,8 +4,8 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 
 const runs: Readonly<Record<string, string>> = {
-  data: "../../packages/mosaik/test/model/processes/main.ts",
-  operations: "../../packages/mosaik/test/model/processes/main.ts",
+  data: "../../packages/mosaik/test/soak/main.ts",
+  operations: "../../packages/mosaik/test/soak/main.ts",
   groups: "../../packages/groups/test/processes/main.ts",
   streams: "../../packages/store/src/history/simulation/processes/main.ts",
 };

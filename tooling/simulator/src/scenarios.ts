@@ -1,5 +1,5 @@
-import { data } from "../../../packages/mosaik/test/model/workload.ts";
-import { quota } from "../../../packages/mosaik/test/quota/workload.ts";
+import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
+import { data } from "../../../packages/store/src/simulation/workload.ts";
 import type { Workload } from "./workload.ts";
 
 /** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */

@@ -1,5 +1,5 @@
-import type { Event } from "../events.ts";
-import type { Role } from "../program.ts";
+import type { Event } from "../../../store/src/simulation/events.ts";
+import type { Role } from "../../../store/src/simulation/program.ts";
 
 /** The argument of a process, as JSON. */
 export type Launch = {

@@ -1,4 +1,4 @@
-import { KeyspaceMachine } from "../../../store/src/engine/machine.ts";
+import { KeyspaceMachine } from "../engine/machine.ts";
 import {
   decodeKey,
   decodeRankedItem,
@@ -6,8 +6,8 @@ import {
   itemPrefix,
   type Key,
   showValue,
-} from "../../../store/src/index.ts";
-import { queueKeys } from "../../../store/src/jobs/queue/operations/layout.ts";
+} from "../index.ts";
+import { queueKeys } from "../jobs/queue/operations/layout.ts";
 import type { Values } from "./events.ts";
 import { Book, Cache, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";

@@ -1,7 +1,7 @@
 import { createNode, isMosaikError, type Node, type SharedMap } from "mosaik";
-import type { Values } from "../events.ts";
-import type { Step } from "../final-log.ts";
-import { Book, Cache } from "../program.ts";
+import type { Values } from "../../../store/src/simulation/events.ts";
+import type { Step } from "../../../store/src/simulation/final-log.ts";
+import { Book, Cache } from "../../../store/src/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";
 
 type Seen = Omit<Step, "state">;

@@ -1,4 +1,4 @@
-import type { Role } from "../program.ts";
+import type { Role } from "../../../store/src/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Witness } from "./witness.ts";
 

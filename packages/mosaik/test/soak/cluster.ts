@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Random, randomInteger } from "@mosaik/primitives";
 import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
-import { processEnv } from "../../../../../tooling/scripts/processes/env.ts";
-import { Journal } from "../journal.ts";
-import type { Role } from "../program.ts";
+import { processEnv } from "../../../../tooling/scripts/processes/env.ts";
+import { Journal } from "../../../store/src/simulation/journal.ts";
+import type { Role } from "../../../store/src/simulation/program.ts";
 import {
   type Heartbeat,
   type Launch,

@@ -4,7 +4,7 @@ import { RecoverAction } from "@mosaik/groups";
 import { seededRandom } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { createNode, type Node } from "mosaik";
-import { Program, type Role, roles } from "../program.ts";
+import { Program, type Role, roles } from "../../../store/src/simulation/program.ts";
 import { Firewall } from "./firewall.ts";
 import { type Heartbeat, type Launch, type Line, machineMs, type Order } from "./messages.ts";
 

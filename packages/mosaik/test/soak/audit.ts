@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { PorcupineOperation } from "../../../../groups/test/processes/porcupine.ts";
+import type { PorcupineOperation } from "../../../groups/test/processes/porcupine.ts";
 import {
   checkCopies,
   checkExclusion,
@@ -10,10 +10,10 @@ import {
   checkOrder,
   checkSchedule,
   isCopyOf,
-} from "../checks.ts";
-import type { Step } from "../final-log.ts";
-import { Journal } from "../journal.ts";
-import type { Role } from "../program.ts";
+} from "../../../store/src/simulation/checks.ts";
+import type { Step } from "../../../store/src/simulation/final-log.ts";
+import { Journal } from "../../../store/src/simulation/journal.ts";
+import type { Role } from "../../../store/src/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Witness } from "./witness.ts";
 
