@@ -20,5 +20,10 @@ export default defineConfig({
   base: "./",
   resolve: { conditions: ["mosaik-source", ...defaultClientConditions] },
   plugins: [unreachable.browser, listBundled],
-  build: { target: "es2024", assetsInlineLimit: 0, chunkSizeWarningLimit: 1_000 },
+  build: {
+    target: "es2024",
+    assetsInlineLimit: 0,
+    chunkSizeWarningLimit: 1_000,
+    rolldownOptions: { transform: { dropLabels: ["PLANTED"] } }, // the planted bugs of the simulator
+  },
 });

@@ -21,6 +21,11 @@ export const listBundled: Plugin = {
   },
 };
 
+/** Leaves the planted bugs of the simulator out of the build. */
+export const dropPlantedBugs: NonNullable<Options["esbuildOptions"]> = (options) => {
+  options.dropLabels = ["PLANTED"];
+};
+
 /** The build of a platform-neutral package: one module and one declaration file per entry point. */
 export function library(entry: Entries): Options {
   return {
@@ -32,6 +37,7 @@ export function library(entry: Entries): Options {
     clean: true,
     splitting: true,
     treeshake: false,
+    esbuildOptions: dropPlantedBugs,
     esbuildPlugins: [listBundled],
     onSuccess: () => buildTypes(entry),
   };

@@ -7,6 +7,8 @@
  * @module
  */
 
+/// <reference path="./planted-bug.d.ts" />
+
 export { type AsyncVariable, createAsyncVariable } from "./async-variable.ts";
 export { type BackoffPolicy, backoffMs } from "./backoff.ts";
 export { BufferPool, type BufferSize, SharedBuffer } from "./buffer-pool.ts";

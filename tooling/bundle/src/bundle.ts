@@ -53,7 +53,11 @@ export function configOf(entry: string, ...plugins: readonly Plugin[]): InlineCo
     build: {
       write: false,
       target: "es2024",
-      rolldownOptions: { input: virtual, preserveEntrySignatures: "strict" },
+      rolldownOptions: {
+        input: virtual,
+        preserveEntrySignatures: "strict",
+        transform: { dropLabels: ["PLANTED"] }, // as in the published packages
+      },
     },
   };
 }

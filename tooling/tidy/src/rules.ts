@@ -7,6 +7,7 @@ import { oneMeaning } from "./one-meaning.ts";
 import { packageArrows } from "./package-arrows.ts";
 import { packageShape } from "./package-shape.ts";
 import { placeImports, placesExist } from "./place-imports.ts";
+import { plantedBugs } from "./planted-bugs.ts";
 import { portedTime, pureCode } from "./purity.ts";
 import type { Rule } from "./violation.ts";
 
@@ -17,6 +18,7 @@ export const rules: Readonly<Record<string, Rule>> = {
   "listed places exist": placesExist,
   "pure code is synchronous and deterministic": pureCode,
   "time and randomness come in through ports": portedTime,
+  "planted bugs are labelled, and a workload lists each": plantedBugs,
   "whatever a package exports is documented": documented,
   "error codes are documented and thrown, and no other code is named": errorCodes,
   "an exported name has one meaning": oneMeaning,
