@@ -5,13 +5,23 @@ import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
 import type { Workload } from "./workload.ts";
 
+/** The simulations that have a harness and options of their own. */
+const separate: Readonly<Record<string, string>> = {
+  raft: "../../../packages/groups/test/sim/main.ts",
+  queue: "../../../packages/store/src/jobs/queue/simulation/main.ts",
+  workflows: "../../../packages/store/src/jobs/workflow/simulation/main.ts",
+  streams: "../../../packages/store/src/history/simulation/main.ts",
+  topics: "../../../packages/streams/src/topics/simulation/main.ts",
+  verdict: "../../../packages/cli/test/plant/main.ts",
+};
+
 const usage = `usage: pnpm sim ${[...scenarios.keys()].join("|")} [options]
 
   --seeds 200 [--from 1]              run many seeds
   --seed 7 [--trace] [--bug NAME]     run one seed, optionally with a planted bug
   --planted [--seeds 200] [--bug A,B] check that each planted bug is found within that many seeds
 
-pnpm sim raft [options] runs the simulation of Raft itself, which has its own options.`;
+pnpm sim ${Object.keys(separate).join("|")} has other options, which CONTRIBUTING.md describes.`;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const note = (line: string): void => void process.stderr.write(`${line}\n`);
@@ -68,7 +78,7 @@ function wholeNumber(text: string): number {
 const [name = "", ...args] = process.argv.slice(2);
 const workloads = scenarios.get(name);
 if (workloads !== undefined) process.exitCode = (await run(workloads, args)) ? 0 : 1;
-else if (name === "raft") await import("../../../packages/groups/test/sim/main.ts");
+else if (separate[name] !== undefined) await import(separate[name]);
 else {
   note(usage);
   process.exitCode = 2;
