@@ -98,6 +98,7 @@ export class CrashedHolders implements Disposable {
       } else if (hasCrashed(suspect)) {
         this.#suspects.delete(peer);
         this.#context.log.info("a worker's process has ended, so its jobs run elsewhere", { peer });
+        PLANTED: if (globalThis.plantedBug === "crash-waits") continue;
         for (const lease of leases) this.#leases.cutShort(lease);
         this.#found();
       } else if (!suspect.isDialling) void this.#dial(peer, suspect);

@@ -287,6 +287,8 @@ export class KeyLines {
     if (keyRateJobs > 0 && line.recentStarts >= keyRateJobs) return undefined;
     const first = this.#firstPlace(line);
     if (first === undefined || line.holders < keyConcurrency) return first;
+    PLANTED: if (globalThis.plantedBug === "key-concurrency" && line.holders === keyConcurrency)
+      return first;
     // A job that runs again needs no further share of the key, and the others are waiting for it to end.
     return first.entry < lineRange(line).holdersEnd ? first : undefined;
   }

@@ -336,6 +336,7 @@ export const reportRuns: WriteOperation<
 /** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
 export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =
   defineRead("queue.check-run", "work", v.object(runEntries), (table, run, { peer }) => {
+    PLANTED: if (globalThis.plantedBug === "unfenced-transaction") return;
     heldJob(table, run, peer);
   });
 

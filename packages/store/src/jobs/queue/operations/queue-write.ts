@@ -304,6 +304,7 @@ export class QueueWrite {
     this.#head.counts[job.state]--;
     this.#revoke(id, job);
     this.#unindex(id, job);
+    PLANTED: if (globalThis.plantedBug === "removed-child") return true;
     if (job.flow !== null) this.family.gone(job, "removed");
     return true;
   }
@@ -552,6 +553,7 @@ export class QueueWrite {
   #checkRoom(capacity = Number.POSITIVE_INFINITY): void {
     const { waiting, delayed, running, sleeping } = this.#head.counts;
     if (waiting + delayed + running + sleeping < capacity) return;
+    PLANTED: if (globalThis.plantedBug === "no-capacity" && waiting + running < capacity) return;
     const message = `the queue is full: its capacity is ${capacity} unfinished jobs; try again later, or start more workers`;
     throw new MosaikError("REJECTED", message, { data: { reason: "full", capacity } });
   }

@@ -94,6 +94,9 @@ export class Journal {
   readonly violations: string[] = [];
   /** The jobs that the queue has, as far as the watch has come. */
   readonly jobs = new Map<string, JobStatus<Outcome>>();
+  /** Whether the network and the data nodes have worked throughout, so that the promises about time must hold. */
+  isCalm = true;
+  hasDataNodeRestarted = false;
 
   /** Notes a change that the watch has yielded. */
   see(id: string, after: JobStatus<Outcome> | undefined, version: number, seenMs: number): void {

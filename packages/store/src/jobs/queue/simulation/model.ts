@@ -2,7 +2,7 @@
 import type { JobState } from "../../index.ts";
 import { type Journal, type RunFacts, reasonOf, type Step } from "./journal.ts";
 import { checkKeys } from "./key-model.ts";
-import { isCalm, type Plan, settings } from "./plan.ts";
+import { type Plan, settings } from "./plan.ts";
 
 /** The limits that the README states. */
 const lossesMax = 5;
@@ -15,10 +15,10 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
   return [
     ...journal.violations,
     ...checkSteps(journal),
-    ...checkRuns(journal, plan),
-    ...checkLosses(journal, plan),
+    ...checkRuns(journal),
+    ...checkLosses(journal),
     ...checkLimits(journal, plan),
-    ...checkAdditions(journal, plan),
+    ...checkAdditions(journal),
     ...checkOrder(journal),
     ...checkWrites(journal),
     ...(plan.keys === undefined ? [] : checkKeys(journal, plan.keys)),
@@ -110,7 +110,7 @@ function isRunning(job: Step["after"], attempt: number): boolean {
 }
 
 /** A run is exactly one run, starts only while it is wanted, and is aborted when it is not. */
-function* checkRuns(journal: Journal, plan: Plan): Generator<string> {
+function* checkRuns(journal: Journal): Generator<string> {
   const tokens = new Set<number>();
   for (const run of journal.runs) {
     if (tokens.has(run.token)) yield `the token of ${nameOf(run)} was used before`;
@@ -126,7 +126,7 @@ function* checkRuns(journal: Journal, plan: Plan): Generator<string> {
     const lateMs = run.startedMs - lastStep.seenMs;
     if (lateMs > staleStartMs) yield `${nameOf(run)} started ${lateMs} ms after it was taken away`;
     const { hasStoodStill } = run.worker;
-    if (isCalm(plan) && !hasStoodStill && endOf(run) > lastStep.seenMs + 100)
+    if (journal.isCalm && !hasStoodStill && endOf(run) > lastStep.seenMs + 100)
       yield `${nameOf(run)} was not aborted`;
     if (!hasStoodStill && endOf(run) > run.startedMs + settings.timeoutMs + 10)
       yield `${nameOf(run)} did not time out`;
@@ -139,7 +139,7 @@ function* checkRuns(journal: Journal, plan: Plan): Generator<string> {
 }
 
 /** Silence is not death, a crash is noticed soon, and a job that kills its workers takes no others with it. */
-function* checkLosses(journal: Journal, plan: Plan): Generator<string> {
+function* checkLosses(journal: Journal): Generator<string> {
   const suspects: RunFacts[] = [];
   for (const run of journal.runs) {
     const { before, after, seenMs = 0 } = lastStepOf(run, journal) ?? {};
@@ -150,10 +150,10 @@ function* checkLosses(journal: Journal, plan: Plan): Generator<string> {
     const isLost = after !== undefined && after.losses > before.losses;
     const isAlive = killedMs === undefined && !isClosing;
     // A worker that does not listen looks dead if its connection is closed and it cannot come back.
-    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || isCalm(plan))) {
+    if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || journal.isCalm)) {
       yield `${nameOf(run)} was taken from a living worker within its lease`;
     }
-    if (isCalm(plan) && !hasStoodStill && killedMs !== undefined && seenMs > killedMs + crashMs) {
+    if (journal.isCalm && !hasStoodStill && killedMs !== undefined && seenMs > killedMs + crashMs) {
       yield `${nameOf(run)} was given back ${seenMs - killedMs} ms after its worker was killed`;
     }
     const hasDiedWithWorker =
@@ -236,7 +236,7 @@ function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
 }
 
 /** An acknowledged job exists, keeps its delay and ends, and whoever waits for it hears how. */
-function* checkAdditions(journal: Journal, plan: Plan): Generator<string> {
+function* checkAdditions(journal: Journal): Generator<string> {
   for (const { serial, id, isAcknowledged, notBeforeMs, waited, behaviour } of journal.additions) {
     if (!isAcknowledged) continue;
     const steps = journal.stepsOf(serial);
@@ -257,7 +257,7 @@ function* checkAdditions(journal: Journal, plan: Plan): Generator<string> {
     const expected = behaviour === "unreadable" ? "UNREADABLE_VALUE" : serial;
     // A data node that has restarted may no longer know the result of a job that is gone.
     const isForgotten =
-      waited === "NOT_FOUND" && last?.after === undefined && plan.faults.includes("kill-data-node");
+      waited === "NOT_FOUND" && last?.after === undefined && journal.hasDataNodeRestarted;
     if (waited !== expected && !isForgotten)
       yield `the wait for the completed job ${serial} ended with ${waited}`;
   }

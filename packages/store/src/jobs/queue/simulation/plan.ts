@@ -1,4 +1,4 @@
-import { type Random, randomInteger, seededRandom } from "@mosaik/primitives";
+import type { Dice, FaultName } from "@mosaik/simulator";
 
 /** What the handler of a job does. */
 export const behaviours = [
@@ -24,21 +24,20 @@ export const behaviours = [
 /** One of {@link behaviours}. */
 export type Behaviour = (typeof behaviours)[number];
 
-const faults = [
-  "kill-worker",
-  "deploy",
-  "pause-worker",
-  "isolate-worker",
-  "deafen-worker",
-  "mute-worker",
-  "delay-workers",
-  "lossy",
-  "kill-data-node",
-  "pause-data-node",
-  "isolate-data-node",
-] as const;
-/** What is done to the processes and their network. */
-export type Fault = (typeof faults)[number];
+/** What is done to the processes and their network. A seed has at most one fault of each row. */
+const faults: readonly (readonly FaultName[])[] = [
+  ["kill-client"],
+  ["restart-client"],
+  ["pause-client"],
+  ["isolate-client"],
+  ["deafen"],
+  ["mute"],
+  ["delay-clients"],
+  ["lossy"],
+  ["kill-data-node", "kill-leader", "kill-leader-with-client"],
+  ["pause-data-node", "pause-leader"],
+  ["isolate-data-node", "isolate-leader"],
+];
 
 const changes = ["cancel", "remove", "replace", "retry", "promote", "duplicate"] as const;
 /** What the application does to a job that it has added. */
@@ -57,7 +56,7 @@ export interface Plan {
   readonly dataNodes: 1 | 3;
   readonly workers: number;
   readonly behaviours: readonly Behaviour[];
-  readonly faults: readonly Fault[];
+  readonly faults: readonly FaultName[];
   readonly changes: readonly JobChange[];
   readonly rate: { readonly jobs: number; readonly perMs: number } | undefined;
   readonly globalConcurrency: number | undefined;
@@ -84,41 +83,25 @@ export const settings = {
   longLeaseMs: 30_000,
 } as const;
 
-/** How long a fault lasts, in milliseconds. The long ones outlast the timeout of a silent connection. */
-export function faultMs(random: Random): number {
-  return random.next() < 0.25
-    ? randomInteger(random, 5_000, 10_000)
-    : randomInteger(random, 200, 3_500);
-}
-
 /** The plan of a seed. */
-export function planOf(seed: number): Plan {
-  const random = seededRandom(seed);
-  const chance = (share: number): boolean => random.next() < share;
-  const some = <Item>(items: readonly Item[], share: number): Item[] =>
-    items.filter(() => chance(share));
+export function planOf(dice: Dice): Plan {
   return {
-    dataNodes: chance(0.2) ? 3 : 1,
-    workers: randomInteger(random, 1, 3),
-    behaviours: ["quick", ...some(behaviours, 0.3)],
-    faults: some(faults, 0.22),
-    changes: some(changes, 0.4),
-    rate: chance(0.25) ? { jobs: randomInteger(random, 2, 5), perMs: 600 } : undefined,
-    globalConcurrency: chance(0.2) ? randomInteger(random, 2, 4) : undefined,
-    capacity: chance(0.2) ? randomInteger(random, 3, 8) : undefined,
-    retainJobs: chance(0.3) ? randomInteger(random, 0, 3) : 1_000,
-    hasRush: chance(0.15),
-    keys: chance(0.4)
+    dataNodes: dice.chance(0.2) ? 3 : 1,
+    workers: dice.between(1, 3),
+    behaviours: ["quick", ...dice.some(behaviours, 0.3)],
+    faults: dice.some(faults, 0.22).map((row) => dice.pick(row)),
+    changes: dice.some(changes, 0.4),
+    rate: dice.chance(0.25) ? { jobs: dice.between(2, 5), perMs: 600 } : undefined,
+    globalConcurrency: dice.chance(0.2) ? dice.between(2, 4) : undefined,
+    capacity: dice.chance(0.2) ? dice.between(3, 8) : undefined,
+    retainJobs: dice.chance(0.3) ? dice.between(0, 3) : 1_000,
+    hasRush: dice.chance(0.15),
+    keys: dice.chance(0.4)
       ? {
-          names: ["ann", ...some(["bob", "eve", undefined], 0.7)],
-          concurrency: chance(0.5) ? 1 : randomInteger(random, 2, 4),
-          rate: chance(0.3) ? { jobs: randomInteger(random, 1, 3), perMs: 500 } : undefined,
+          names: ["ann", ...dice.some(["bob", "eve", undefined], 0.7)],
+          concurrency: dice.chance(0.5) ? 1 : dice.between(2, 4),
+          rate: dice.chance(0.3) ? { jobs: dice.between(1, 3), perMs: 500 } : undefined,
         }
       : undefined,
   };
-}
-
-/** Whether the network and the data nodes work throughout, so that the promises about time must hold. */
-export function isCalm({ faults }: Plan): boolean {
-  return faults.every((fault) => fault === "kill-worker" || fault === "deploy");
 }

@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
-import { type Logger, type Random, randomInteger, silentLogger, sleep } from "@mosaik/primitives";
+import { type LogFacts, sleep } from "@mosaik/primitives";
+import type { Dice, Process, Program, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
-import type { Client, Cluster } from "../../../../test/cluster.ts";
 import {
   defineQueue,
   type JobRun,
@@ -17,7 +17,7 @@ import {
   type Task,
   type WorkerFacts,
 } from "./journal.ts";
-import { behaviours, faultMs, type Plan, settings } from "./plan.ts";
+import { behaviours, type Plan, settings } from "./plan.ts";
 
 /** The definition of the queue. The node that adds jobs has a stricter one, which cannot read every result. */
 export function defineJobs(
@@ -53,122 +53,92 @@ export const Ledger = defineQueue("ledger", {
 
 /** What the processes of a seed share. */
 export interface Stage {
-  readonly cluster: Cluster;
+  readonly sim: Simulation;
   readonly plan: Plan;
   readonly journal: Journal;
-  readonly random: Random;
-  /** The time of the simulation, in milliseconds. */
-  now(): number;
-  trace(line: string): void;
-}
-
-/** Stops the timers and the network of a process for a while, as a blocked event loop or `SIGSTOP` does. */
-export async function standStill(
-  { memory, world }: Cluster,
-  node: Pick<Client, "peer" | "clock">,
-  ms: number,
-): Promise<() => void> {
-  memory.freeze(node.peer);
-  node.clock.pause();
-  await world.sleep(ms);
-  return () => {
-    node.clock.resume();
-    memory.thaw(node.peer);
-  };
+  readonly dice: Dice;
 }
 
 /** A process with one worker, whose handler does what its job says. */
-export class WorkerProcess {
+export class WorkerProcess implements Program {
   readonly facts: WorkerFacts;
-  readonly node: Client;
-  readonly worker: JobWorker;
   readonly #stage: Stage;
-  #isStill = false;
+  readonly #process: Process;
+  readonly #worker: JobWorker;
 
-  private constructor(stage: Stage, facts: WorkerFacts, node: Client) {
+  constructor(stage: Stage, process: Process) {
+    const { plan, journal, dice } = stage;
+    const concurrency = dice.between(1, 6);
+    const leaseMs = dice.pick([settings.shortLeaseMs, settings.longLeaseMs]);
     this.#stage = stage;
-    this.facts = facts;
-    this.node = node;
-    const { concurrency, leaseMs } = facts;
-    const queue = defineJobs(stage.plan).createHandle(node.data.client);
-    this.worker = queue.work((task, run) => this.#handle(task, run), { concurrency, leaseMs });
-  }
-
-  static async start(stage: Stage, seeds: readonly string[]): Promise<WorkerProcess> {
-    const { cluster, journal, random } = stage;
-    const facts: WorkerFacts = {
-      concurrency: randomInteger(random, 1, 6),
-      leaseMs: random.next() < 0.5 ? settings.shortLeaseMs : settings.longLeaseMs,
-      isListening: random.next() < 0.8,
+    this.#process = process;
+    this.facts = {
+      concurrency,
+      leaseMs,
+      isListening: process.machine.isListening,
       killedMs: undefined,
       killedBy: undefined,
       isClosing: false,
       hasStoodStill: false,
       failuresLogged: 0,
     };
-    const name = `worker ${journal.workers.push(facts) - 1}`;
-    stage.trace(`${name} starts: ${JSON.stringify(facts)}`);
-    const log: Logger = {
-      ...silentLogger,
-      warn: (message, about) => {
-        stage.trace(`${name} warns: ${message}`);
-        if (inspect(about, { depth: 8, maxStringLength: null }).includes("reason of job"))
-          facts.failuresLogged++;
-      },
-      child: () => log,
-    };
-    const skewMs = randomInteger(random, -5_000, 5_000);
-    const node = await cluster.client({ log, skewMs, seeds, isListening: facts.isListening });
-    return new WorkerProcess(stage, facts, node);
+    journal.workers.push(this.facts);
+    this.#trace(`works with ${JSON.stringify(this.facts)}`);
+    const queue = defineJobs(plan).createHandle(process.node.data.client);
+    this.#worker = queue.work((task, run) => this.#handle(task, run), { concurrency, leaseMs });
+    void this.#restartWhenStuck();
   }
 
-  /** Whether its supervisor should start another process in its place. */
-  get isGone(): boolean {
-    return this.facts.killedMs !== undefined || this.facts.isClosing;
-  }
-
-  kill(by?: number): void {
-    if (this.facts.killedMs !== undefined) return;
-    this.#trace("is killed");
-    this.facts.killedMs = this.#stage.now();
-    this.facts.killedBy = by;
-    this.#stage.cluster.kill(this.node);
-  }
-
-  async standStill(ms: number): Promise<void> {
-    if (this.#isStill || this.facts.killedMs !== undefined) return;
-    this.#trace(`stands still for ${ms} ms`);
-    this.#isStill = this.facts.hasStoodStill = true;
-    const goOn = await standStill(this.#stage.cluster, this.node, ms);
-    this.#isStill = false;
-    if (this.facts.killedMs === undefined) goOn();
-  }
-
-  /** Shuts down as on `SIGTERM`. */
   async close(): Promise<void> {
-    if (this.isGone || this.#isStill) return;
-    this.#trace("closes");
     this.facts.isClosing = true;
-    const overdue = this.node.clock.after(settings.closeMs + 2_050, () => {
+    const overdue = this.#process.clock.after(settings.closeMs + 2_050, () => {
       if (!this.facts.hasStoodStill)
         this.#stage.journal.violations.push("a worker did not close by its deadline");
     });
-    await this.worker.close({ timeoutMs: settings.closeMs });
+    await this.#worker.close({ timeoutMs: settings.closeMs });
     overdue.cancel();
-    await this.node.close();
+  }
+
+  paused(): void {
+    this.facts.hasStoodStill = true;
+  }
+
+  logged(_message: string, about: LogFacts | undefined): void {
+    if (inspect(about, { depth: 8, maxStringLength: null }).includes("reason of job"))
+      this.facts.failuresLogged++;
+  }
+
+  ended(isCrash: boolean): void {
+    if (isCrash) this.facts.killedMs = this.#stage.sim.now;
+  }
+
+  /** Ends the process. Its supervisor soon starts the next one. */
+  end(how: "kill-client" | "restart-client"): void {
+    const { sim, dice } = this.#stage;
+    const { isAlive, machine } = this.#process;
+    if (isAlive) void sim.inflict(how, { victim: machine, ms: dice.between(0, 400) });
+  }
+
+  /** Replaces a process whose slots have all been stuck for two seconds, as a liveness probe would. */
+  async #restartWhenStuck(): Promise<void> {
+    for (let stuckRounds = 0; stuckRounds <= 4; ) {
+      await sleep(this.#process.clock, 400);
+      stuckRounds = this.#worker.stuck >= this.facts.concurrency ? stuckRounds + 1 : 0;
+    }
+    this.end("restart-client");
   }
 
   async #handle(task: Task, run: JobRun): Promise<Outcome> {
-    const { journal, now } = this.#stage;
+    const { sim, journal } = this.#stage;
     // In a simulation, the microtasks of a process still run after it was killed.
-    if (this.facts.killedMs !== undefined) return new Promise(() => {});
+    if (!this.#process.isAlive) return new Promise(() => {});
     const { attempt, token, signal } = run;
     const facts: RunFacts = {
       ...task,
       worker: this.facts,
       attempt,
       token,
-      startedMs: now(),
+      startedMs: sim.now,
       abortedMs: undefined,
       abortCode: undefined,
       returnedMs: undefined,
@@ -178,7 +148,7 @@ export class WorkerProcess {
     this.#trace(`starts attempt ${attempt} of job ${task.serial}, which is ${task.behaviour}`);
     signal.addEventListener("abort", () => {
       this.#trace(`aborts job ${task.serial}: ${signal.reason}`);
-      facts.abortedMs = now();
+      facts.abortedMs = sim.now;
       facts.abortCode = signal.reason.code;
     });
     try {
@@ -189,34 +159,34 @@ export class WorkerProcess {
       if (!signal.aborted) facts.outcome = "threw";
       throw error;
     } finally {
-      facts.returnedMs = now();
+      facts.returnedMs = sim.now;
     }
   }
 
   async #behave({ serial, behaviour }: Task, run: JobRun): Promise<Outcome> {
-    const { plan, random } = this.#stage;
-    const { clock } = this.node;
+    const { sim, plan, dice } = this.#stage;
+    const { clock, machine } = this.#process;
     const outcome = { serial, token: run.token, isReadable: behaviour !== "unreadable" };
     const reason = reasonOf(serial);
     // Only jobs that take a few milliseconds are dealt out in longer turns.
     const isInRush = plan.hasRush && serial < settings.rushJobs;
-    await sleep(clock, randomInteger(random, 0, isInRush ? 3 : 60), run.signal);
+    await sleep(clock, dice.between(0, isInRush ? 3 : 60), run.signal);
     switch (behaviour) {
       case "slow":
         run.progress(50);
-        await sleep(clock, randomInteger(random, 500, 2_000), run.signal);
+        await sleep(clock, dice.between(500, 2_000), run.signal);
         return outcome;
       case "flaky":
       case "throws":
         if (behaviour === "flaky" && run.attempt > 1) return outcome;
-        throw oddThings[randomInteger(random, 0, oddThings.length - 1)]?.(reason);
+        throw dice.pick(oddThings)(reason);
       case "permanent":
         throw new PermanentError(reason);
       case "later":
         throw new RetryLaterError(reason, { delayMs: 400 });
       case "unstorable":
         return Object.assign(outcome, {
-          extra: random.next() < 0.5 ? "x".repeat(270_000) : outcome,
+          extra: dice.chance(0.5) ? "x".repeat(270_000) : outcome,
         });
       case "deaf":
         if (run.attempt === 1) await sleep(clock, settings.timeoutMs + 1_000);
@@ -224,11 +194,12 @@ export class WorkerProcess {
       case "hangs":
         return run.attempt === 1 ? new Promise(() => {}) : outcome;
       case "blocks":
-        if (run.attempt === 1) void this.standStill(faultMs(random));
+        if (run.attempt === 1) void sim.inflict("pause-client", { victim: machine });
         await sleep(clock, 1);
         return outcome;
       case "kills":
-        this.kill(serial);
+        this.facts.killedBy = serial;
+        this.end("kill-client");
         return new Promise(() => {});
       case "writes":
         for (let left = 4; left > 0; left--) {
@@ -244,7 +215,7 @@ export class WorkerProcess {
   }
 
   #trace(what: string): void {
-    this.#stage.trace(`worker ${this.#stage.journal.workers.indexOf(this.facts)} ${what}`);
+    this.#stage.sim.trace(`${this.#process.machine.name} ${what}`);
   }
 }
 

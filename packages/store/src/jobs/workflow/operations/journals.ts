@@ -122,6 +122,8 @@ export class Journals {
 
   #report(worker: number, { id, token, change }: StepReport): StepReceipt {
     const job = this.#host.job(id);
+    PLANTED: if (globalThis.plantedBug === "unfenced-record" && job !== undefined)
+      return this.#record(id, change);
     // Like a result, the step of a run whose lease has ended counts until another run has started.
     if (job === undefined || job.token !== token || job.worker !== worker) return ["stale"];
     return this.#record(id, change);
@@ -281,6 +283,8 @@ export class Journals {
       if (ending !== null && step.kind !== "compensation" && !step.isInDoubt) continue;
       if (step.kind === "child") this.#store(journal, name, step, { ...step, attempts: 0 });
       if (!hasAttempts(step.kind)) continue;
+      PLANTED: if (globalThis.plantedBug === "retry-keeps-failure" && step.kind === "step")
+        continue;
       compensations += Number(step.hasCompensation) - mayNeedUndoing(step);
       const reset = { ...step, state: "waiting", sequence: 0, endedAt: 0, attempts: 0 } as const;
       bytes += this.#store(journal, name, step, { ...reset, dueAt: this.#context.now });
@@ -290,6 +294,7 @@ export class Journals {
 
   /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */
   discard({ flow }: JobRecord): void {
+    PLANTED: if (globalThis.plantedBug === "journal-stays") return;
     if (flow === null || this.#deleteSome(flow.journal)) return;
     this.#table.put(queueKeys.discarded + counterKey(flow.journal), nothing);
   }
@@ -407,6 +412,7 @@ export class Journals {
     if (!isUnused || target === null) return "ignored";
     this.#end(id, name, step, { state: "abandoned", output: null, arrival: 0 });
     if (output === null) return "ignored";
+    PLANTED: if (globalThis.plantedBug === "loser-swallows") return "ignored";
     this.#keepSignal(id, target, arrival, output);
     const waiter = this.#newestWaiter(id, target);
     if (waiter !== undefined) this.#open(id, waiter);

@@ -31,7 +31,7 @@ export function defineWorkflows(name: QueueName, { forgetsLabels }: Plan) {
 }
 
 /** A queue without workers, in which each transaction leaves the number of its execution. */
-export const Ledger = defineQueue("ledger", { schema: z.number() });
+export const Ledger = defineQueue("step-ledger", { schema: z.number() });
 
 /** A queue without workers, whose jobs occupy the ids of `squatted` children. */
 export const Squatters = defineQueue("squatters", { schema: z.number() });

@@ -85,6 +85,10 @@ export class Journal {
   readonly standstills: Standstill[] = [];
   /** What was wrong at once, without a look at the history. */
   readonly violations: string[] = [];
+  /** Whether any fault may have reached the workflows. */
+  hasFaults = false;
+  /** Whether any fault may have brought a new leader, or stopped the old one. */
+  hasLeaderFaults = false;
 
   changesOf(serial: number): Change[] {
     return this.changes.filter((change) => change.serial === serial);

@@ -22,7 +22,7 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
   return [
     ...plan.workflows.flatMap((workflow) =>
       checks
-        .flatMap((check) => [...check(workflow, journal, plan)])
+        .flatMap((check) => [...check(workflow, journal)])
         .map((problem) => `workflow ${workflow.serial} ${problem}`),
     ),
     ...checkIdempotencyKeys(journal),
@@ -54,7 +54,7 @@ export function reportsDoubt(error: string | undefined, step: string): boolean {
 }
 
 /** Each workflow ends exactly once, in the way that its code and the application have asked for. */
-function* checkEnd(workflow: Workflow, journal: Journal, plan: Plan): Generator<string> {
+function* checkEnd(workflow: Workflow, journal: Journal): Generator<string> {
   const { serial, ending, intervention } = workflow;
   const changes = journal.changesOf(serial);
   if (changes.length === 0) return;
@@ -80,7 +80,7 @@ function* checkEnd(workflow: Workflow, journal: Journal, plan: Plan): Generator<
       compensation === "fails" && journal.executionsOf(serial, undoName(name)).length > 0,
   );
   // A step that is interrupted and then only throws stays in doubt. The interruption may precede its function.
-  const mayBeInterrupted = plan.strikes.length > 0 || mayBeCancelled(workflow, journal);
+  const mayBeInterrupted = journal.hasFaults || mayBeCancelled(workflow, journal);
   const isInDoubt =
     mayBeInterrupted &&
     stepsOf(workflow).some(({ name, work }) => work === "fails" && reportsDoubt(job.error, name));
@@ -98,7 +98,7 @@ function* checkEnd(workflow: Workflow, journal: Journal, plan: Plan): Generator<
   if (job.state !== "completed") return;
   const stumbles = journal.stumbles.filter((one) => one.serial === serial).length;
   if (
-    plan.strikes.length === 0 &&
+    !journal.hasFaults &&
     (job.failures > stumbles || job.losses > 0 || job.attempt > 1 + stumbles)
   )
     yield `has used up attempts by resuming: ${job.attempt} attempts, ${job.failures} failures, ${job.losses} losses`;
@@ -162,11 +162,11 @@ function* checkSteps(workflow: Workflow, journal: Journal): Generator<string> {
 }
 
 /** No wait ends early, a signal that came in time is not lost, and none is received twice. */
-function* checkWaits(workflow: Workflow, journal: Journal, plan: Plan): Generator<string> {
+function* checkWaits(workflow: Workflow, journal: Journal): Generator<string> {
   const { serial } = workflow;
   const received = new Set<number>();
   // A new leader continues the clock of the key space from the last write, and then catches up.
-  const isClockSteady = !plan.strikes.some(({ fault }) => fault.endsWith("leader"));
+  const isClockSteady = !journal.hasLeaderFaults;
   for (const part of partsOf(workflow)) {
     if (part.kind !== "sleep" && part.kind !== "signal") continue;
     const { name } = part;

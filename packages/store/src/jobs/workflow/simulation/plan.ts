@@ -1,4 +1,4 @@
-import { type Random, randomInteger, sample, seededRandom } from "@mosaik/primitives";
+import { type Random, randomInteger, sample } from "@mosaik/primitives";
 
 /**
  * What the function of a step or a compensation does. `flaky` throws on its first attempt, and `fails` on all. `broken`
@@ -103,21 +103,24 @@ export const queueNames = ["orders", "labels"] as const;
 export type QueueName = (typeof queueNames)[number];
 
 const sweptFaults = [
-  "kill-worker",
-  "pause-worker",
+  "kill-client",
+  "pause-client",
   "kill-leader",
   "pause-leader",
-  "deploy",
+  "release",
 ] as const;
 const faults = [
   ...sweptFaults,
-  "close-worker",
-  "isolate-worker",
-  "deafen-worker",
+  "restart-client",
+  "isolate-client",
+  "deafen",
   "isolate-leader",
   "lossy",
 ] as const;
-/** What is done to the processes and their network. `deploy` replaces all workers with the second release. */
+/**
+ * What is done to the processes and their network. A fault of a client hits the worker that has reached the
+ * boundary, and `release` replaces all workers with the second release.
+ */
 export type Fault = (typeof faults)[number];
 
 /** A fault that begins when a workflow first reaches a boundary. */
@@ -135,7 +138,7 @@ export interface Plan {
   readonly kind: "sweep" | "random" | "loops" | "retries";
   readonly dataNodes: 1 | 3;
   readonly workers: number;
-  /** Whether workers of both releases run side by side until a deploy. */
+  /** Whether workers of both releases run side by side until the fault `release`. */
   readonly mixesReleases: boolean;
   /** Whether the queue `labels` removes each job as soon as it has ended. */
   readonly forgetsLabels: boolean;
@@ -480,8 +483,7 @@ class Author {
  * several faults. Half of them have random workflows, a quarter has loops over races, and a quarter has workflows that
  * become dead letters and are retried.
  */
-export function planOf(seed: number): Plan {
-  const random = seededRandom(seed);
+export function planOf(random: Random, seed: number): Plan {
   const swept = seed % 2 === 0 ? sweep[(seed / 2) % sweep.length] : undefined;
   if (swept !== undefined) {
     return {
@@ -529,7 +531,7 @@ export function planOf(seed: number): Plan {
     partsOf(workflow)
       .filter((part) => part.kind === "step" && part.work === "broken" && part.compensation)
       .map(({ name }): Strike => {
-        return { serial: workflow.serial, boundary: `leaving ${name}`, fault: "kill-worker" };
+        return { serial: workflow.serial, boundary: `leaving ${name}`, fault: "kill-client" };
       }),
   );
   const interrupted = random.next() < 0.5 ? interruptions.slice(0, 1) : [];

@@ -1,13 +1,14 @@
+import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
-import { simulate } from "./simulation.ts";
+import { workflows } from "./workload.ts";
 
 // Seeds 1, 5 and 9 have random workflows, 3 and 75 have loops over races, and 7 has retries. The even seeds are spread
 // over the sweep, and have each of its faults.
 it.each([1, 5, 9, 3, 75, 7, 40, 162, 404, 566, 828])(
   "with faults at the boundaries of steps, workflows keep their promises (seed %i)",
   async (seed) => {
-    const { violations, counts } = await simulate(seed);
-    expect(violations).toEqual([]);
+    const { violations, errors, counts } = await simulate([workflows], seed);
+    expect([...errors, ...violations]).toEqual([]);
     expect(counts["executions"]).toBeGreaterThan(0);
   },
 );

@@ -1,0 +1,334 @@
+import { isDeepStrictEqual } from "node:util";
+import { isMosaikError } from "@mosaik/primitives";
+import type { FaultName, FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
+import { jobStates, type Queue } from "../../index.ts";
+import {
+  affects,
+  expectedCodes,
+  hasDataNodeRestarted,
+  mayResync,
+} from "../../simulation/faults.ts";
+import { collect } from "../../test/setup.ts";
+import {
+  type Addition,
+  Journal,
+  type Outcome,
+  priorityOf,
+  sharedPriority,
+  type Task,
+} from "./journal.ts";
+import { checkJournal, isEnded } from "./model.ts";
+import { type JobChange, type Plan, planOf, settings } from "./plan.ts";
+import { plantedBugs } from "./planted-bugs.ts";
+import { defineJobs, Ledger, type Stage, WorkerProcess } from "./worker-process.ts";
+
+/** How long the jobs of a seed may take to end after its last fault, in milliseconds. */
+const endingMsMax = 300_000;
+/** The faults that leave the network and the data nodes alone. */
+const calmFaults: readonly FaultName[] = ["kill-client", "restart-client", "pause-client"];
+/** The faults that cut their victim off. */
+const cuts: readonly FaultName[] = ["isolate", "isolate-client", "mute", "deafen"];
+
+/**
+ * Runs a queue through its public API. An application adds and changes jobs while their handlers
+ * misbehave and processes and links fail. Then all jobs must end, and the journal must fit the model.
+ */
+export const queue: Workload<Plan> = {
+  name: "queue",
+  plan: planOf,
+  conditions: ({ dataNodes, faults }) => ({
+    dataNodes,
+    faults,
+    faultEveryMs: 1_200,
+    stormMs: settings.activeMs,
+  }),
+  // These take acknowledged jobs back.
+  excludedFaults: ["restore", "recover"],
+  plantedBugs,
+  create: (sim, plan, dice) => new Story({ sim, plan, dice, journal: new Journal() }),
+};
+
+class Story implements WorkloadRun {
+  readonly #stage: Stage;
+  /** The machine that adds and watches the jobs. */
+  readonly #application: Machine;
+  readonly #machines: Machine[] = [];
+  /** The latest process of each worker's machine. */
+  readonly #workers = new Map<Machine, WorkerProcess>();
+  /** The calls that are under way. */
+  readonly #pending: Promise<unknown>[] = [];
+  #killers = 0;
+  /** What the model has found, once all jobs have ended. Other workloads may cause more faults after that. */
+  #verdict: string[] | undefined;
+
+  constructor(stage: Stage) {
+    const { sim, plan, dice } = stage;
+    this.#stage = stage;
+    this.#application = sim.addMachine({ name: "queue application", isSpared: true });
+    for (let slot = 0; slot < plan.workers; slot++) {
+      const machine = sim.addMachine({
+        name: `queue worker ${slot}`,
+        keepsIdentity: false,
+        isListening: dice.chance(0.8),
+        clockErrorMs: dice.between(-5_000, 5_000),
+        program: (process) => {
+          const worker = new WorkerProcess(stage, process);
+          this.#workers.set(process.machine, worker);
+          return worker;
+        },
+      });
+      this.#machines.push(machine);
+    }
+  }
+
+  async start(): Promise<void> {
+    const { sim, plan } = this.#stage;
+    await sim.untilSettled();
+    await this.#application.start();
+    const queue = await this.#node.open(defineJobs(plan));
+    const strict = await this.#node.open(defineJobs(plan, true));
+    void this.#observe(queue);
+    await queue.counts();
+    sim.onFault((fault) => this.#react(strict, fault));
+    await Promise.all(this.#machines.map((machine) => machine.start()));
+    if (plan.hasRush) {
+      const rush = Array.from({ length: settings.rushJobs }, (_, at) =>
+        // The slow job keeps a slot, so that its worker has fewer free slots than a turn has jobs.
+        this.#add(strict, undefined, false, [at === 0 ? "slow" : "quick"]),
+      );
+      await Promise.all([...rush, sim.sleep(1_000)]);
+    }
+  }
+
+  async act(): Promise<void> {
+    const { sim, plan, dice } = this.#stage;
+    const strict = await this.#node.open(defineJobs(plan, true));
+    const crowd = dice.sample(plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
+    for (const [at, key] of crowd.entries()) {
+      for (let left = at === 0 ? settings.crowdJobs : 3; left > 0; left--)
+        this.#pending.push(this.#add(strict, undefined, false, ["quick"], [key]));
+    }
+
+    for (const endMs = sim.now + settings.activeMs; sim.now < endMs; ) {
+      await sim.sleep(dice.between(0, 600));
+      const [change] = dice.sample(plan.changes, 1);
+      if (change !== undefined && dice.chance(0.6))
+        this.#pending.push(this.#change(strict, change));
+      const burst = dice.chance(0.1) ? 6 : dice.between(0, 1);
+      for (let left = burst; left > 0; left--) this.#pending.push(this.#add(strict));
+      if (burst > 1) this.#pending.push(this.#addInvalid(strict));
+    }
+  }
+
+  async settle(): Promise<void> {
+    const { sim, plan, journal } = this.#stage;
+    const queue = await this.#node.open(defineJobs(plan));
+    while (this.#pending.length > 0) await Promise.all(this.#pending.splice(0));
+
+    const isSettled = (): boolean =>
+      [...journal.jobs.values()].every(({ state }) => isEnded(state)) &&
+      journal.additions.every(
+        ({ isAcknowledged, waited }) => !isAcknowledged || waited !== undefined,
+      );
+    for (const endMs = sim.now + endingMsMax; sim.now < endMs; await sim.sleep(250)) {
+      if (!isSettled()) continue;
+      // The watch may be behind, or a write with an unknown outcome may still be on its way.
+      const counts = await queue.counts().catch(() => undefined);
+      if (counts && counts.waiting + counts.delayed + counts.running === 0 && isSettled()) break;
+    }
+    await this.#audit(queue);
+    for (const { value, version } of await collect(
+      (await this.#node.open(Ledger)).jobs("waiting"),
+    )) {
+      if (value !== undefined) journal.writes.push({ ...value, version });
+    }
+    this.#verdict = this.#judge();
+  }
+
+  check(): string[] {
+    return this.#verdict ?? this.#judge();
+  }
+
+  get #node() {
+    const { process } = this.#application;
+    if (process === undefined) throw new Error("the application of the queue does not run");
+    return process.node;
+  }
+
+  #judge(): string[] {
+    const { sim, plan, journal } = this.#stage;
+    const { additions, runs, steps, writes } = journal;
+    const ended = (state: string): number =>
+      steps.filter(({ after }) => after?.state === state).length;
+    sim.count("jobs", additions.length);
+    sim.count("keyedJobs", additions.filter(({ key }) => key !== undefined).length);
+    sim.count("runs", runs.length);
+    sim.count("completedJobs", ended("completed"));
+    sim.count("deadLetters", ended("failed"));
+    sim.count("cancelledJobs", ended("cancelled"));
+    sim.count(
+      "lostRuns",
+      steps.filter(({ before, after }) => before && after && after.losses > before.losses).length,
+    );
+    sim.count("fencedWrites", writes.length);
+    journal.isCalm = sim.faults.every(
+      (fault) => calmFaults.includes(fault.name) || !affects(fault, this.#machines),
+    );
+    journal.hasDataNodeRestarted = hasDataNodeRestarted(sim);
+    return checkJournal(journal, plan);
+  }
+
+  async #observe(queue: Queue<Task, Outcome>): Promise<void> {
+    const { sim, journal } = this.#stage;
+    for await (const event of queue.watch()) {
+      if (event.kind === "resync" && !mayResync(sim))
+        journal.violations.push("the watch has missed changes");
+      for (const change of event.kind === "changed" ? event.changes : []) {
+        if (change.kind === "set") journal.see(change.job.id, change.job, event.version, sim.now);
+        if (change.kind === "removed") journal.see(change.id, undefined, event.version, sim.now);
+        const { serial, after } = journal.steps.at(-1) ?? {};
+        sim.trace(
+          `job ${serial} is ${after ? `${after.state}: attempt ${after.attempt}, ${after.losses} lost` : "gone"}`,
+        );
+      }
+    }
+  }
+
+  async #add(
+    queue: Queue<Task, Outcome>,
+    existingId?: string,
+    replace = false,
+    behaviours = this.#stage.plan.behaviours,
+    keys = this.#stage.plan.keys?.names,
+  ): Promise<void> {
+    const { sim, journal, dice } = this.#stage;
+    const serial = journal.additions.length;
+    let [behaviour = "quick"] = dice.sample(behaviours, 1);
+    // Each of these costs five processes, which is most of the time of a seed.
+    if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
+    // Jobs without an id share a write with those that are added in the same turn.
+    const id = existingId ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
+    const [key] = keys === undefined ? [] : dice.sample(keys, 1);
+    const delayMs = dice.chance(0.2) ? 1_500 : 0;
+    const ownAttempts = dice.chance(0.3) ? dice.between(1, 2) : undefined;
+    const addition: Addition = {
+      serial,
+      behaviour,
+      id,
+      key,
+      attempts: ownAttempts ?? settings.attempts,
+      replaces: replace,
+      notBeforeMs: sim.now + delayMs,
+      isAcknowledged: false,
+      waited: undefined,
+    };
+    journal.additions.push(addition);
+    sim.trace(`add ${JSON.stringify(addition)}`);
+    const takesTurns = keys !== undefined && id === `job ${serial}` && dice.chance(0.9);
+    const priority = takesTurns ? sharedPriority : priorityOf(serial, dice.between(0, 2));
+    const options = { id, key, priority, delayMs, replace, retry: { attempts: ownAttempts } };
+    const job = await queue
+      .add({ serial, behaviour }, options)
+      .catch((error) => this.#failed("add", error));
+    if (!job?.isNew) return;
+    if (job.priority !== priority) journal.violations.push(`add ${serial} returned another job`);
+    addition.id = job.id;
+    addition.version = job.version;
+    addition.isAcknowledged = true;
+    void queue
+      .waitFor(job)
+      .then(
+        (result) => result.serial,
+        (error) => String(error.code),
+      )
+      .then((waited) => {
+        addition.waited = waited;
+      });
+  }
+
+  /** Adds a job with a bad id, in the same turn as good ones. */
+  async #addInvalid(queue: Queue<Task, Outcome>): Promise<void> {
+    const adding = queue.add({ serial: -1, behaviour: "quick" }, { id: 42 as never });
+    const error = await adding.catch((error: unknown) => error);
+    if (!(error instanceof TypeError))
+      this.#stage.journal.violations.push("a bad id was not refused");
+  }
+
+  async #change(queue: Queue<Task, Outcome>, kind: JobChange, wanted?: Addition): Promise<void> {
+    const { sim, journal, dice } = this.#stage;
+    const target = wanted ?? dice.sample(journal.additions.slice(-5), 1)[0];
+    const id = target?.id;
+    if (id === undefined) return;
+    if (kind === "replace" || kind === "duplicate") return this.#add(queue, id, kind === "replace");
+    sim.trace(`${kind} ${id}`);
+    journal.changes.push({ kind, id, atMs: sim.now });
+    const changing = queue[kind](id).catch((error) => this.#failed(kind, error));
+    const isReused = kind === "remove" && dice.chance(0.7);
+    await Promise.all([changing, isReused && this.#add(queue, id)]);
+  }
+
+  #failed(what: string, error: unknown): undefined {
+    const { journal, plan } = this.#stage;
+    const isFull = plan.capacity !== undefined && isMosaikError(error, "REJECTED");
+    if (isFull || (isMosaikError(error) && expectedCodes.includes(error.code))) return;
+    journal.violations.push(`${what} has failed with ${error}`);
+  }
+
+  /** Meddles with the jobs of a worker whose messages a fault is about to hold back. */
+  #react(queue: Queue<Task, Outcome>, { name, victim }: FaultRecord): void {
+    const { sim, dice } = this.#stage;
+    const isHeldBack = name === "delay-clients" || cuts.includes(name);
+    if (!isHeldBack || !sim.isStormy) return;
+    const worker = this.#workers.get(victim ?? dice.pick(this.#machines));
+    if (worker !== undefined)
+      this.#pending.push(sim.sleep(0).then(() => this.#meddle(queue, worker)));
+  }
+
+  /** Changes the jobs of a worker that is cut off, of which it hears only later. It may also be told to close. */
+  async #meddle(queue: Queue<Task, Outcome>, process: WorkerProcess): Promise<void> {
+    const { sim, plan, journal, dice } = this.#stage;
+    if (sim.conditions.faults.includes("restart-client") && dice.chance(0.5))
+      process.end("restart-client");
+    const running = journal.runs.findLast(
+      ({ worker, returnedMs }) => worker === process.facts && returnedMs === undefined,
+    );
+    for (const [at, change] of dice.sample(plan.changes, 3).entries()) {
+      const serial = at === 0 && running ? running.serial : journal.additions.length;
+      if (serial === journal.additions.length) await this.#add(queue);
+      await this.#change(queue, change, journal.additions[serial]);
+    }
+  }
+
+  /** Compares what the queue lists with what the watch has shown. */
+  async #audit(queue: Queue<Task, Outcome>): Promise<void> {
+    const { journal } = this.#stage;
+    const { violations } = journal;
+    const { counts, oldestWaitingMs } = await queue.status();
+    if (counts.waiting === 0 && oldestWaitingMs > 0)
+      violations.push("the status has the age of a job that is no longer waiting");
+    const lists = await Promise.all(jobStates.map((state) => collect(queue.jobs(state))));
+    for (const [at, state] of jobStates.entries()) {
+      if (lists[at]?.length !== counts[state])
+        violations.push(`the count of ${state} jobs is wrong`);
+    }
+    const jobs = lists.flat();
+    if (jobs.length !== journal.jobs.size)
+      violations.push("the queue has other jobs than its watch has shown");
+    const audits = jobs.map(async (job) => {
+      const { state, value } = JSON.parse(JSON.stringify(job));
+      if (state !== job.state || !isDeepStrictEqual(value, job.value))
+        violations.push(`${job.id} is not plain data`);
+      const failed = journal
+        .stepsOf(job.value?.serial ?? -1)
+        .filter(
+          ({ before, after }) =>
+            before && after && after.failures + after.losses > before.failures + before.losses,
+        )
+        .map(({ before }) => before?.attempt);
+      const kept = (await queue.errors(job.id)).map(({ attempt }) => attempt);
+      if (!isDeepStrictEqual(kept, failed.slice(-20)))
+        violations.push(`${job.id} keeps the errors [${kept}], not [${failed}]`);
+    });
+    await Promise.all(audits);
+  }
+}
