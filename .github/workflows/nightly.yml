@@ -19,9 +19,9 @@ jobs:
           - name: long tests, complete
             run: MOSAIK_COMPLETE=1 pnpm test:long
           - name: groups
-            run: pnpm sim groups --seeds 20000 --from "$FROM" --shrink
+            run: pnpm sim raft --seeds 20000 --from "$FROM" --shrink
           - name: planted bugs
-            run: pnpm sim groups --mutants
+            run: pnpm sim raft --mutants
           - name: planted bugs in small worlds
             run: pnpm verify --mutants
           - name: streams
@@ -35,7 +35,7 @@ jobs:
           - name: workflows
             run: pnpm sim workflows --seeds 10000 --from "$FROM"
           - name: planted bugs in workflows
-            run: pnpm sim workflows --mutants
+            run: pnpm sim workflows --planted
           - name: streams in processes
             run: pnpm soak streams --minutes 30 --seed "$FROM"
           - name: shared data in processes

@@ -266,6 +266,7 @@ export class ClientLink {
 
   /** Waits until the state has every write that was acknowledged before; false if no majority confirms that. */
   async #barrier(): Promise<boolean> {
+    PLANTED: if (globalThis.plantedBug === "stale-read") return this.#server.member.hasBegun;
     try {
       await this.#server.member.group.query(null, { consistency: "strong" });
       return this.#server.member.hasBegun && !this.#link.closed;
@@ -364,6 +365,8 @@ export class ClientLink {
       feed: undefined,
       fellBehind: this.#fellBehind,
     };
+    PLANTED: if (globalThis.plantedBug === "resume-skips" && after)
+      watch.cursor = Math.max(after, version);
     this.#watches.set(id, watch);
     load.watches++;
     load.watchBytes += sizeOf(watch) + bookkeepingBytes;

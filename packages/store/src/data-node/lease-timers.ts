@@ -116,5 +116,10 @@ export class LeaseTimers {
     const holder = isExclusive ? undefined : (peer as PeerId); // taken from the link of its client
     this.#timers.set(id, { renewedAt: entry.version, holder, leaseMs, dueMs });
     this.#earliestMs = Math.min(this.#earliestMs, dueMs);
+    PLANTED: if (globalThis.plantedBug === "short-lease") {
+      const earlyMs = dueMs - leaseMs / 2;
+      this.#timers.set(id, { renewedAt: entry.version, holder, leaseMs, dueMs: earlyMs });
+      this.#earliestMs = Math.min(this.#earliestMs, earlyMs);
+    }
   }
 }

@@ -64,10 +64,19 @@ export class SizeCheck {
       else if (collection !== undefined) checkLimit(collection, before);
     }
     this.subject = this.#grown;
+    PLANTED: if (
+      globalThis.plantedBug === "refuses-shrinking" &&
+      growth.quota < 0 &&
+      quota.exceeds(0)
+    )
+      throw quota.refusal(growth.quota);
     if (growth.quota > 0 && quota.exceeds(0)) throw quota.refusal(growth.quota);
     if (growth.reserve > 0 && quota.exceeds(scheduledReserveShare))
       throw quota.refusal(growth.reserve);
     if (growth.locks > 0 && quota.storedBytes > quota.limitBytes) {
+      PLANTED: if (globalThis.plantedBug === "endless-locks") return;
+      PLANTED: if (globalThis.plantedBug === "locks-stop" && quota.exceeds(1))
+        throw tooManyLeases(quota);
       if (quota.coordinationBytes > quota.reserveBytes) throw tooManyLeases(quota);
     }
   }

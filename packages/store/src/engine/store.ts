@@ -276,6 +276,12 @@ export class Store {
     invariant(before !== undefined, "the index of a cache lists stored entries");
     const kind = hasExpired(before, now) ? "expired" : "evicted";
     this.#changes.push({ collection: cache, change: { kind, version, key }, before });
+    PLANTED: if (globalThis.plantedBug === "silent-eviction")
+      this.#changes.splice(-1, 1, {
+        collection: cache,
+        change: { kind: "deleted", version, key },
+        before,
+      });
     return true;
   }
 

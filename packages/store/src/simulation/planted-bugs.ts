@@ -1,4 +1,41 @@
-import type { PlantedBug } from "@mosaik/simulator";
+import type { Conditions, FaultName, PlantedBug } from "@mosaik/simulator";
 import type { Plan } from "./plan.ts";
+import type { Role } from "./program.ts";
 
-export const plantedBugs: readonly PlantedBug<Plan>[] = [];
+/** Chooses the seeds with one of some roles, and with one of some faults if any are named. */
+function seedsWith(roles: readonly Role[], faults?: readonly FaultName[]) {
+  return (plan: Plan, conditions: Conditions): boolean =>
+    plan.clients.flat().some((role) => roles.includes(role)) &&
+    (faults?.some((fault) => conditions.faults.includes(fault)) ?? true);
+}
+
+const cuts: readonly FaultName[] = ["isolate", "isolate-client", "partition", "swizzle"];
+
+/** Bugs that the model must find. Each trips another check. */
+export const plantedBugs: readonly PlantedBug<Plan>[] = [
+  {
+    name: "stale-read",
+    bug: "a data node answers a read from its own state, without asking a majority",
+    needs: seedsWith(["registers"], ["isolate-leader-with-client", "pause-leader", "partition"]),
+  },
+  {
+    name: "lost-update",
+    bug: "a commit does not check what its transaction has read",
+    needs: seedsWith(["transfers"]),
+  },
+  {
+    name: "short-lease",
+    bug: "data nodes end a lease before its holder does",
+    needs: seedsWith(["elect", "lock"], cuts),
+  },
+  {
+    name: "resume-skips",
+    bug: "a watch that changes its data node continues at the present version",
+    needs: seedsWith(["watch", "replica"], [...cuts, "lossy"]),
+  },
+  {
+    name: "popped-twice",
+    bug: "a pop returns the last value of a list without removing it",
+    needs: seedsWith(["list"]),
+  },
+];

@@ -73,6 +73,7 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite(
       throw new MosaikError("CONFLICT", "the key space was restored after the transaction read it");
     }
     const isOld = (key: Key) => (table.get(key)?.version ?? Number.POSITIVE_INFINITY) <= version;
+    PLANTED: if (globalThis.plantedBug === "lost-update") return;
     if (!present.every(isOld)) throw conflict("an entry");
     if (absent.some((key) => table.get(key) !== undefined)) throw conflict("an absent key");
     if (!ranges.every((range) => isUnchanged(table, range, version))) throw conflict("a range");

@@ -81,7 +81,8 @@ async function restore(strike: Strike): Promise<void> {
   const member = quietMember(strike, dice.sample(sim.dataNodes, 1)[0]);
   if (member === undefined) return;
   await using inspection = await member.node.diagnostics.inspect(member.node.peer);
-  const backup = await Array.fromAsync(downloadSnapshot(inspection, member.group));
+  const backup: Uint8Array[] = [];
+  for await (const part of downloadSnapshot(inspection, member.group)) backup.push(part);
   await sim.sleep(ms);
   await startEpoch(strike, async () => {
     await uploadSnapshot(inspection, member.group, backup);
