@@ -1,4 +1,3 @@
-import { realpathSync } from "node:fs";
 import { registerHooks } from "node:module";
 import { pathToFileURL } from "node:url";
 
@@ -11,7 +10,7 @@ export interface Patch {
 /** The sources that can have planted bugs of groups. */
 export const plantable: readonly string[] = [
   `${import.meta.dirname}/../src/`,
-  `${realpathSync(`${import.meta.dirname}/../node_modules/@mosaik/primitives/storage`)}/src/`,
+  `${import.meta.dirname}/../../primitives/src/storage/`,
 ];
 
 /** The environment for a process that plants a bug: it loads the sources, not what was bundled of them. */
