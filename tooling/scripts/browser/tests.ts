@@ -1,3 +1,6 @@
+import { globSync } from "node:fs";
+import { join } from "node:path";
+
 /** Set for a complete run, which also runs the `unchanged` tests in a browser. */
 const { MOSAIK_COMPLETE } = process.env;
 
@@ -7,7 +10,7 @@ const { MOSAIK_COMPLETE } = process.env;
  */
 const ofBrowsers = [
   "packages/*/test/browser/**/*.test.ts",
-  "packages/{primitives,storage}/src/**/*.test.ts",
+  "packages/primitives/src/**/*.test.ts",
   "packages/transport/test/{link,loopback,memory-network}.test.ts",
   "packages/discovery/test/service.integration.test.ts",
   "packages/streams/test/basics.test.ts",
@@ -25,9 +28,12 @@ const ofBrowsers = [
  * in Node.
  */
 const unchanged = [
-  "packages/{transport,discovery,streams,topics,functions,zones,groups,keyspace,collections,store}/src/**/*.test.ts",
+  ...globSync("packages/{transport,discovery,streams,functions,groups,store}/src/**/*.test.ts", {
+    cwd: join(import.meta.dirname, "..", "..", ".."),
+    exclude: ["**/{test,simulation}/**"],
+  }),
   "packages/transport/test/{conformance-memory,diagnostics,memory-simulation,move}.test.ts",
-  "packages/discovery/test/simulation/{hostile,scenarios}.test.ts",
+  "packages/discovery/test/simulation/{hostile,scenarios}.integration.test.ts",
   "packages/streams/test/*.test.ts",
   "packages/streams/src/topics/test/{delivery,losses}.test.ts",
   "packages/functions/test/streaming.test.ts",
@@ -48,6 +54,7 @@ export const pageTests: string[] = ["apps/*/test/browser/**/*.test.ts"];
 export const nodeTests: string[] = [
   "**/node_modules/**",
   "**/{node,libp2p}/**", // what only a process has
+  "packages/primitives/src/storage/test/**", // locks between processes
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
   "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal

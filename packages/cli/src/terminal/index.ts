@@ -4,7 +4,11 @@
  *
  * @module
  */
-export { type DashboardEnd, type DashboardOptions, showDashboard } from "../commands/top/dashboard.ts";
+export {
+  type DashboardEnd,
+  type DashboardOptions,
+  showDashboard,
+} from "../commands/top/dashboard.ts";
 export type { DashboardPage } from "../commands/top/view.ts";
 export { clockOf, verdictLine } from "./overview.ts";
 export { logLevels, stderrLog } from "./stderr-log.ts";

@@ -28,7 +28,7 @@ import { Zone } from "./zone.ts";
 export function zones(options?: Record<string, never>): ServiceFactory<Zones, ZoneServices> {
   checkOptions("zones()", options, {});
   return {
-    package: { name: "mosaik/zones", version },
+    package: { name: "mosaik", version },
     dependencies: ["discovery", "streams", "functions"],
     create: (context, services) => new Zones(context, services),
   };

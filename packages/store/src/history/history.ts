@@ -58,7 +58,7 @@ export function history(
 ): ServiceFactory<History, { discovery: Discovery; streams: Streams }> {
   checkOptions("history()", options, { storage: true });
   return {
-    package: { name: "@mosaik/store/history", version },
+    package: { name: "@mosaik/store", version },
     dependencies: ["discovery", "streams"],
     create: (context, { discovery, streams }) =>
       new History({ context, discovery, streams }, options),

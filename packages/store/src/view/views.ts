@@ -26,6 +26,7 @@ export interface ViewsOptions {
  * @throws `TypeError` if an option is unknown.
  * @example
  * ```ts
+ * import { views } from "@mosaik/store/history";
  * import { checkpointFiles } from "@mosaik/store/history/node";
  *
  * // Pass these to composeNode() together with discovery, streams and history.
@@ -37,7 +38,7 @@ export function views(
 ): ServiceFactory<Views, { discovery: Discovery; history: History }> {
   checkOptions("views()", options, { storage: true });
   return {
-    package: { name: "@mosaik/store/history", version },
+    package: { name: "@mosaik/store", version },
     dependencies: ["discovery", "history"],
     create: (context, { discovery, history }) =>
       new Views({ context, discovery, history }, options),

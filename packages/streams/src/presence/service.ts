@@ -34,7 +34,7 @@ import { EntryWatch } from "./watch.ts";
  */
 export function presence(): ServiceFactory<Presence, { topics: Topics }> {
   return {
-    package: { name: "@mosaik/streams/topics", version },
+    package: { name: "@mosaik/streams", version },
     dependencies: ["topics"],
     create: (_context, { topics }) => new PresenceService(topics[exchange]),
   };

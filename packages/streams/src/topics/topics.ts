@@ -54,7 +54,7 @@ export function topics(
   checkOptions("topics()", options, { tuning: true });
   const tuning = readTuning("the tuning of topics", options.tuning, topicsDefaults);
   return {
-    package: { name: "@mosaik/streams/topics", version },
+    package: { name: "@mosaik/streams", version },
     dependencies: ["discovery"],
     create: (context, { discovery }) => new Topics(context, discovery, tuning),
   };

@@ -4,12 +4,12 @@ import { keyspaceMachineName } from "@mosaik/store";
 import type { ActFlags, InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { type RestoreFlags, recoverGroup, restoreSnapshot, verifyFile } from "../groups/recover.ts";
-import { saveSnapshot } from "../groups/snapshot.ts";
-import { instancesOf } from "../groups/views.ts";
 import { withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
+import { type RestoreFlags, recoverGroup, restoreSnapshot, verifyFile } from "../groups/recover.ts";
+import { saveSnapshot } from "../groups/snapshot.ts";
+import { instancesOf } from "../groups/views.ts";
 import { readKeyspaceGroup } from "./status.ts";
 
 /**

@@ -2,16 +2,15 @@ import { formatBytes } from "@mosaik/primitives";
 import type { DataNodeReport } from "@mosaik/store";
 import { formatMargin } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
-import { showListing } from "../../network/listing.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { type CatchingUp, catchUpColumns } from "../groups/catch-up.ts";
-import { findGroup, type GroupView, readGroupViews } from "../groups/views.ts";
-import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { type CliNode, type NodeSession, } from "../../network/join.ts";
+import { showListing } from "../../network/listing.ts";
 import { readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { type Column, formatCount, notice, Printer } from "../../output/printer.ts";
-import { repeat } from "../../output/repeat.ts";
+import { type Column, formatCount, notice, } from "../../output/printer.ts";
+import { type CatchingUp, catchUpColumns } from "../groups/catch-up.ts";
+import { findGroup, type GroupView, readGroupViews } from "../groups/views.ts";
 import { type InspectedDataNode, readDataNodes } from "./data-nodes.ts";
 
 /**
@@ -31,23 +30,20 @@ export async function dataStatus(
   options: ListFlags & { readonly check?: true | undefined },
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-      const reports = await readDataNodes(environment, options, session);
-      const group = findGroup(
-        await readGroupViews(environment, options, session),
-        reports[0].group,
-      );
-      await readDisappeared(environment, options, session);
-      const rows = rowsOf(reports, group);
-      printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
+    const reports = await readDataNodes(environment, options, session);
+    const group = findGroup(await readGroupViews(environment, options, session), reports[0].group);
+    await readDisappeared(environment, options, session);
+    const rows = rowsOf(reports, group);
+    printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
 
-      const isServed = reports.some(({ problem }) => problem === undefined);
-      const problem = isServed ? undefined : reports[0].problem;
-      const titles = group.problems.map(({ title }) => title);
-      const level = reports[0].quota?.level ?? "ok";
-      if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
-      const text = [formatMargin(group), ...(problem ? [problem] : titles)].join("; ");
-      if (options.check && (!isServed || titles.length > 0)) throw new CliError("UNHEALTHY", text);
-      notice(environment, options, text);
+    const isServed = reports.some(({ problem }) => problem === undefined);
+    const problem = isServed ? undefined : reports[0].problem;
+    const titles = group.problems.map(({ title }) => title);
+    const level = reports[0].quota?.level ?? "ok";
+    if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
+    const text = [formatMargin(group), ...(problem ? [problem] : titles)].join("; ");
+    if (options.check && (!isServed || titles.length > 0)) throw new CliError("UNHEALTHY", text);
+    notice(environment, options, text);
   });
 }
 

@@ -6,12 +6,12 @@ import {
 import type { PeerId } from "@mosaik/primitives";
 import { perSecond } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
-import { showListing } from "../../network/listing.ts";
 import type { Environment } from "../../environment.ts";
 import { readFromAll } from "../../network/inspect.ts";
-import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
-import { type Column, formatDuration, notice, Printer, shortenId } from "../../output/printer.ts";
-import { pause, repeat } from "../../output/repeat.ts";
+import { type CliNode, type NodeSession, } from "../../network/join.ts";
+import { showListing } from "../../network/listing.ts";
+import { type Column, formatDuration, notice, shortenId } from "../../output/printer.ts";
+import { pause, } from "../../output/repeat.ts";
 
 /** The functions of the nodes that allow inspection. */
 export interface FunctionFacts {
@@ -100,12 +100,11 @@ const rateOverMs = 500;
 /** Lists the functions of the network. */
 export async function listFunctions(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-      const before = await readFunctions(environment, options, session);
-      await pause(rateOverMs, session.signal);
-      const now = await readFunctions(environment, options, session);
-      printer.list("functions", functionRows(before, now), functionColumns);
-      if (now.silent > 0)
-        notice(environment, options, `${now.silent} nodes could not be inspected`);
+    const before = await readFunctions(environment, options, session);
+    await pause(rateOverMs, session.signal);
+    const now = await readFunctions(environment, options, session);
+    printer.list("functions", functionRows(before, now), functionColumns);
+    if (now.silent > 0) notice(environment, options, `${now.silent} nodes could not be inspected`);
   });
 }
 

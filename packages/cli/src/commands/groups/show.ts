@@ -2,15 +2,14 @@ import { type GroupLogEntry, GroupLogSection } from "@mosaik/groups";
 import { formatBytes } from "@mosaik/primitives";
 import { formatMargin, type ObservedMember } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
-import { showListing } from "../../network/listing.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { inspectToRead } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
+import { showListing } from "../../network/listing.ts";
 import { readDisappeared } from "../../network/names.ts";
 import { peerLabel, writerLabel } from "../../output/peer-label.ts";
 import { type Column, notice, Printer, shortenId } from "../../output/printer.ts";
-import { repeat } from "../../output/repeat.ts";
 import { marginStyle } from "../../terminal/overview.ts";
 import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
 import { findGroup, type GroupView, readGroupViews } from "./views.ts";
@@ -38,8 +37,8 @@ interface GroupRow {
 /** Lists the groups of the network. */
 export async function listGroups(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-      const groups = await readGroupViews(environment, options, session);
-      printer.list("groups", groups.map(groupRow), groupColumns);
+    const groups = await readGroupViews(environment, options, session);
+    printer.list("groups", groups.map(groupRow), groupColumns);
   });
 }
 
@@ -104,14 +103,14 @@ export async function groupStatus(
   options: ListFlags & { readonly check?: true | undefined },
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-      const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-      await readDisappeared(environment, options, session);
-      const rows = memberRows(group);
-      printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
-      const { problems } = group;
-      const text = [formatMargin(group), ...problems.map(({ title }) => title)].join("; ");
-      if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
-      notice(environment, options, text);
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    await readDisappeared(environment, options, session);
+    const rows = memberRows(group);
+    printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
+    const { problems } = group;
+    const text = [formatMargin(group), ...problems.map(({ title }) => title)].join("; ");
+    if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
+    notice(environment, options, text);
   });
 }
 

@@ -10,14 +10,14 @@ import {
 } from "mosaik/internal";
 import type { NodeReport } from "mosaik/operations";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
-import { showListing } from "../../network/listing.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { readFromAll } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { showListing } from "../../network/listing.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, formatDuration, notice, Printer, shortenId } from "../../output/printer.ts";
-import { pause, repeat } from "../../output/repeat.ts";
+import { pause, } from "../../output/repeat.ts";
 
 /** The streams of the nodes that allow inspection. */
 export interface StreamFacts {
@@ -82,12 +82,11 @@ const rateOverMs = 500;
 /** Lists the streams of the network. */
 export async function listStreams(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-      const before = await readStreams(environment, options, session);
-      await pause(rateOverMs, session.signal);
-      const now = await readStreams(environment, options, session, before);
-      printer.list("streams", now.streams.map(streamRow), streamColumns);
-      if (now.silent > 0)
-        notice(environment, options, `${now.silent} nodes could not be inspected`);
+    const before = await readStreams(environment, options, session);
+    await pause(rateOverMs, session.signal);
+    const now = await readStreams(environment, options, session, before);
+    printer.list("streams", now.streams.map(streamRow), streamColumns);
+    if (now.silent > 0) notice(environment, options, `${now.silent} nodes could not be inspected`);
   });
 }
 
