@@ -2,7 +2,7 @@ import { World } from "@mosaik/testing";
 import { type Conditions, combineConditions } from "./conditions.ts";
 import { Dice } from "./dice.ts";
 import { Simulation } from "./simulation.ts";
-import { Cluster, readClusterSettings } from "./test-kit.ts";
+import { readClusterSettings, SimulatedCluster } from "./test-kit.ts";
 import type { Workload, WorkloadRun } from "./workload.ts";
 
 /** What a seed does. */
@@ -49,7 +49,7 @@ export async function simulate(
     latencyMs: [1, conditions.latencyMsMax],
     patienceMs: 3_600_000, // nothing here waits for the real world, so a slow machine is no reason for a warning
   });
-  await using cluster = new Cluster({ ...settings, skipsIdleTime: false });
+  await using cluster = new SimulatedCluster({ ...settings, skipsIdleTime: false });
   const sim = new Simulation(cluster, conditions, print);
   sim.trace(JSON.stringify({ plans, conditions }));
   const runs = workloads.map((workload, at) =>

@@ -7,7 +7,7 @@ import type { FaultName } from "./faults/index.ts";
 import { Machine, type MachineOptions } from "./machine.ts";
 import { type FaultRecord, type InflictOptions, Nemesis } from "./nemesis.ts";
 import type { Period } from "./period.ts";
-import type { Cluster } from "./test-kit.ts";
+import type { SimulatedCluster } from "./test-kit.ts";
 
 /** The time in which everything must work again once the faults have ended, in milliseconds. */
 export const recoveryMs = 90_000;
@@ -32,7 +32,7 @@ export class Simulation {
   readonly #print: ((line: string) => void) | undefined;
   #hash = 0;
 
-  constructor(cluster: Cluster, conditions: Conditions, print?: (line: string) => void) {
+  constructor(cluster: SimulatedCluster, conditions: Conditions, print?: (line: string) => void) {
     this.conditions = conditions;
     this.world = cluster.surroundings.driver.timeline.world;
     this.network = cluster.surroundings.network;

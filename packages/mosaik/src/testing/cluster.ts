@@ -48,7 +48,7 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
   checkOptions("createTestNode()", options, testNodeNames);
   const { seed, now, patienceMs, log, quotaBytes, ...own } = options;
   const settings = readClusterSettings({ ...options, dataNodes: 1 });
-  const cluster = await Cluster.start(settings, () => ({
+  const cluster = await SimulatedCluster.start(settings, () => ({
     name: "node",
     hasDisk: false,
     options: own,
@@ -82,7 +82,7 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
  */
 export async function createTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkOptions("createTestCluster()", options, testClusterNames);
-  return Cluster.start(readClusterSettings(options), (number) => ({
+  return SimulatedCluster.start(readClusterSettings(options), (number) => ({
     name: `data-${number}`,
     hasDisk: true,
     options: {},
@@ -208,7 +208,7 @@ export interface TestCluster extends TestTime, AsyncDisposable {
 const disturbNames: OptionNames<DisturbOptions> = { forMs: true, nodes: true };
 
 /** The class behind {@link createTestCluster}. Our own simulator begins with an empty one, and adds its processes. */
-export class Cluster implements TestCluster {
+export class SimulatedCluster implements TestCluster {
   readonly now: TestTime["now"];
   readonly advance: TestTime["advance"];
   readonly advanceUntil: TestTime["advanceUntil"];
@@ -222,8 +222,8 @@ export class Cluster implements TestCluster {
   static async start(
     settings: ClusterSettings,
     dataNodeOf: (number: number) => Omit<MachineInit, "number">,
-  ): Promise<Cluster> {
-    const cluster = new Cluster(settings);
+  ): Promise<SimulatedCluster> {
+    const cluster = new SimulatedCluster(settings);
     const driver = cluster.#driver;
     try {
       for (let number = 1; number <= settings.dataNodes; number++)

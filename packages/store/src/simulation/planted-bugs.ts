@@ -27,6 +27,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "short-lease",
     bug: "data nodes end a lease before its holder does",
     needs: seedsWith(["elect", "lock"], cuts),
+    seed: 126,
   },
   {
     name: "resume-skips",

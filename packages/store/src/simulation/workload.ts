@@ -1,10 +1,10 @@
-import {
-  type Machine,
-  type Process,
-  type Program as ProgramHooks,
-  type Simulation,
-  type Workload,
-  type WorkloadRun,
+import type {
+  Machine,
+  Process,
+  Program as ProgramHooks,
+  Simulation,
+  Workload,
+  WorkloadRun,
 } from "@mosaik/simulator";
 import {
   checkCopies,

@@ -4,7 +4,7 @@ import type { Plan } from "./workload.ts";
 /** Bugs that the model of the quota must find. */
 export const plantedBugs: readonly PlantedBug<Plan>[] = [
   { name: "largest-capacity", bug: "the largest capacity is the quota" },
-  { name: "refuses-shrinking", bug: "a key space above its quota refuses deletes" },
+  { name: "refuses-shrinking", bug: "a key space above its quota refuses deletes", seed: 20 },
   { name: "silent-eviction", bug: "watchers take an eviction for a deletion" },
   { name: "endless-locks", bug: "locks are granted without limit" },
   { name: "locks-stop", bug: "locks share the reserve that results have spent" },
