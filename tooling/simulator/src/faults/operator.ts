@@ -105,7 +105,7 @@ async function recover(strike: Strike): Promise<void> {
 }
 
 /** The node and the group of a data node, if an operator would work on it now. */
-function quietMember({ sim, nemesis }: Strike, machine: Machine | undefined) {
+function quietMember({ nemesis }: Strike, machine: Machine | undefined) {
   // An operator works on a quiet cluster. Clients that are cut off stay so, since they are the ones at risk.
   const others = nemesis.ongoing.slice(0, -1);
   if (!others.every(({ name }) => name === "isolate" || name === "isolate-client")) return;
