@@ -11,6 +11,7 @@
 
 export { type AsyncVariable, createAsyncVariable } from "./async-variable.ts";
 export { type BackoffPolicy, backoffMs } from "./backoff.ts";
+export { type BatchLimits, inBatches } from "./batches.ts";
 export { BufferPool, type BufferSize, SharedBuffer } from "./buffer-pool.ts";
 export {
   compareBytes,

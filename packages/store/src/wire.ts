@@ -6,6 +6,7 @@ import {
   type ErrorCode,
   type ErrorDetail,
   fail,
+  inBatches,
   MosaikError,
   ok,
   type Result,
@@ -395,24 +396,10 @@ export const KeyspaceProtocol: Protocol<KeyspaceMessage, Record<never, number>> 
 /** A link between a client and a data node. */
 export type KeyspaceLink = Link<KeyspaceMessage, Record<never, number>>;
 
-/**
- * Splits items into consecutive parts that each fit into a message. There is always at least one
- * part.
- */
-export function inParts<Item>(items: readonly Item[], bytesOf: (item: Item) => number): Item[][] {
-  let part: Item[] = [];
-  const parts = [part];
-  let bytes = 0;
-  for (const item of items) {
-    if (bytes >= messageBytesTarget) {
-      part = [];
-      parts.push(part);
-      bytes = 0;
-    }
-    part.push(item);
-    bytes += bytesOf(item);
-  }
-  return parts;
+/** Cuts items into messages. Without items there is one empty message, because a write needs its answer. */
+export function inMessages(items: readonly Numbered[]): Iterable<Numbered[]> {
+  if (items.length === 0) return [[]];
+  return inBatches(items, { bytesMax: messageBytesTarget, bytesOf: numberedBytes });
 }
 
 /** The size of a numbered item in a message. */

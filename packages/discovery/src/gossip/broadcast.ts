@@ -1,4 +1,4 @@
-import type { PeerId } from "@mosaik/primitives";
+import { inBatches, type PeerId } from "@mosaik/primitives";
 import { compareVersions, type EntryId } from "../catalog/entry.ts";
 import { gossipLimits } from "../config.ts";
 import type { EntryVersion } from "../discovery.ts";
@@ -212,9 +212,5 @@ export class Broadcast {
 }
 
 function parts(ids: readonly EntryId[]): (readonly EntryId[])[] {
-  const all: (readonly EntryId[])[] = [];
-  for (let from = 0; from < ids.length; from += gossipLimits.idsMax) {
-    all.push(ids.slice(from, from + gossipLimits.idsMax));
-  }
-  return all;
+  return [...inBatches(ids, { itemsMax: gossipLimits.idsMax })];
 }

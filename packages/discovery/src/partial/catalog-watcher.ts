@@ -1,4 +1,4 @@
-import { type Digest, every, OncePerTurn, type PeerId } from "@mosaik/primitives";
+import { type Digest, every, inBatches, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { decodeEntryIds, type EntryId, encodeEntryIds } from "../catalog/entry.ts";
 import type { CatalogStore } from "../catalog/store.ts";
@@ -179,7 +179,7 @@ export class CatalogWatcher implements Dissemination {
   #ask(): void {
     const unsent = this.#unsent.splice(0);
     if (this.neighbours.all.length === 0) return; // the next source is asked for all
-    for (const some of inBatches(unsent)) {
+    for (const some of inBatches(unsent, { itemsMax: watchLimits.selectorsAtOnce })) {
       this.#asked.push(some);
       this.neighbours.send({ kind: "watch", selectors: some });
     }
@@ -253,7 +253,7 @@ export class CatalogWatcher implements Dissemination {
       this.#peers.delete(peer);
       if (this.#wanted.delete(selectors.peer(peer))) expired.push(selectors.peer(peer));
     }
-    for (const some of inBatches(expired))
+    for (const some of inBatches(expired, { itemsMax: watchLimits.selectorsAtOnce }))
       this.neighbours.send({ kind: "unwatch", selectors: some });
   }
 
@@ -266,11 +266,4 @@ export class CatalogWatcher implements Dissemination {
     log.warn(message);
     this.#problem = diagnostics.addProblem("catalog.unavailable", message, {});
   }
-}
-
-function inBatches(all: readonly string[]): string[][] {
-  const { selectorsAtOnce } = watchLimits;
-  return Array.from({ length: Math.ceil(all.length / selectorsAtOnce) }, (_, at) =>
-    all.slice(at * selectorsAtOnce, (at + 1) * selectorsAtOnce),
-  );
 }

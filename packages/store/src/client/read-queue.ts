@@ -1,6 +1,6 @@
 import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
 import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
-import { inParts, type Numbered, numberedBytes } from "../wire.ts";
+import { inMessages, type Numbered } from "../wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
 
 /**
@@ -132,6 +132,6 @@ export class ReadQueue {
       numbered.push([this.#lastId, read.bytes]);
     }
     if (numbered.length === 0) return;
-    for (const reads of inParts(numbered, numberedBytes)) link.send({ kind: "read", reads });
+    for (const reads of inMessages(numbered)) link.send({ kind: "read", reads });
   }
 }

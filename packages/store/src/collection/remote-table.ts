@@ -1,4 +1,4 @@
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { inBatches, isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { Executor, WaitOptions } from "../client/client.ts";
 import { pageBytesMax, pageEntriesMax } from "../config.ts";
 import { type Page, type PageRequest, readPage } from "../engine/common-operations.ts";
@@ -67,8 +67,9 @@ export class RemoteTable {
     write: (part: readonly Item[]) => Promise<number>,
   ): Promise<number> {
     let sum = 0;
-    for (let written = 0; written < items.length; ) {
-      const part = nextPart(items, written, bytesOf, pageBytesMax);
+    let written = 0;
+    const limits = { itemsMax: pageEntriesMax, bytesMax: pageBytesMax, bytesOf };
+    for (const part of inBatches(items, limits)) {
       try {
         sum += await write(part);
       } catch (error) {
@@ -112,25 +113,6 @@ function afterParts(error: unknown, written: number, what: string): unknown {
     cause: error,
     data: { ...data, written },
   });
-}
-
-/**
- * Returns the items from `start` on that fit into one request, and always at least one item,
- * however large it is.
- */
-export function nextPart<Item>(
-  items: readonly Item[],
-  start: number,
-  bytesOf: (item: Item) => number,
-  bytesMax: number,
-): readonly Item[] {
-  const part = items.slice(start, start + pageEntriesMax);
-  let bytes = 0;
-  for (const [at, item] of part.entries()) {
-    bytes += bytesOf(item);
-    if (bytes > bytesMax && at > 0) return part.slice(0, at);
-  }
-  return part;
 }
 
 /** The maximum size of a key in a request. Keys travel as text, in which one byte may take two. */

@@ -15,7 +15,7 @@ import type { Requirement } from "../engine/rights.ts";
 import {
   type DataNodeStatus,
   type FrameFailure,
-  inParts,
+  inMessages,
   type KeyspaceLink,
   type KeyspaceMessage,
   type Numbered,
@@ -219,8 +219,7 @@ export class ClientLink {
       // The changes go first, so that a client's own watches have seen its write when the write resolves.
       this.#server.watches.flush();
       const numbered = result.map((outcome, at): Numbered => [at, outcome]);
-      for (const outcomes of inParts(numbered, numberedBytes))
-        link.send({ kind: "written", id, outcomes });
+      for (const outcomes of inMessages(numbered)) link.send({ kind: "written", id, outcomes });
     } catch (error) {
       if (isMosaikError(error, "TOO_LARGE")) return link.close("protocol-violation", error.message);
       const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");

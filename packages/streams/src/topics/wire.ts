@@ -66,11 +66,5 @@ export const TopicProtocol = defineProtocol("topics", {
 /** A link of the topics protocol. */
 export type TopicLink = Link<LinkMessage, (typeof TopicProtocol)["reasons"]>;
 
-/** Splits a list into parts that fit into a message. */
-export function inMessageParts<Item>(items: readonly Item[]): Item[][] {
-  const parts: Item[][] = [];
-  for (let at = 0; at < items.length; at += patternsPerMessageMax) {
-    parts.push(items.slice(at, at + patternsPerMessageMax));
-  }
-  return parts;
-}
+/** The limit of a list that fits into one message. */
+export const oneMessage: { readonly itemsMax: number } = { itemsMax: patternsPerMessageMax };

@@ -2,6 +2,7 @@ import {
   checkInteger,
   checkOptions,
   checkType,
+  inBatches,
   inSpan,
   type Schema,
   waitOptions,
@@ -28,7 +29,7 @@ import {
 import { signalJob } from "../workflow/operations/step-operations.ts";
 import type { JobStep } from "../workflow/step-api.ts";
 import { readTimeline } from "../workflow/timeline.ts";
-import { inBatches } from "./batches.ts";
+import { oneWrite } from "./batches.ts";
 import type { AddedJob, Job, JobOptions } from "./job.ts";
 import {
   checkPriority,
@@ -185,7 +186,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set("messaging.batch.message_count", encoded.length);
     const sent = span === undefined ? encoded : encoded.map((job) => tracedJob(job, span));
-    const calls = [...inBatches(sent, sizeOf)].map((batch) => call(this.#queue, addJobs, batch));
+    const calls = [...inBatches(sent, oneWrite(sizeOf))].map((batch) =>
+      call(this.#queue, addJobs, batch),
+    );
     let added = 0;
     await inSpan(span, () =>
       this.#client.runSeries(
@@ -674,7 +677,12 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     // A string is iterable too, and each of its characters would be taken for an id.
     checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
     const { capacity } = this.#format;
-    const batches = [...inBatches([...ids].map(encodeJobId), (id) => id.length)];
+    const batches = [
+      ...inBatches(
+        [...ids].map(encodeJobId),
+        oneWrite((id) => id.length),
+      ),
+    ];
     const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, capacity }));
     // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
     // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.

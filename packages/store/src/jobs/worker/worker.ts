@@ -4,6 +4,7 @@ import {
   checkOptions,
   condition,
   EventStream,
+  inBatches,
   isMosaikError,
   MosaikError,
   microtasks,
@@ -28,7 +29,7 @@ import {
   workerBackoff,
   workerEventsMax,
 } from "../config.ts";
-import { inBatches } from "../queue/batches.ts";
+import { oneWrite } from "../queue/batches.ts";
 import type { JobAssignment, QueueRules } from "../queue/operations/layout.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { registerWorker, reportRuns } from "../queue/operations/queue-operations.ts";
@@ -355,8 +356,14 @@ export class Worker<Value> implements JobWorker {
     const { client, queue } = this.#init;
     const own = [...this.#reports.values()].filter((pending) => pending.worker === worker);
     const ownSteps = [...this.#steps].filter((pending) => pending.worker === worker);
-    let [batch = []] = inBatches(own, ({ report }) => bytesOf(report));
-    let [stepBatch = []] = inBatches(ownSteps, ({ step }) => bytesOfStep(step));
+    let [batch = []] = inBatches(
+      own,
+      oneWrite(({ report }) => bytesOf(report)),
+    );
+    let [stepBatch = []] = inBatches(
+      ownSteps,
+      oneWrite(({ step }) => bytesOfStep(step)),
+    );
     // The largest job result and the largest step result do not fit into one write together, so
     // large results take turns.
     if (batch[0] && stepBatch[0] && bytesOfStep(stepBatch[0].step) > jobBatchBytes) {

@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import type { PeerId } from "@mosaik/primitives";
+import { inBatches, type PeerId } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
   backlogBytes,
@@ -9,7 +9,7 @@ import {
 } from "../config.ts";
 import { grantFor, rightTo } from "../rights.ts";
 import { firstWildcard } from "../subjects.ts";
-import { inMessageParts, type LinkMessage, type TopicLink } from "../wire.ts";
+import { type LinkMessage, oneMessage, type TopicLink } from "../wire.ts";
 import { LinkOutbox } from "./outbox.ts";
 import { LinkPace } from "./pace.ts";
 import type { Publisher } from "./publisher.ts";
@@ -106,7 +106,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
       (isAllowed ? granted : refused).push(pattern);
     }
     for (const pattern of granted) this.#publisher.addInterest(pattern, this);
-    for (const patterns of inMessageParts(granted)) this.#notify({ kind: "granted", patterns });
+    for (const patterns of inBatches(granted, oneMessage))
+      this.#notify({ kind: "granted", patterns });
     if (refused.length === 0) return;
     for (const pattern of refused) this.#publisher.removeInterest(pattern, this);
     // A backlog must not be sent on without the right to it. The subscriber links again, and learns of the loss.
@@ -210,7 +211,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     const { topic, environment } = this.#publisher;
     const grant = grantFor(topic, "subscribe", first);
     environment.context.log.debug("a subscriber was refused", { peer: this.peer, grant });
-    for (const patterns of inMessageParts(refused)) this.#notify({ kind: "refused", patterns });
+    for (const patterns of inBatches(refused, oneMessage))
+      this.#notify({ kind: "refused", patterns });
   }
 
   #notify(message: LinkMessage): void {
@@ -223,7 +225,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   }
 
   #tellDropped(): void {
-    const parts = inMessageParts([...this.#dropped]);
+    const parts = [...inBatches(this.#dropped, oneMessage)];
     this.#dropped.clear();
     for (const counts of parts) this.#outbox.notify({ kind: "dropped", counts });
   }

@@ -1,5 +1,5 @@
 import { LinkSupervisor, type PeerEntry, type PeerInfo } from "@mosaik/discovery";
-import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
+import { encodeId, inBatches, type PeerId, type Timer } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { framesCost, ReceiveCredit } from "@mosaik/transport/advanced";
 import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
@@ -8,8 +8,8 @@ import { readMessageFrames } from "../frames.ts";
 import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
 import { grantFor, rightTo, rightToSome } from "../rights.ts";
 import {
-  inMessageParts,
   type LinkMessage,
+  oneMessage,
   payloadBytesMax,
   type TopicLink,
   TopicProtocol,
@@ -112,8 +112,8 @@ export class Source implements LinkListener<LinkMessage> {
     if (link === undefined) return;
     for (const pattern of remove) this.#refused.delete(pattern);
     const parts = [
-      ...inMessageParts(remove).map((part) => ({ add: [], remove: part })),
-      ...inMessageParts(add).map((part) => ({ add: part, remove: [] })),
+      ...Array.from(inBatches(remove, oneMessage), (part) => ({ add: [], remove: part })),
+      ...Array.from(inBatches(add, oneMessage), (part) => ({ add: part, remove: [] })),
     ];
     if (parts.length === 0) parts.push({ add: [], remove: [] });
     for (const [at, part] of parts.entries()) {
