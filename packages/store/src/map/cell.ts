@@ -14,20 +14,17 @@ import {
 import {
   checkDefinitionOptions,
   type IncrementOptions,
-  lifetimeOf,
   type SetOptions,
   type TtlOptions,
   ttlOptions,
   type ValueOptions,
   valueOptions,
 } from "../collection/options.ts";
-import { RemoteTable } from "../collection/remote-table.ts";
 import { onlySlot, RemoteValues } from "../collection/remote-values.ts";
 import { Values } from "../encoding/values.ts";
-import { deleteEntry } from "../engine/entry-operations.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import { type CellChange, type CellReplica, type CellView, trackCell } from "./cell-replica.ts";
-import { expireEntry } from "./operations.ts";
+import { KeyedTable } from "./keyed-table.ts";
 
 /** What all handles of the definition of a cell or a write-once value share. */
 export interface CellParts<Value> {
@@ -82,20 +79,19 @@ export function defineCell<Value, Input = Value>(
 export class CellHandle<Value, Input = Value> {
   /** The name of the cell. */
   readonly name: string;
-  readonly #table: RemoteTable;
+  readonly #table: KeyedTable;
   readonly #remote: RemoteValues<Value>;
 
   constructor(executor: Executor, { collection, schema, values }: CellParts<Value>) {
     this.name = collection.name;
-    this.#table = new RemoteTable(executor, collection);
+    this.#table = new KeyedTable(executor, collection);
     this.#remote = new RemoteValues(this.#table, values, schema);
   }
 
   /**
    * Returns the value, or `undefined` if the cell is empty or its value has expired.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * const text = (await banner.get()) ?? "Welcome";
@@ -112,8 +108,6 @@ export class CellHandle<Value, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banner.set("Maintenance at noon", { ttlMs: 3_600_000 });
@@ -130,8 +124,6 @@ export class CellHandle<Value, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await lastInvoice.setIfAbsent(1_000);
@@ -152,8 +144,6 @@ export class CellHandle<Value, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banner.compareAndSet("Maintenance at noon", "Maintenance is over");
@@ -175,8 +165,6 @@ export class CellHandle<Value, Input = Value> {
    * @param by - a finite number, which may be negative. Default: 1.
    * @throws `REJECTED` if the result would be out of range or the value is not a number.
    * `UNREADABLE_VALUE` if the result **was stored** but breaks another rule of the schema.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const invoiceNumber = await lastInvoice.increment();
@@ -190,16 +178,13 @@ export class CellHandle<Value, Input = Value> {
    * Empties the cell.
    *
    * @returns True if the cell had a value.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banner.delete();
    * ```
    */
   async delete(options?: WaitOptions): Promise<boolean> {
-    checkOptions("delete()", options, waitOptions);
-    return this.#table.run(deleteEntry, onlySlot.encoded, options);
+    return this.#table.delete(onlySlot.encoded, options);
   }
 
   /**
@@ -208,24 +193,19 @@ export class CellHandle<Value, Input = Value> {
    * @param ttlMs - whole milliseconds from now, or `undefined` to keep the value forever.
    * @returns True if the cell has a value.
    * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banner.expire(10 * 60_000);
    * ```
    */
   async expire(ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
-    checkOptions("expire()", options, waitOptions);
-    const lifetime = lifetimeOf(this.name, { ttlMs });
-    return this.#table.run(expireEntry, { key: onlySlot.encoded, lifetime }, options);
+    return this.#table.expire(onlySlot.encoded, ttlMs, options);
   }
 
   /**
    * Returns the milliseconds until the value expires, `Infinity` if it has no TTL, or `undefined`
    * if the cell is empty.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const leftMs = await banner.ttl();

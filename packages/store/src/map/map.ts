@@ -1,6 +1,7 @@
 import {
   checkOptions,
   checkType,
+  inBatches,
   type OptionNames,
   type Schema,
   waitOptions,
@@ -35,18 +36,17 @@ import {
   type ValueOptions,
   valueOptions,
 } from "../collection/options.ts";
-import { keyBytes, nextPart, RemoteTable } from "../collection/remote-table.ts";
+import { keyBytes } from "../collection/remote-table.ts";
 import { RemoteValues, type Slot } from "../collection/remote-values.ts";
-import { readBytesMax } from "../config.ts";
+import { pageEntriesMax, readBytesMax } from "../config.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
 import { type KeyPrefix, Keys } from "../encoding/keys.ts";
 import { Values } from "../encoding/values.ts";
-import { countEntries } from "../engine/common-operations.ts";
-import { clearEntries, deleteEntry } from "../engine/entry-operations.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import type { Entry, Key } from "../engine/table.ts";
+import { KeyedTable } from "./keyed-table.ts";
 import { type MapChange, type MapReplica, type MapView, trackMap } from "./map-replica.ts";
-import { deleteEntries, expireEntry, getValues, hasEntry, setEntries } from "./operations.ts";
+import { getValues, setEntries } from "./operations.ts";
 
 /** Options of {@link defineMap}. */
 export interface MapOptions<K, Value, Input = Value> extends ValueOptions<Value, Input> {
@@ -125,6 +125,8 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
  * A request fails if the data nodes have not answered for ten seconds. Besides the errors that each
  * method lists, any call can reject with:
  *
+ * - `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer. Nothing was written.
+ * - `UNKNOWN_OUTCOME` if the data nodes do not answer a write, which may have been applied.
  * - `INVALID_VALUE` or `TOO_LARGE` if a key is invalid or too long.
  * - `NOT_ALLOWED` if the network uses tickets and this node has no grant for the call.
  * - `OVERLOADED` if this node already has 64 MiB of pending requests.
@@ -135,14 +137,14 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
 export class MapHandle<K extends CollectionKey = string, Value = unknown, Input = Value> {
   /** The name of the map. */
   readonly name: string;
-  readonly #table: RemoteTable;
+  readonly #table: KeyedTable;
   readonly #remote: RemoteValues<Value>;
   readonly #keys: Keys<K>;
   readonly #values: Values<Value>;
 
   constructor(executor: Executor, { collection, schema, keys, values }: MapParts<K, Value>) {
     this.name = collection.name;
-    this.#table = new RemoteTable(executor, collection);
+    this.#table = new KeyedTable(executor, collection);
     this.#remote = new RemoteValues(this.#table, values, schema);
     this.#keys = keys;
     this.#values = values;
@@ -152,8 +154,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * Returns the value of a key, or `undefined` if the key is missing or has expired. Each call
    * returns a new copy of the value.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * const price = (await prices.get("nail")) ?? 0;
@@ -166,30 +167,26 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   /**
    * Returns true if the key exists and has not expired.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const isLoggedIn = await sessions.has(sessionId);
    * ```
    */
   async has(key: K, options?: WaitOptions): Promise<boolean> {
-    checkOptions("has()", options, waitOptions);
-    return this.#table.run(hasEntry, this.#keys.encode(key), options);
+    return this.#table.has(this.#keys.encode(key), options);
   }
 
   /**
    * Returns the number of entries. The data nodes keep a count, so the call is cheap even for a
    * large map.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * console.log(`${await sessions.size()} users are logged in`);
    * ```
    */
   async size(options?: WaitOptions): Promise<number> {
-    checkOptions("size()", options, waitOptions);
-    return this.#table.run(countEntries, null, options);
+    return this.#table.size(options);
   }
 
   /**
@@ -197,8 +194,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * key. The result is a consistent snapshot for up to 1,000 keys, 30 KiB of keys and 256 KiB of
    * values. Larger requests take several reads.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * const [nail, screw] = await prices.getMany(["nail", "screw"]);
@@ -210,7 +206,10 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
     const encoded = given.map((key) => this.#keys.encode(key));
     const found: (Value | undefined)[] = [];
     while (found.length < encoded.length) {
-      const part = nextPart(encoded, found.length, keyBytes, readBytesMax - requestOverheadBytes);
+      // An answer ends early if the values are large, so each request begins after the last value found.
+      const next = encoded.slice(found.length, found.length + pageEntriesMax);
+      const bytesMax = readBytesMax - requestOverheadBytes;
+      const [part = []] = inBatches(next, { bytesMax, bytesOf: keyBytes });
       for (const bytes of await this.#table.run(getValues, part, options)) {
         found.push(bytes === null ? undefined : this.#values.decode(bytes, given[found.length]));
       }
@@ -225,8 +224,6 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await sessions.set(sessionId, { user: "ann" }, { ttlMs: 3_600_000 });
@@ -243,8 +240,6 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const isNewOrder = await orders.setIfAbsent("A-1", "paid");
@@ -265,8 +260,6 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await orders.set("A-1", "paid");
@@ -298,8 +291,6 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * @throws `UNREADABLE_VALUE` if the result **was stored** but breaks another rule of the schema.
    * `INVALID_VALUE` if the schema converts numbers, or accepts only integers and `by` is a
    * fraction. `QUOTA_EXCEEDED` if there is no room for a new entry.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await stock.increment("nail", 3); // 3
@@ -314,16 +305,13 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * Deletes an entry.
    *
    * @returns True if the entry existed.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await sessions.delete(sessionId);
    * ```
    */
   async delete(key: K, options?: WaitOptions): Promise<boolean> {
-    checkOptions("delete()", options, waitOptions);
-    return this.#table.run(deleteEntry, this.#keys.encode(key), options);
+    return this.#table.delete(this.#keys.encode(key), options);
   }
 
   /**
@@ -337,8 +325,6 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await prices.setMany(Object.entries({ nail: 3, screw: 5 }));
@@ -366,36 +352,27 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * Deletes many entries. The call is atomic within the same limits as `setMany`.
    *
    * @returns The number of entries that existed.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const deleted = await prices.deleteMany(["nail", "screw"]);
    * ```
    */
   async deleteMany(keys: Iterable<K>, options?: WaitOptions): Promise<number> {
-    checkOptions("deleteMany()", options, waitOptions);
-    const encoded = arrayFrom("the keys of deleteMany()", keys).map((key) =>
-      this.#keys.encode(key),
-    );
-    return this.#table.writeInParts(encoded, keyBytes, (part) =>
-      this.#table.run(deleteEntries, part, options),
-    );
+    const given = arrayFrom("the keys of deleteMany()", keys);
+    const encoded = given.map((key) => this.#keys.encode(key));
+    return this.#table.deleteMany(encoded, options);
   }
 
   /**
    * Deletes all entries atomically, in constant time.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await sessions.clear(); // logs everyone out
    * ```
    */
   async clear(options?: WaitOptions): Promise<void> {
-    checkOptions("clear()", options, waitOptions);
-    return this.#table.run(clearEntries, null, options);
+    return this.#table.clear(options);
   }
 
   /**
@@ -404,24 +381,19 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * @param ttlMs - whole milliseconds from now, or `undefined` to keep the entry forever.
    * @returns True if the entry exists.
    * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await sessions.expire(sessionId, 30 * 60_000); // another 30 minutes
    * ```
    */
   async expire(key: K, ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
-    checkOptions("expire()", options, waitOptions);
-    const lifetime = lifetimeOf(this.name, { ttlMs });
-    return this.#table.run(expireEntry, { key: this.#keys.encode(key), lifetime }, options);
+    return this.#table.expire(this.#keys.encode(key), ttlMs, options);
   }
 
   /**
    * Returns the milliseconds until an entry expires, `Infinity` if it has no TTL, or `undefined` if
    * it does not exist.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const leftMs = await sessions.ttl(sessionId);
@@ -440,8 +412,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * twice, and every entry that exists during the whole iteration appears. Entries that are written
    * meanwhile may or may not appear. For a snapshot, iterate in a transaction or over a replica.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * for await (const [sku, price] of prices.entries({ prefix: "tools/", limit: 100 })) {
@@ -457,8 +428,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * Iterates over the keys in a range, in pages like `entries`. It works even if some values do not
    * match the schema.
    *
-   * @throws `UNREADABLE_VALUE` if a stored key does not match this node's key schema. `UNAVAILABLE`
-   * or `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if a stored key does not match this node's key schema.
    * @example
    * ```ts
    * for await (const id of orders.keys({ reverse: true, limit: 10 })) console.log(id);
@@ -471,8 +441,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   /**
    * Iterates over the values in a range of keys, in pages like `entries`.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * let total = 0;

@@ -68,8 +68,7 @@ export class OnceHandle<Value, Input = Value> {
   /**
    * Returns the value, or `undefined` if it has not been set or has expired.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * const code = (await currency.get()) ?? "EUR";
@@ -87,8 +86,6 @@ export class OnceHandle<Value, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const isFirst = await currency.set("EUR");
@@ -103,7 +100,6 @@ export class OnceHandle<Value, Input = Value> {
    * Returns the milliseconds until the value expires, `Infinity` if it has no TTL, or `undefined`
    * if it is not set.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const leftMs = await currency.ttl();

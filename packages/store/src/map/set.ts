@@ -21,13 +21,12 @@ import {
   type TtlOptions,
   ttlOptions,
 } from "../collection/options.ts";
-import { keyBytes, RemoteTable } from "../collection/remote-table.ts";
+import { keyBytes } from "../collection/remote-table.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
 import { type KeyPrefix, Keys } from "../encoding/keys.ts";
-import { countEntries } from "../engine/common-operations.ts";
-import { clearEntries, deleteEntry } from "../engine/entry-operations.ts";
 import type { CollectionRef } from "../engine/operation.ts";
-import { addEntries, deleteEntries, expireEntry, hasEntry } from "./operations.ts";
+import { KeyedTable } from "./keyed-table.ts";
+import { addEntries } from "./operations.ts";
 import { type SetChange, SetReplica, type SetView, trackSet } from "./set-replica.ts";
 
 /** A member is stored as a key alone. */
@@ -81,42 +80,38 @@ export function defineSet<Value extends CollectionKey>(
 export class SetHandle<Value extends CollectionKey> {
   /** The name of the set. */
   readonly name: string;
-  readonly #table: RemoteTable;
+  readonly #table: KeyedTable;
   readonly #members: Keys<Value>;
 
   constructor(executor: Executor, collection: CollectionRef, members: Keys<Value>) {
     this.name = collection.name;
-    this.#table = new RemoteTable(executor, collection);
+    this.#table = new KeyedTable(executor, collection);
     this.#members = members;
   }
 
   /**
    * Returns true if the value is a member of the set.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * if (await banned.has(ip)) throw new Error("forbidden");
    * ```
    */
   async has(value: Value, options?: WaitOptions): Promise<boolean> {
-    checkOptions("has()", options, waitOptions);
-    return this.#table.run(hasEntry, this.#members.encode(value), options);
+    return this.#table.has(this.#members.encode(value), options);
   }
 
   /**
    * Returns the number of members. The data nodes keep a count, so the call is cheap even for a
    * large set.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * console.log(`${await banned.size()} addresses are banned`);
    * ```
    */
   async size(options?: WaitOptions): Promise<number> {
-    checkOptions("size()", options, waitOptions);
-    return this.#table.run(countEntries, null, options);
+    return this.#table.size(options);
   }
 
   /**
@@ -127,8 +122,6 @@ export class SetHandle<Value extends CollectionKey> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banned.add(ip, { ttlMs: 3_600_000 });
@@ -151,8 +144,6 @@ export class SetHandle<Value extends CollectionKey> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const added = await banned.addMany(["203.0.113.7", "203.0.113.8"]);
@@ -174,51 +165,40 @@ export class SetHandle<Value extends CollectionKey> {
    * Deletes a member.
    *
    * @returns True if the value was a member.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banned.delete(ip);
    * ```
    */
   async delete(value: Value, options?: WaitOptions): Promise<boolean> {
-    checkOptions("delete()", options, waitOptions);
-    return this.#table.run(deleteEntry, this.#members.encode(value), options);
+    return this.#table.delete(this.#members.encode(value), options);
   }
 
   /**
    * Deletes many members. The call is atomic within the same limits as `addMany`.
    *
    * @returns The number of values that were members.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banned.deleteMany(["203.0.113.7", "203.0.113.8"]);
    * ```
    */
   async deleteMany(values: Iterable<Value>, options?: WaitOptions): Promise<number> {
-    checkOptions("deleteMany()", options, waitOptions);
     const given = arrayFrom("the values of deleteMany()", values);
-    const keys = given.map((value) => this.#members.encode(value));
-    return this.#table.writeInParts(keys, keyBytes, (part) =>
-      this.#table.run(deleteEntries, part, options),
-    );
+    const encoded = given.map((value) => this.#members.encode(value));
+    return this.#table.deleteMany(encoded, options);
   }
 
   /**
    * Deletes all members atomically, in constant time.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banned.clear();
    * ```
    */
   async clear(options?: WaitOptions): Promise<void> {
-    checkOptions("clear()", options, waitOptions);
-    return this.#table.run(clearEntries, null, options);
+    return this.#table.clear(options);
   }
 
   /**
@@ -227,24 +207,19 @@ export class SetHandle<Value extends CollectionKey> {
    * @param ttlMs - whole milliseconds from now, or `undefined` to keep the member forever.
    * @returns True if the value is a member.
    * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await banned.expire(ip, undefined); // makes the ban permanent
    * ```
    */
   async expire(value: Value, ttlMs: number | undefined, options?: WaitOptions): Promise<boolean> {
-    checkOptions("expire()", options, waitOptions);
-    const lifetime = lifetimeOf(this.name, { ttlMs });
-    return this.#table.run(expireEntry, { key: this.#members.encode(value), lifetime }, options);
+    return this.#table.expire(this.#members.encode(value), ttlMs, options);
   }
 
   /**
    * Returns the milliseconds until a member expires, `Infinity` if it has no TTL, or `undefined` if
    * the value is not a member.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const retryAfterMs = await banned.ttl(ip);
@@ -260,8 +235,7 @@ export class SetHandle<Value extends CollectionKey> {
    * linearizable read, but the iteration is not a snapshot.** For a snapshot, iterate in a
    * transaction or over a replica.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * for await (const address of banned.values({ prefix: "203.0." })) console.log(address);
