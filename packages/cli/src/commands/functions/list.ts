@@ -8,10 +8,10 @@ import { perSecond } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { readFromAll } from "../../network/inspect.ts";
-import { type CliNode, type NodeSession, } from "../../network/join.ts";
+import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { type Column, formatDuration, notice, shortenId } from "../../output/printer.ts";
-import { pause, } from "../../output/repeat.ts";
+import { pause } from "../../output/repeat.ts";
 
 /** The functions of the nodes that allow inspection. */
 export interface FunctionFacts {

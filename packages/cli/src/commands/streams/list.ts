@@ -17,7 +17,7 @@ import { type CliNode, type NodeSession, withNode } from "../../network/join.ts"
 import { showListing } from "../../network/listing.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, formatDuration, notice, Printer, shortenId } from "../../output/printer.ts";
-import { pause, } from "../../output/repeat.ts";
+import { pause } from "../../output/repeat.ts";
 
 /** The streams of the nodes that allow inspection. */
 export interface StreamFacts {
