@@ -217,14 +217,14 @@ describe("the published declarations, without `skipLibCheck`", () => {
     timeout: checkMs,
   }, async () => {
     const mosaik = await realpath(join(home, "node_modules/mosaik"));
-    const file = join(mosaik, "../@mosaik/store/jobs/dist/index.d.ts");
+    const file = join(mosaik, "../@mosaik/store/dist/jobs.d.ts");
     // The file is a hard link into pnpm's store, so it is replaced instead of being changed.
     await rename(file, `${file}.original`);
     onTestFinished(() => rename(`${file}.original`, file));
     const original = await readFile(`${file}.original`, "utf8");
     await writeFile(file, `${original}\ndeclare const planted: Undeclared;\n`);
     await expect(typeCheck("typescript7", programFile)).rejects.toThrow(
-      /jobs.dist.index\.d\.ts.*Cannot find name 'Undeclared'/,
+      /store.dist.jobs\.d\.ts.*Cannot find name 'Undeclared'/,
     );
   });
 });

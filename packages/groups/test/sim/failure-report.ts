@@ -25,7 +25,7 @@ export async function failureReport(options: SimOptions): Promise<string[]> {
     ),
     ...lines.slice(-linesMax).map((line) => `  ${line}`),
     ...simulation.nodes.map((node) => `  ${node.describe()}`),
-    `to repeat it: pnpm sim groups --plan '${JSON.stringify(plan)}' --trace`,
+    `to repeat it: pnpm sim raft --plan '${JSON.stringify(plan)}' --trace`,
     `for regressions.ts: ${JSON.stringify(plan)},`,
   ];
 }

@@ -6,12 +6,12 @@ import type { SimPlan } from "./simulation.ts";
 /*
  * The simulator's command line:
  *
- *   pnpm sim groups --seeds 2000 [--from 1] [--json]    many seeds
- *   pnpm sim groups --seed 7 [--trace] [--shrink]       repeats one seed
- *   pnpm sim groups --plan '{"seed":7,"injections":["3"]}' one seed, reduced
- *   pnpm sim groups --mutants [--seeds 1000] [--only X,Y] planted bugs, up to N seeds each
- *   pnpm sim groups --planted X --seed 7 [--trace]      one seed with a planted bug
- *   pnpm sim groups --planted X --seeds 50 --tally      the number of seeds that find it
+ *   pnpm sim raft --seeds 2000 [--from 1] [--json]    many seeds
+ *   pnpm sim raft --seed 7 [--trace] [--shrink]       repeats one seed
+ *   pnpm sim raft --plan '{"seed":7,"injections":["3"]}' one seed, reduced
+ *   pnpm sim raft --mutants [--seeds 1000] [--only X,Y] planted bugs, up to N seeds each
+ *   pnpm sim raft --planted X --seed 7 [--trace]      one seed with a planted bug
+ *   pnpm sim raft --planted X --seeds 50 --tally      the number of seeds that find it
  *
  * Fails if there was a violation, if 2,000 seeds or more did not reach every goal, or if a planted
  * bug was not found. Progress goes to stderr; the last line of stdout is the result.

@@ -49,7 +49,7 @@ describe("streams, consumer groups, keepers and views keep their promises", () =
 it("every patch of a planted bug matches exactly one place in the sources", () => {
   const sources = plantable
     .flatMap((root) => globSync("**/*.ts", { cwd: root }).map((file) => root + file))
-    .filter((file) => !file.endsWith(".test.ts"))
+    .filter((file) => !/\.test\.ts$|[\\/](test|simulation)[\\/]/.test(file))
     .map((file) => readFileSync(file, "utf8"))
     .join("\0");
   const mismatches = mutants.flatMap(({ name, patches }) =>

@@ -15,7 +15,7 @@ export interface Mutant {
 
 /** The sources that can have planted bugs. */
 export const plantable: readonly string[] = ["store", "streams", "transport"].map((name) =>
-  join(import.meta.dirname, "..", "..", "..", name, "src", "/"),
+  join(import.meta.dirname, "..", "..", "..", "..", name, "src", "/"),
 );
 
 /** The seeds that stand for the directed scenarios in scenarios.ts, which must not be loaded before a bug is planted. */

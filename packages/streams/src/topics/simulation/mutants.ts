@@ -3,7 +3,9 @@ import type { Mutant } from "../../../../groups/test/campaign.ts";
 import type { Fault, Plan } from "./plan.ts";
 
 /** The sources that can have planted bugs. */
-export const plantable: readonly string[] = [join(import.meta.dirname, "..", "..", "src", "/")];
+export const plantable: readonly string[] = ["topics", "presence"].map((name) =>
+  join(import.meta.dirname, "..", "..", name, "/"),
+);
 
 function mutant(
   name: string,

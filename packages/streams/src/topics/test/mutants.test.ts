@@ -5,7 +5,7 @@ import { mutants, plantable } from "../simulation/mutants.ts";
 it("every patch of a planted bug matches exactly one place in the sources", () => {
   const sources = plantable
     .flatMap((root) => globSync("**/*.ts", { cwd: root }).map((file) => root + file))
-    .filter((file) => !file.endsWith(".test.ts"))
+    .filter((file) => !/\.test\.ts$|[\\/](test|simulation)[\\/]/.test(file))
     .map((file) => readFileSync(file, "utf8"))
     .join("\n");
   const mismatches = mutants
