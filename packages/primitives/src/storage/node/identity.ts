@@ -1,10 +1,10 @@
 import { stat } from "node:fs/promises";
 import { resolve } from "node:path";
-import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import { decodeHex, decodeUtf8, encodeHex, encodeUtf8 } from "../../bytes.ts";
 import { isMosaikError, MosaikError } from "../../error.ts";
 import { isId } from "../../ids.ts";
 import type { StoredIdentity } from "../../keys.ts";
+import { ed25519, systemRandom } from "../../system/node.ts";
 import type { Directory } from "../directory.ts";
 import { openDirectory, unusable } from "./directories.ts";
 import { lockFile } from "./directory-lock.ts";

@@ -13,7 +13,7 @@ import {
 import { open as openHandle, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { countRead } from "@mosaik/primitives/system";
+import { countRead } from "../../system/node.ts";
 import type { Directory, OpenFile } from "../directory.ts";
 import type { BlockingWrites } from "./blocking-writes.ts";
 
