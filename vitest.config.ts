@@ -28,7 +28,9 @@ export default defineConfig({
         setupFiles: ["tooling/scripts/guard.ts"],
       }),
       project({ name: "smoke", include: [smoke] }),
-      project({ name: "integration", include: [integration], exclude: [release] }),
+      // Real nodes change what a whole process shares, such as the namespaces of the default log,
+      // so each of these files gets a new process.
+      project({ name: "integration", isolate: true, include: [integration], exclude: [release] }),
       // These build, pack and install the packages. Their builds use every processor and write to
       // the same `dist` folders, so they run after the other tests, and one at a time.
       project({
