@@ -32,7 +32,9 @@ test("a log tells what is switched on, and only that", () => {
   expect(lines.map((line) => line.replace(/^\S+Z /, ""))).toEqual([
     "mosaik:part it happened peer=ab\n",
     "mosaik:part:warn it is odd\n",
-    expect.stringMatching(/^mosaik:part:error it broke error=why\n +at .*log\.test\.ts/),
+    expect.stringMatching(
+      /^mosaik:part:error it broke error=why\n +at .*log\.integration\.test\.ts/,
+    ),
     "mosaik:part:100__of__2J_it %d %s\n",
     "mosaik:part:trace detail now\n",
   ]);
