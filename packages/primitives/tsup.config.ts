@@ -4,6 +4,7 @@ import { library } from "../../tooling/config/tsup.shared.ts";
 const entries = {
   index: "src/index.ts",
   msgpack: "src/msgpack.ts",
+  binary: "src/binary/index.ts",
   cron: "src/cron.ts",
   "sorted-tree": "src/sorted-tree.ts",
   system: "src/system/node.ts",

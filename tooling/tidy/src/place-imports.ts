@@ -85,6 +85,7 @@ function whyNotInPure(
     return harm === undefined ? undefined : { problem: `${problem}: ${harm}`, fix };
   }
   const name = packageOf(specifier);
+  if (specifier === "@mosaik/primitives/binary") return undefined; // all of it is pure
   if (name === undefined || !allowed.includes(specifier)) {
     return { problem, fix: `${fix}; allowed here are ${allowed.join(", ")}` };
   }

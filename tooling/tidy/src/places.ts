@@ -20,7 +20,6 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
   "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport/advanced"],
   "packages/groups/src/write-buffers.ts": ["@mosaik/primitives"],
-  "packages/groups/src/bytes.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/peers/frames.ts": [
     "@mosaik/primitives",
     "@mosaik/transport",
@@ -43,6 +42,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/mosaik/src/operations/health/problems/data.ts": ["@mosaik/store", "@mosaik/primitives"],
   "packages/mosaik/src/operations/health/problems/groups.ts": ["@mosaik/store"],
   "packages/mosaik/src/operations/snapshot/": ["@mosaik/primitives"],
+  "packages/primitives/src/binary/": [],
   "packages/store/src/history/frames.ts": ["@mosaik/transport/advanced"],
   "packages/store/src/history/retention/retained-blocks.ts": ["@mosaik/primitives"],
   "packages/store/src/history/position.ts": [],

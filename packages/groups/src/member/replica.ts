@@ -1,5 +1,5 @@
 import { detached, equalBytes, inspectable, invariant } from "@mosaik/primitives";
-import { ByteWriter, decodeTotal } from "../bytes.ts";
+import { ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
 import { stateHashInterval } from "../config.ts";
 import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";

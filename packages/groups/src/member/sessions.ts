@@ -1,4 +1,4 @@
-import { type ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
+import { type ByteReader, ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
 import { allAnswersBytesMax, answerBytesMax, commandsMax, sessionsMax } from "../config.ts";
 import { type CommandFrame, readSession, writeSession } from "../peers/frames.ts";
 

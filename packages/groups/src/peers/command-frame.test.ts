@@ -1,6 +1,6 @@
+import { ByteReader } from "@mosaik/primitives/binary";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { ByteReader } from "../bytes.ts";
 import {
   type CommandFrame,
   decodeCommandFrame,

@@ -1,11 +1,11 @@
 import { concatBytes, decodeHex, type PeerId, type Random, SharedBuffer } from "@mosaik/primitives";
+import { ByteReader, ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
 import {
   frameHeaderBytes,
   frameKinds,
   frameLength,
   writeFrameHeader,
 } from "@mosaik/transport/advanced";
-import { ByteReader, ByteWriter, decodeTotal } from "../bytes.ts";
 import { batchCommandsMax, offerChunksMax, offerHashesMax } from "../config.ts";
 import {
   memberBytesMax,

@@ -1,5 +1,5 @@
 import { type Digest, decodeHex, encodeHex } from "@mosaik/primitives";
-import type { ByteReader, ByteWriter } from "../bytes.ts";
+import type { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import {
   type GroupSettings,
   positionMax,

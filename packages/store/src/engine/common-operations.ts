@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
+import { type Layout, layout } from "@mosaik/primitives/binary";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
 import { deleteSchedulesOf } from "../jobs/schedule/operations.ts";
 import { checkReads, fetchEntries } from "../transaction/operations.ts";
@@ -7,11 +7,13 @@ import {
   type AnyOperation,
   type CollectionInfo,
   type CollectionRef,
-  counterSchema,
+  collectionLayout,
   defineRead,
   defineWrite,
+  entryLayout,
   type Kind,
-  keySchema,
+  keyLayout,
+  noInput,
   type ReadOperation,
   type WriteOperation,
 } from "./operation.ts";
@@ -19,12 +21,15 @@ import { need, needToRead } from "./rights.ts";
 import { type Entry, type Key, keyRange, type Range } from "./table.ts";
 
 /** Reads one entry. */
-export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead(
-  "get",
-  (key, { collection, kindOf }) => [needToRead(keyRange(key), collection, kindOf(collection))],
-  keySchema,
-  (table, key) => table.get(key),
-);
+export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead({
+  name: "get",
+  needs: (key, { collection, kindOf }) => [
+    needToRead(keyRange(key), collection, kindOf(collection)),
+  ],
+  input: keyLayout,
+  output: layout.optional(entryLayout),
+  run: (table, key) => table.get(key),
+});
 
 /** The beginning of a range. */
 export interface Page {
@@ -33,15 +38,21 @@ export interface Page {
   readonly isLast: boolean;
 }
 
+/** The layout of a {@link Page}. */
+export const pageLayout: Layout<Page> = layout.struct({
+  entries: layout.list(layout.tuple(keyLayout, entryLayout)),
+  isLast: layout.flag,
+});
+
 /** A range, and the most entries that its page may have. */
 export type PageRequest = Range & { readonly limit?: number | undefined };
 
-/** The schema of a {@link PageRequest}. */
-export const pageRequestSchema: v.GenericSchema<unknown, PageRequest> = v.object({
-  start: v.optional(keySchema),
-  end: v.optional(keySchema),
-  reverse: v.optional(v.boolean()),
-  limit: v.optional(v.pipe(counterSchema, v.minValue(1))),
+/** The layout of a {@link PageRequest}. */
+export const pageRequestLayout: Layout<PageRequest> = layout.struct({
+  start: layout.optional(keyLayout),
+  end: layout.optional(keyLayout),
+  reverse: layout.optional(layout.flag),
+  limit: layout.optional(layout.uint(1)),
 });
 
 /** Returns a page with the first entries: at most `limit`, and no more than fit into a page. */
@@ -58,57 +69,62 @@ export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number): Pag
 }
 
 /** Reads the first page of a range. */
-export const readPage: ReadOperation<PageRequest, Page> = defineRead(
-  "page",
-  (range, { collection, kindOf }) => [needToRead(range, collection, kindOf(collection))],
-  pageRequestSchema,
-  (table, { limit = pageEntriesMax, ...range }) => pageOf(table.scan(range), limit),
-);
+export const readPage: ReadOperation<PageRequest, Page> = defineRead({
+  name: "page",
+  needs: (range, { collection, kindOf }) => [needToRead(range, collection, kindOf(collection))],
+  input: pageRequestLayout,
+  output: pageLayout,
+  run: (table, { limit = pageEntriesMax, ...range }) => pageOf(table.scan(range), limit),
+});
 
 /** Counts the entries of a collection. */
-export const countEntries: ReadOperation<null, number> = defineRead(
-  "count",
-  "read",
-  v.null(),
-  (table) => table.count(),
-);
+export const countEntries: ReadOperation<null, number> = defineRead({
+  name: "count",
+  needs: "read",
+  input: noInput,
+  output: layout.uint(),
+  run: (table) => table.count(),
+});
 
 /** Whether a collection is in the catalog. Like every operation, it fails if the name has another kind or codec. */
-export const exists: ReadOperation<null, boolean> = defineRead(
-  "exists",
-  (_input, { collection }) => [
+export const exists: ReadOperation<null, boolean> = defineRead({
+  name: "exists",
+  needs: (_input, { collection }) => [
     collection.kind === "queue"
       ? need(collection, "add", "work", "read")
       : need(collection, "read"),
   ],
-  v.null(),
-  (_table, _input, context, collection) => context.has(collection),
-);
+  input: noInput,
+  output: layout.flag,
+  run: (_table, _input, context, collection) => context.has(collection),
+});
 
 /** Adds a collection to the catalog, which fixes its kind and its codec, and stores its limit. */
-export const createCollection: WriteOperation<null, void> = defineWrite(
-  "create",
-  (_input, { collection }) => [
+export const createCollection: WriteOperation<null, void> = defineWrite({
+  name: "create",
+  needs: (_input, { collection }) => [
     collection.kind === "queue" ? need(collection, "add", "work") : need(collection, "write"),
   ],
-  v.null(),
-  (_table, _input, context, collection) => context.create(collection),
-  "reserve",
-);
+  allowance: "reserve",
+  input: noInput,
+  output: layout.nothing,
+  run: (_table, _input, context, collection) => context.create(collection),
+});
 
 /** Removes a collection with all its entries. */
-export const dropCollection: WriteOperation<null, void> = defineWrite(
-  "drop",
-  "manage",
-  v.null(),
-  (_table, _input, context, collection) => {
+export const dropCollection: WriteOperation<null, void> = defineWrite({
+  name: "drop",
+  needs: "manage",
+  input: noInput,
+  output: layout.nothing,
+  run: (_table, _input, context, collection) => {
     if (collection.name.startsWith(reservedPrefix)) {
       throw new MosaikError("REJECTED", "it belongs to mosaik itself, and cannot be dropped");
     }
     context.drop(collection);
     deleteSchedulesOf(collection, context);
   },
-);
+});
 
 /** The operations that every kind of collection has. */
 export const commonOperations: readonly AnyOperation[] = [
@@ -124,35 +140,38 @@ export const commonOperations: readonly AnyOperation[] = [
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
 export const listCollections: ReadOperation<{ readonly after: string }, readonly CollectionInfo[]> =
-  defineRead(
-    "catalog.list",
-    "read",
-    v.object({ after: v.string() }),
-    (_table, { after }, context) =>
+  defineRead({
+    name: "catalog.list",
+    needs: "read",
+    input: layout.struct({ after: layout.text() }),
+    output: layout.cbor(),
+    run: (_table, { after }, context) =>
       context
         .collections()
         .filter(({ name }) => name > after)
         .slice(0, pageEntriesMax),
-  );
+  });
 
 /** Finds the kind and the codec of a collection that the client wants to drop. */
-export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead(
-  "catalog.find",
-  (name) => [{ anyOf: [`manage:collection:${name}`, `manage:queue:${name}`] }],
-  v.pipe(v.string(), v.maxLength(collectionNameMax)),
-  (_table, name, context) => {
+export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead({
+  name: "catalog.find",
+  needs: (name) => [{ anyOf: [`manage:collection:${name}`, `manage:queue:${name}`] }],
+  input: layout.text(collectionNameMax),
+  output: layout.optional(collectionLayout),
+  run: (_table, name, context) => {
     const found = context.collections().find((one) => one.name === name);
     return found && { name, kind: found.kind, codec: found.codec };
   },
-);
+});
 
 /** Reads nothing, and needs no right. A client uses it to wait for a data node. */
-export const probe: ReadOperation<null, null> = defineRead(
-  "catalog.probe",
-  () => [],
-  v.null(),
-  () => null,
-);
+export const probe: ReadOperation<null, null> = defineRead({
+  name: "catalog.probe",
+  needs: () => [],
+  input: noInput,
+  output: layout.constant(null),
+  run: () => null,
+});
 
 /** The catalog is addressed like a collection, although it has no entries. */
 export const catalogCollection: CollectionRef = {

@@ -1,10 +1,9 @@
-import * as v from "valibot";
+import { layout } from "@mosaik/primitives/binary";
 import {
   type AnyOperation,
-  bytesSchema,
-  counterSchema,
   defineWrite,
-  keySchema,
+  keyLayout,
+  noInput,
   type WriteOperation,
 } from "./operation.ts";
 import type { Key } from "./table.ts";
@@ -18,34 +17,37 @@ export const putEntry: WriteOperation<
     readonly expiresAt?: number | undefined;
   },
   void
-> = defineWrite(
-  "put",
-  "write",
-  v.object({
-    key: keySchema,
-    value: bytesSchema,
-    ttlMs: v.optional(counterSchema),
-    expiresAt: v.optional(counterSchema),
+> = defineWrite({
+  name: "put",
+  needs: "write",
+  input: layout.struct({
+    key: keyLayout,
+    value: layout.bytes(),
+    ttlMs: layout.optional(layout.uint()),
+    expiresAt: layout.optional(layout.uint()),
   }),
-  (table, { key, value, ttlMs, expiresAt }, { now }) =>
+  output: layout.nothing,
+  run: (table, { key, value, ttlMs, expiresAt }, { now }) =>
     table.put(key, value, ttlMs === undefined ? expiresAt : now + ttlMs),
-);
+});
 
 /** Removes an entry, and returns whether there was one. */
-export const deleteEntry: WriteOperation<Key, boolean> = defineWrite(
-  "delete",
-  "write",
-  keySchema,
-  (table, key) => table.delete(key),
-);
+export const deleteEntry: WriteOperation<Key, boolean> = defineWrite({
+  name: "delete",
+  needs: "write",
+  input: keyLayout,
+  output: layout.flag,
+  run: (table, key) => table.delete(key),
+});
 
 /** Removes all entries. */
-export const clearEntries: WriteOperation<null, void> = defineWrite(
-  "clear",
-  "write",
-  v.null(),
-  (table) => table.clear(),
-);
+export const clearEntries: WriteOperation<null, void> = defineWrite({
+  name: "clear",
+  needs: "write",
+  input: noInput,
+  output: layout.nothing,
+  run: (table) => table.clear(),
+});
 
 /**
  * The writes of raw entries. A transaction runs operations on the client and commits their effects

@@ -1,5 +1,5 @@
 import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
-import * as v from "valibot";
+import { layout } from "@mosaik/primitives/binary";
 import { describe, expect, test } from "vitest";
 import {
   decodeOutcome,
@@ -14,17 +14,28 @@ import { memoryEngine } from "./engine.ts";
 import { clearEntries, deleteEntry, plainWrites, putEntry } from "./entry-operations.ts";
 import { builtInKinds } from "./kinds.ts";
 import { KeyspaceMachine } from "./machine.ts";
-import { type Call, call, defineWrite } from "./operation.ts";
+import { type Call, call, defineWrite, noInput } from "./operation.ts";
 import { Registry } from "./registry.ts";
 
 const reader = { peer: "", check: undefined };
-const crash = defineWrite("crash", "write", v.null(), (table) => {
-  table.put("half", Uint8Array.of(1));
-  throw new TypeError("a bug");
+const crash = defineWrite<null, void>({
+  name: "crash",
+  needs: "write",
+  input: noInput,
+  output: layout.nothing,
+  run: (table) => {
+    table.put("half", Uint8Array.of(1));
+    throw new TypeError("a bug");
+  },
 });
-const putView = defineWrite("put-view", "write", v.null(), (table) => {
-  table.put("view", new Uint8Array(1_000).subarray(1, 4));
-  return null;
+const putView = defineWrite<null, void>({
+  name: "put-view",
+  needs: "write",
+  input: noInput,
+  output: layout.nothing,
+  run: (table) => {
+    table.put("view", new Uint8Array(1_000).subarray(1, 4));
+  },
 });
 const registry = new Registry([
   ...builtInKinds,

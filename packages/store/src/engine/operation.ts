@@ -1,4 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
+import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
 import * as v from "valibot";
 import type { Needs, Requirement } from "./rights.ts";
 import {
@@ -121,24 +122,25 @@ export interface EndedLease {
   readonly reason: "released" | "lost";
 }
 
-interface OperationBase<Input> {
+interface OperationBase<Input, Output> {
   /** A name that is unique among all operations, such as `map.set`. */
   readonly name: string;
   /** The rights that a client needs for it. The data node that receives the request checks them. */
   readonly needs: Needs<Input>;
-  /** Checks the input, which comes from a client that data nodes do not trust. */
-  readonly input: v.GenericSchema<unknown, Input>;
+  /** The layout of the input. Its bounds are the only check of what an untrusted client has sent. */
+  readonly input: Layout<Input>;
+  readonly output: Layout<Output>;
 }
 
 /** An operation that changes nothing. One data node runs it, and it does not pass through the log. */
-export interface ReadOperation<Input, Output> extends OperationBase<Input> {
+export interface ReadOperation<Input, Output> extends OperationBase<Input, Output> {
   readonly access: "read";
   /** Computes the output from the table. It must be deterministic. */
   run(table: ReadonlyTable, input: Input, context: ReadContext, collection: CollectionRef): Output;
 }
 
 /** An operation that every data node runs at the same position of the log. */
-export interface WriteOperation<Input, Output> extends OperationBase<Input> {
+export interface WriteOperation<Input, Output> extends OperationBase<Input, Output> {
   readonly access: "write";
   readonly allowance: Allowance;
   /**
@@ -149,8 +151,7 @@ export interface WriteOperation<Input, Output> extends OperationBase<Input> {
 }
 
 /**
- * A built-in operation of the key space. It must be deterministic. Its input and output are plain data: `null`,
- * booleans, finite numbers, well-formed strings, bytes, arrays and plain objects.
+ * A built-in operation of the key space. It must be deterministic.
  *
  * An operation refuses a request by throwing a `MosaikError`. The whole write is then undone, and its client gets the
  * error.
@@ -162,23 +163,20 @@ export type AnyOperation = Operation<unknown, unknown>;
 
 /** Declares a read. */
 export function defineRead<Input, Output>(
-  name: string,
-  needs: Needs<NoInfer<Input>>,
-  input: v.GenericSchema<unknown, Input>,
-  run: ReadOperation<Input, Output>["run"],
+  declaration: NoInfer<Omit<ReadOperation<Input, Output>, "access">>,
 ): ReadOperation<Input, Output> {
-  return { name, access: "read", needs, input, run };
+  const { name, needs, input, output, run } = declaration;
+  return { name, access: "read", needs, input, output, run };
 }
 
-/** Declares a write. */
+/** Declares a write. Its allowance is `quota` by default. */
 export function defineWrite<Input, Output>(
-  name: string,
-  needs: Needs<NoInfer<Input>>,
-  input: v.GenericSchema<unknown, Input>,
-  run: WriteOperation<Input, Output>["run"],
-  allowance: Allowance = "quota",
+  declaration: NoInfer<Omit<WriteOperation<Input, Output>, "access" | "allowance">> & {
+    readonly allowance?: Allowance;
+  },
 ): WriteOperation<Input, Output> {
-  return { name, access: "write", allowance, needs, input, run };
+  const { name, needs, input, output, run, allowance = "quota" } = declaration;
+  return { name, access: "write", needs, input, output, run, allowance };
 }
 
 /** One operation on one collection, with its input. */
@@ -197,15 +195,21 @@ export function call<Input, Output>(
   return { collection, operation, input };
 }
 
-const untilFirstIssue = { abortEarly: true };
+/** Returns a copy of the input, as a data node would receive it. @throws `INVALID_VALUE`, which names the field. */
+export function checkInput(operation: AnyOperation, input: unknown): unknown {
+  try {
+    return layout.decode(operation.input, layout.encode(operation.input, input));
+  } catch (error) {
+    throw invalidInput(operation, error);
+  }
+}
 
-/** Returns the input as its operation takes it. @throws `INVALID_VALUE`, which names the field. */
-export function checkInput({ name, input: schema }: AnyOperation, input: unknown): unknown {
-  const parsed = v.safeParse(schema, input, untilFirstIssue);
-  if (parsed.success) return parsed.output;
-  // Only the path of the issue is passed on. Its text may differ between releases, and all data nodes must agree.
-  const field = v.getDotPath(parsed.issues[0]) ?? "input";
-  throw new MosaikError("INVALID_VALUE", `"${field}" of ${name} is not valid`, { data: { field } });
+/** The error for an input that does not fit the layout of its operation. */
+export function invalidInput({ name }: AnyOperation, cause: unknown): MosaikError {
+  const field = (cause instanceof LayoutError && cause.path.join(".")) || "input";
+  return new MosaikError("INVALID_VALUE", `"${field}" of ${name} is not valid`, {
+    data: { field },
+  });
 }
 
 /** The error with which an operation has refused a call, with the name of the collection added. */
@@ -254,6 +258,46 @@ export interface Kind {
   dropping?(table: Table, context: WriteContext, collection: CollectionRef): void;
   /** Called in the write that ends a lease which was granted for a collection of this kind. */
   leaseEnded?(table: Table, lease: EndedLease, context: WriteContext): void;
+}
+
+/** The input of an operation that needs none. */
+export const noInput: Layout<null> = layout.constant(null);
+
+/** The layout of a key. Its length is checked when an entry is stored, which gives a clearer error. */
+export const keyLayout: Layout<Key> = layout.latin1();
+
+/** The layout of an {@link Entry}. */
+export const entryLayout: Layout<Entry> = layout.struct({
+  value: layout.bytes(),
+  version: layout.uint64,
+  expiresAt: layout.uint(),
+});
+
+/** The layout of a {@link CollectionRef} without its limit. */
+export const collectionLayout: Layout<CollectionRef> = layout.struct({
+  name: layout.text(),
+  kind: layout.text(),
+  codec: layout.text(),
+});
+
+/** An input that has a schema instead of a layout. */
+export function bySchema<Input>(schema: v.GenericSchema<unknown, Input>): Layout<Input> {
+  const { write, read } = layout.cbor<Input>();
+  return {
+    write,
+    read(reader) {
+      const parsed = v.safeParse(schema, read(reader), { abortEarly: true });
+      if (parsed.success) return parsed.output;
+      const error = new LayoutError();
+      error.path.push(v.getDotPath(parsed.issues[0]) ?? "input");
+      throw error;
+    },
+  };
+}
+
+/** An output that has no layout of its own. */
+export function anyOutput(): Layout<never> {
+  return layout.optional(layout.cbor()) as Layout<never>;
 }
 
 /** The schema of a key in the input of an operation. */

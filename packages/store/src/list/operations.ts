@@ -1,11 +1,9 @@
 import { MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
+import { layout } from "@mosaik/primitives/binary";
 import { listStepsMax, pageEntriesMax } from "../config.ts";
-import { type Page, pageOf } from "../engine/common-operations.ts";
+import { type Page, pageLayout, pageOf } from "../engine/common-operations.ts";
 import { plainWrites } from "../engine/entry-operations.ts";
 import {
-  bytesSchema,
-  counterSchema,
   defineRead,
   defineWrite,
   type Kind,
@@ -15,18 +13,18 @@ import {
 import { type Entry, type Key, type ReadonlyTable, take } from "../engine/table.ts";
 import {
   type Comparison,
-  comparisonSchema,
+  comparisonLayout,
   expiryOf,
   isExpected,
   type Lifetime,
-  lifetimeSchema,
+  lifetimeLayout,
 } from "../map/operations.ts";
 import { makeRoom } from "./positions.ts";
 
 // A list stores each value under its position, which orders the values but is not their index. So a value can be
 // removed or expire without moving any other, and an index has to be found by walking from the nearer end.
 
-const indexSchema = v.pipe(v.number(), v.safeInteger());
+const indexLayout = layout.checked(layout.float, Number.isSafeInteger);
 
 /** The entry at an index, which counts from the end if it is negative. @throws `TOO_LARGE` if the walk is too long. */
 function locate(table: ReadonlyTable, index: number): readonly [Key, Entry] | undefined {
@@ -59,10 +57,18 @@ function refuseIndex(table: ReadonlyTable, index: number): never {
 export const readListItem: ReadOperation<
   number,
   { readonly value: Uint8Array; readonly ttlMs: number | null } | undefined
-> = defineRead("list.at", "read", indexSchema, (table, index, { now }) => {
-  const entry = locate(table, index)?.[1];
-  if (entry === undefined) return undefined;
-  return { value: entry.value, ttlMs: entry.expiresAt === 0 ? null : entry.expiresAt - now };
+> = defineRead({
+  name: "list.at",
+  needs: "read",
+  input: indexLayout,
+  output: layout.optional(
+    layout.struct({ value: layout.bytes(), ttlMs: layout.nullable(layout.float) }),
+  ),
+  run: (table, index, { now }) => {
+    const entry = locate(table, index)?.[1];
+    if (entry === undefined) return undefined;
+    return { value: entry.value, ttlMs: entry.expiresAt === 0 ? null : entry.expiresAt - now };
+  },
 });
 
 /**
@@ -72,11 +78,12 @@ export const readListItem: ReadOperation<
 export const sliceList: ReadOperation<
   { readonly from: number; readonly to: number | null },
   { readonly page: Page; readonly length: number | null }
-> = defineRead(
-  "list.slice",
-  "read",
-  v.object({ from: indexSchema, to: v.nullable(indexSchema) }),
-  (table, { from, to }) => {
+> = defineRead({
+  name: "list.slice",
+  needs: "read",
+  input: layout.struct({ from: indexLayout, to: layout.nullable(indexLayout) }),
+  output: layout.struct({ page: pageLayout, length: layout.nullable(layout.uint()) }),
+  run: (table, { from, to }) => {
     const fromStart = (index: number) => (index < 0 ? Math.max(0, table.count() + index) : index);
     const start = fromStart(from);
     const length = to === null ? null : Math.max(0, fromStart(to) - start);
@@ -85,7 +92,7 @@ export const sliceList: ReadOperation<
     if (first === undefined) return { page: { entries: [], isLast: true }, length: 0 };
     return { page: pageOf(table.scan({ start: first[0] }), length ?? pageEntriesMax), length };
   },
-);
+});
 
 /** Inserts values before an index, or at the end if the index is `null` or the size. */
 export const insertListItems: WriteOperation<
@@ -95,15 +102,16 @@ export const insertListItems: WriteOperation<
     readonly lifetime: Lifetime;
   },
   void
-> = defineWrite(
-  "list.insert",
-  "write",
-  v.object({
-    index: v.nullable(indexSchema),
-    values: v.pipe(v.array(bytesSchema), v.maxLength(pageEntriesMax)),
-    lifetime: lifetimeSchema,
+> = defineWrite({
+  name: "list.insert",
+  needs: "write",
+  input: layout.struct({
+    index: layout.nullable(indexLayout),
+    values: layout.list(layout.bytes(), pageEntriesMax),
+    lifetime: lifetimeLayout,
   }),
-  (table, { index, values, lifetime }, { now }) => {
+  output: layout.nothing,
+  run: (table, { index, values, lifetime }, { now }) => {
     const next = index === null ? undefined : locate(table, index)?.[0];
     if (index !== null && index !== 0 && next === undefined && index !== table.count()) {
       refuseIndex(table, index);
@@ -112,21 +120,22 @@ export const insertListItems: WriteOperation<
     const expiresAt = expiryOf(lifetime, undefined, now);
     for (const [at, value] of values.entries()) table.put(keyAt(at), value, expiresAt);
   },
-);
+});
 
 /** Replaces the value at an index. */
 export const setListItem: WriteOperation<
   { readonly index: number; readonly value: Uint8Array; readonly lifetime: Lifetime },
   void
-> = defineWrite(
-  "list.set",
-  "write",
-  v.object({ index: indexSchema, value: bytesSchema, lifetime: lifetimeSchema }),
-  (table, { index, value, lifetime }, { now }) => {
+> = defineWrite({
+  name: "list.set",
+  needs: "write",
+  input: layout.struct({ index: indexLayout, value: layout.bytes(), lifetime: lifetimeLayout }),
+  output: layout.nothing,
+  run: (table, { index, value, lifetime }, { now }) => {
     const [key, before] = locate(table, index) ?? refuseIndex(table, index);
     table.put(key, value, expiryOf(lifetime, before, now));
   },
-);
+});
 
 /**
  * Changes the value at an index, or only its TTL. Returns false if there is no value, or if it is
@@ -140,16 +149,17 @@ export const changeListItem: WriteOperation<
     readonly lifetime: Lifetime;
   },
   boolean
-> = defineWrite(
-  "list.change",
-  "write",
-  v.object({
-    index: indexSchema,
-    expected: v.optional(comparisonSchema),
-    value: v.optional(bytesSchema),
-    lifetime: lifetimeSchema,
+> = defineWrite({
+  name: "list.change",
+  needs: "write",
+  input: layout.struct({
+    index: indexLayout,
+    expected: layout.optional(comparisonLayout),
+    value: layout.optional(layout.bytes()),
+    lifetime: lifetimeLayout,
   }),
-  (table, { index, expected, value, lifetime }, { now }) => {
+  output: layout.flag,
+  run: (table, { index, expected, value, lifetime }, { now }) => {
     const item = locate(table, index);
     if (item === undefined) return false;
     const [key, before] = item;
@@ -157,49 +167,52 @@ export const changeListItem: WriteOperation<
     table.put(key, value ?? before.value, expiryOf(lifetime, before, now));
     return true;
   },
-);
+});
 
 /** Exchanges two values, each with its TTL. */
-export const swapListItems: WriteOperation<readonly [number, number], void> = defineWrite(
-  "list.swap",
-  "write",
-  v.tuple([indexSchema, indexSchema]),
-  (table, [one, other]) => {
+export const swapListItems: WriteOperation<readonly [number, number], void> = defineWrite({
+  name: "list.swap",
+  needs: "write",
+  input: layout.tuple(indexLayout, indexLayout),
+  output: layout.nothing,
+  run: (table, [one, other]) => {
     const [oneKey, first] = locate(table, one) ?? refuseIndex(table, one);
     const [otherKey, second] = locate(table, other) ?? refuseIndex(table, other);
     if (oneKey === otherKey) return;
     table.put(oneKey, second.value, second.expiresAt);
     table.put(otherKey, first.value, first.expiresAt);
   },
-);
+});
 
 /** Removes the value at an index, and returns it. */
-export const removeListItem: WriteOperation<number, Uint8Array | undefined> = defineWrite(
-  "list.remove",
-  "write",
-  indexSchema,
-  (table, index) => {
+export const removeListItem: WriteOperation<number, Uint8Array | undefined> = defineWrite({
+  name: "list.remove",
+  needs: "write",
+  input: indexLayout,
+  output: layout.optional(layout.bytes()),
+  run: (table, index) => {
     const item = locate(table, index);
     PLANTED: if (globalThis.plantedBug === "popped-twice" && index < 0) return item?.[1].value;
     if (item !== undefined) table.delete(item[0]);
     return item?.[1].value;
   },
-);
+});
 
 /**
  * Shortens the list towards a length by removing at most one page of values from its end, and
  * returns their number.
  */
-export const truncateList: WriteOperation<number, number> = defineWrite(
-  "list.truncate",
-  "write",
-  counterSchema,
-  (table, length) => {
+export const truncateList: WriteOperation<number, number> = defineWrite({
+  name: "list.truncate",
+  needs: "write",
+  input: layout.uint(),
+  output: layout.uint(),
+  run: (table, length) => {
     const last = take(table, { reverse: true }, Math.min(table.count() - length, pageEntriesMax));
     for (const [key] of last) table.delete(key);
     return last.length;
   },
-);
+});
 
 /** The kind of lists. */
 export const listKind: Kind = {

@@ -1,15 +1,14 @@
 import { MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
+import { type Layout, layout } from "@mosaik/primitives/binary";
 import { leaseMsMax, leaseMsMin } from "../config.ts";
 import {
   type CollectionRef,
-  collectionSchema,
-  counterSchema,
+  collectionLayout,
   defineRead,
   defineWrite,
   type EndedLease,
   type Kind,
-  keySchema,
+  keyLayout,
   type ReadContext,
   type ReadOperation,
   type WriteContext,
@@ -24,7 +23,6 @@ import {
   type Table,
   take,
 } from "../engine/table.ts";
-import { decodeData, encodeData } from "../wire.ts";
 
 /**
  * The collection of all leases, by their ids. Locks, elections, schedules and workers all hold leases from here.
@@ -59,9 +57,18 @@ export interface StoredLease extends LeaseTerms {
   readonly grantedAt: number;
 }
 
+const storedLeaseLayout: Layout<StoredLease> = layout.struct({
+  leaseMs: layout.uint(),
+  collection: collectionLayout,
+  key: keyLayout,
+  isExclusive: layout.flag,
+  peer: layout.text(),
+  grantedAt: layout.uint64,
+});
+
 /** Decodes an entry of {@link leasesCollection}. */
 export function readLease({ value }: Entry): StoredLease {
-  return decodeData<StoredLease>(value);
+  return layout.decode(storedLeaseLayout, value);
 }
 
 /** The text with which the ids of a peer's leases begin. The id of the peer's run and a counter follow. */
@@ -69,8 +76,8 @@ export function leasePrefix(peer: string): string {
   return `${peer.slice(0, 32)}/`;
 }
 
-/** The schema of the id of a lease. */
-export const leaseIdSchema: v.GenericSchema<unknown, string> = v.pipe(keySchema, v.maxLength(96));
+/** The layout of the id of a lease. */
+export const leaseIdLayout: Layout<string> = layout.latin1(96);
 
 /**
  * Names a lease together with what it guards. A data node checks the rights for a request before the request reaches
@@ -80,10 +87,10 @@ export interface LeaseRef extends Pick<LeaseTerms, "collection" | "key"> {
   readonly id: string;
 }
 
-const leaseRefSchema = v.object({
-  id: leaseIdSchema,
-  collection: collectionSchema,
-  key: keySchema,
+const leaseRefLayout = layout.struct({
+  id: leaseIdLayout,
+  collection: collectionLayout,
+  key: keyLayout,
 });
 
 function needsOfLease({ collection, key }: LeaseRef, { kindOf }: NeedScope): Requirement[] {
@@ -114,92 +121,98 @@ export function findOwnLease(
 }
 
 /** Grants a lease under an id that its holder has chosen. */
-export const grantLease: WriteOperation<LeaseTerms & { readonly id: string }, void> = defineWrite(
-  "lease.grant",
-  needsOfLease,
-  v.object({
-    id: leaseIdSchema,
-    leaseMs: v.pipe(counterSchema, v.minValue(leaseMsMin), v.maxValue(leaseMsMax)),
-    collection: collectionSchema,
-    key: keySchema,
-    isExclusive: v.boolean(),
+export const grantLease: WriteOperation<LeaseTerms & { readonly id: string }, void> = defineWrite({
+  name: "lease.grant",
+  needs: needsOfLease,
+  allowance: "locks",
+  input: layout.struct({
+    id: leaseIdLayout,
+    leaseMs: layout.uint(leaseMsMin, leaseMsMax),
+    collection: collectionLayout,
+    key: keyLayout,
+    isExclusive: layout.flag,
   }),
-  (table, { id, ...terms }, context) => {
+  output: layout.nothing,
+  run: (table, { id, ...terms }, context) => {
     checkHolder(id, context);
     if (table.get(id) !== undefined)
       throw new MosaikError("ALREADY_EXISTS", `the lease ${id} exists`);
     context.table(terms.collection); // refuses a collection that cannot exist
     const lease: StoredLease = { ...terms, peer: context.peer, grantedAt: context.version };
-    table.put(id, encodeData(lease));
+    table.put(id, layout.encode(storedLeaseLayout, lease));
   },
-  "locks",
-);
+});
 
 /** Renews a lease, and returns false if it has ended. */
-export const renewLease: WriteOperation<LeaseRef, boolean> = defineWrite(
-  "lease.renew",
-  needsOfLease,
-  leaseRefSchema,
-  (table, lease, context) => {
+export const renewLease: WriteOperation<LeaseRef, boolean> = defineWrite({
+  name: "lease.renew",
+  needs: needsOfLease,
+  allowance: "always",
+  input: leaseRefLayout,
+  output: layout.flag,
+  run: (table, lease, context) => {
     const entry = findOwnLease(table, lease, context);
     if (entry !== undefined) table.put(lease.id, entry.value);
     return entry !== undefined;
   },
-  "always",
-);
+});
 
 /** Gives a lease back. It has no effect if the lease has ended. */
-export const releaseLease: WriteOperation<string, void> = defineWrite(
-  "lease.release",
-  onlyOwnLeases,
-  leaseIdSchema,
-  (table, id, context) => {
+export const releaseLease: WriteOperation<string, void> = defineWrite({
+  name: "lease.release",
+  needs: onlyOwnLeases,
+  allowance: "always",
+  input: leaseIdLayout,
+  output: layout.nothing,
+  run: (table, id, context) => {
     checkHolder(id, context);
     endLease(table, id, "released", context);
   },
-  "always",
-);
+});
 
 /** Ends a lease that its holder could no longer rely on. Its work was cut short, as if the lease had expired. */
-export const abandonLease: WriteOperation<string, void> = defineWrite(
-  "lease.abandon",
-  onlyOwnLeases,
-  leaseIdSchema,
-  (table, id, context) => {
+export const abandonLease: WriteOperation<string, void> = defineWrite({
+  name: "lease.abandon",
+  needs: onlyOwnLeases,
+  allowance: "always",
+  input: leaseIdLayout,
+  output: layout.nothing,
+  run: (table, id, context) => {
     checkHolder(id, context);
     endLease(table, id, "lost", context);
   },
-  "always",
-);
+});
 
 /** Fails with `LEASE_LOST` unless a lease is still held. As a part of a write, it fences the whole write. */
-export const checkLease: ReadOperation<LeaseRef, void> = defineRead(
-  "lease.check",
-  needsOfLease,
-  leaseRefSchema,
-  (table, lease, context) => {
+export const checkLease: ReadOperation<LeaseRef, void> = defineRead({
+  name: "lease.check",
+  needs: needsOfLease,
+  input: leaseRefLayout,
+  output: layout.nothing,
+  run: (table, lease, context) => {
     if (findOwnLease(table, lease, context) !== undefined) return;
     throw new MosaikError("LEASE_LOST", "the lease has ended, so nothing was written");
   },
-);
+});
 
 /**
  * Ends the leases of the client's earlier runs. `seen` is a version from the start of the current
  * run. Only leases from before it end, so a delayed request from an earlier run cannot end the
  * leases of a later run.
  */
-export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = defineWrite(
-  "lease.end-earlier-runs",
-  onlyOwnLeases,
-  v.object({ seen: counterSchema }),
-  (table, { seen }, context) => {
+export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = defineWrite({
+  name: "lease.end-earlier-runs",
+  needs: onlyOwnLeases,
+  allowance: "always",
+  input: layout.struct({ seen: layout.uint() }),
+  output: layout.nothing,
+  run: (table, { seen }, context) => {
     const own = take(table, prefixRange(leasePrefix(context.peer)), Number.POSITIVE_INFINITY);
     for (const [id, entry] of own) {
       if (readLease(entry).grantedAt <= seen) endLease(table, id, "lost", context);
     }
   },
-  "always",
-);
+});
 
 /**
  * Ends a lease that has run out. It names the renewal that the leader has timed, so the request of a stalled former
@@ -208,16 +221,17 @@ export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = d
 export const expireLease: WriteOperation<
   { readonly id: string; readonly renewedAt: number },
   void
-> = defineWrite(
-  "lease.expire",
-  () => [needToKeep],
-  v.object({ id: leaseIdSchema, renewedAt: counterSchema }),
-  (table, { id, renewedAt }, context) => {
+> = defineWrite({
+  name: "lease.expire",
+  needs: () => [needToKeep],
+  allowance: "always",
+  input: layout.struct({ id: leaseIdLayout, renewedAt: layout.uint() }),
+  output: layout.nothing,
+  run: (table, { id, renewedAt }, context) => {
     if (context.peer !== "") throw new MosaikError("NOT_ALLOWED", "only data nodes expire leases");
     if (table.get(id)?.version === renewedAt) endLease(table, id, "lost", context);
   },
-  "always",
-);
+});
 
 /** Ends a lease, and tells the kind that owns it. */
 export function endLease(

@@ -1,10 +1,10 @@
 import { MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
+import { type Layout, layout } from "@mosaik/primitives/binary";
 import {
   type CollectionRef,
   defineWrite,
   type Kind,
-  keySchema,
+  keyLayout,
   type WriteContext,
   type WriteOperation,
 } from "../engine/operation.ts";
@@ -19,8 +19,7 @@ import {
   type Table,
   take,
 } from "../engine/table.ts";
-import { decodeData, encodeData } from "../wire.ts";
-import { findOwnLease, leaseIdSchema, leasesCollection, readLease } from "./lease-operations.ts";
+import { findOwnLease, leaseIdLayout, leasesCollection, readLease } from "./lease-operations.ts";
 
 /** The locks of `node.lock`. */
 export const locksCollection: CollectionRef = { name: "mosaik/locks", kind: "lock", codec: "" };
@@ -45,6 +44,11 @@ export interface Claim {
   readonly token: number | null;
 }
 
+const claimLayout: Layout<Claim> = layout.struct({
+  ticket: layout.uint64,
+  token: layout.nullable(layout.uint64),
+});
+
 // A table of locks has three sorts of entries, and none for a lock that nobody holds or waits for:
 //
 // - `c`, name, lease: the claim of that lease. A waiter watches only this key, so a handover wakes one node.
@@ -58,7 +62,7 @@ export function claimKey(name: Key, lease: string): Key {
 
 /** Decodes the entry under a {@link claimKey}. */
 export function readClaim({ value }: Entry): Claim {
-  return decodeData<Claim>(value);
+  return layout.decode(claimLayout, value);
 }
 
 function queuePrefix(name: Key): Key {
@@ -77,11 +81,13 @@ function withLength(name: Key): Key {
 export const claimLock: WriteOperation<
   { readonly name: Key; readonly lease: string; readonly mayWait: boolean },
   { readonly token: number | null; readonly version: number }
-> = defineWrite(
-  "lock.claim",
-  ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
-  v.object({ name: keySchema, lease: leaseIdSchema, mayWait: v.boolean() }),
-  (table, { name, lease, mayWait }, context, collection) => {
+> = defineWrite({
+  name: "lock.claim",
+  needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
+  allowance: "locks",
+  input: layout.struct({ name: keyLayout, lease: leaseIdLayout, mayWait: layout.flag }),
+  output: layout.struct({ token: layout.nullable(layout.uint64), version: layout.uint64 }),
+  run: (table, { name, lease, mayWait }, context, collection) => {
     const leases = context.table(leasesCollection);
     const entry = findOwnLease(leases, { id: lease, collection, key: name }, context);
     // The end of any other lease would not reach this table, and the lock would be held forever.
@@ -97,13 +103,12 @@ export const claimLock: WriteOperation<
     if (!isFree && !mayWait) throw new MosaikError("TIMEOUT", "the lock is not free");
     const ticket = context.nextToken();
     const claim: Claim = { ticket, token: isFree ? ticket : null };
-    table.put(prefix + counterKey(ticket), encodeData(lease));
-    table.put(claimKey(name, lease), encodeData(claim));
+    table.put(prefix + counterKey(ticket), layout.encode(leaseIdLayout, lease));
+    table.put(claimKey(name, lease), layout.encode(claimLayout, claim));
     if (!isFree) handOver(table, name, context);
     return { token: claim.token, version: context.version };
   },
-  "locks",
-);
+});
 
 /** Gives a lock to the first claim of its queue, unless that claim has it already. */
 function handOver(table: Table, name: Key, context: WriteContext): void {
@@ -115,10 +120,11 @@ function handOver(table: Table, name: Key, context: WriteContext): void {
     table.put(`t${name}`, new Uint8Array(0), context.graceUntil);
     return;
   }
-  const key = claimKey(name, decodeData<string>(first[1].value));
+  const key = claimKey(name, layout.decode(leaseIdLayout, first[1].value));
   const entry = table.get(key);
   const claim = entry && readClaim(entry);
-  if (claim?.token === null) table.put(key, encodeData({ ...claim, token: context.nextToken() }));
+  if (claim?.token === null)
+    table.put(key, layout.encode(claimLayout, { ...claim, token: context.nextToken() }));
 }
 
 /** Fair, exclusive locks on leases. Locks, elections and schedules each have a collection of this kind. */

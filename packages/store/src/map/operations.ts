@@ -1,16 +1,14 @@
 import { equalBytes, MosaikError, sha256 } from "@mosaik/primitives";
-import * as v from "valibot";
+import { type Layout, layout } from "@mosaik/primitives/binary";
 import { pageBytesMax, pageEntriesMax, ttlMsMax } from "../config.ts";
 import { decodeNumberValue, encodeNumberValue } from "../encoding/value-format.ts";
 import { plainWrites } from "../engine/entry-operations.ts";
 import {
   type AnyOperation,
-  bytesSchema,
-  counterSchema,
   defineRead,
   defineWrite,
   type Kind,
-  keySchema,
+  keyLayout,
   type ReadOperation,
   type WriteOperation,
 } from "../engine/operation.ts";
@@ -24,13 +22,13 @@ import type { Entry, Key } from "../engine/table.ts";
  */
 export type Lifetime = number | "keep" | "forever";
 
-/** The schema of a {@link Lifetime}. */
-export const lifetimeSchema: v.GenericSchema<unknown, Lifetime> = v.union([
-  v.picklist(["keep", "forever"]),
-  v.pipe(counterSchema, v.minValue(1), v.maxValue(ttlMsMax)),
-]);
-const finiteSchema = v.pipe(v.number(), v.finite());
-const keysSchema = v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax));
+/** The layout of a {@link Lifetime}. */
+export const lifetimeLayout: Layout<Lifetime> = layout.either(
+  layout.oneOf(["keep", "forever"]),
+  layout.uint(1, ttlMsMax),
+  (lifetime) => typeof lifetime === "string",
+);
+const keysLayout = layout.list(keyLayout, pageEntriesMax);
 
 /** When an entry expires after a write. */
 export function expiryOf(lifetime: Lifetime, before: Entry | undefined, now: number): number {
@@ -39,27 +37,30 @@ export function expiryOf(lifetime: Lifetime, before: Entry | undefined, now: num
 }
 
 /** Whether there is an entry, without sending its value. */
-export const hasEntry: ReadOperation<Key, boolean> = defineRead(
-  "has",
-  "read",
-  keySchema,
-  (table, key) => table.get(key) !== undefined,
-);
+export const hasEntry: ReadOperation<Key, boolean> = defineRead({
+  name: "has",
+  needs: "read",
+  input: keyLayout,
+  output: layout.flag,
+  run: (table, key) => table.get(key) !== undefined,
+});
 
 /** Reads the value of an entry, without its version and its expiry. */
-export const getValue: ReadOperation<Key, Uint8Array | undefined> = defineRead(
-  "value",
-  "read",
-  keySchema,
-  (table, key) => table.get(key)?.value,
-);
+export const getValue: ReadOperation<Key, Uint8Array | undefined> = defineRead({
+  name: "value",
+  needs: "read",
+  input: keyLayout,
+  output: layout.optional(layout.bytes()),
+  run: (table, key) => table.get(key)?.value,
+});
 
 /** Reads the values of the first keys, as many as fit into a page. `null` stands for a missing entry. */
-export const getValues: ReadOperation<readonly Key[], readonly (Uint8Array | null)[]> = defineRead(
-  "getMany",
-  "read",
-  keysSchema,
-  (table, keys) => {
+export const getValues: ReadOperation<readonly Key[], readonly (Uint8Array | null)[]> = defineRead({
+  name: "getMany",
+  needs: "read",
+  input: keysLayout,
+  output: layout.list(layout.nullable(layout.bytes())),
+  run: (table, keys) => {
     const values: (Uint8Array | null)[] = [];
     let bytes = 0;
     for (const key of keys) {
@@ -70,19 +71,20 @@ export const getValues: ReadOperation<readonly Key[], readonly (Uint8Array | nul
     }
     return values;
   },
-);
+});
 
 /** The milliseconds that an entry has left, `null` if it never expires, or `undefined` if there is none. */
-export const getTtl: ReadOperation<Key, number | null | undefined> = defineRead(
-  "ttl",
-  "read",
-  keySchema,
-  (table, key, { now }) => {
+export const getTtl: ReadOperation<Key, number | null | undefined> = defineRead({
+  name: "ttl",
+  needs: "read",
+  input: keyLayout,
+  output: layout.optional(layout.nullable(layout.float)),
+  run: (table, key, { now }) => {
     const entry = table.get(key);
     if (entry === undefined) return undefined;
     return entry.expiresAt === 0 ? null : entry.expiresAt - now;
   },
-);
+});
 
 /** Entries to store, in order. */
 export interface Insertion {
@@ -90,31 +92,33 @@ export interface Insertion {
   readonly lifetime: Lifetime;
 }
 
-const insertionSchema = v.object({
-  entries: v.pipe(v.array(v.tuple([keySchema, bytesSchema])), v.maxLength(pageEntriesMax)),
-  lifetime: lifetimeSchema,
+const insertionLayout = layout.struct({
+  entries: layout.list(layout.tuple(keyLayout, layout.bytes()), pageEntriesMax),
+  lifetime: lifetimeLayout,
 });
 
 /** Stores entries. */
-export const setEntries: WriteOperation<Insertion, void> = defineWrite(
-  "set",
-  "write",
-  insertionSchema,
-  (table, { entries, lifetime }, { now }) => {
+export const setEntries: WriteOperation<Insertion, void> = defineWrite({
+  name: "set",
+  needs: "write",
+  input: insertionLayout,
+  output: layout.nothing,
+  run: (table, { entries, lifetime }, { now }) => {
     for (const [key, value] of entries) {
       // In a transaction, reading the entry would make a blind write conflict with other writes.
       const before = lifetime === "keep" ? table.get(key) : undefined;
       table.put(key, value, expiryOf(lifetime, before, now));
     }
   },
-);
+});
 
 /** Stores the entries whose keys are free, and returns their number. */
-export const addEntries: WriteOperation<Insertion, number> = defineWrite(
-  "add",
-  "write",
-  insertionSchema,
-  (table, { entries, lifetime }, { now }) => {
+export const addEntries: WriteOperation<Insertion, number> = defineWrite({
+  name: "add",
+  needs: "write",
+  input: insertionLayout,
+  output: layout.uint(),
+  run: (table, { entries, lifetime }, { now }) => {
     let added = 0;
     for (const [key, value] of entries) {
       if (table.get(key) !== undefined) continue;
@@ -123,33 +127,35 @@ export const addEntries: WriteOperation<Insertion, number> = defineWrite(
     }
     return added;
   },
-);
+});
 
 /** Removes entries, and returns how many there were. */
-export const deleteEntries: WriteOperation<readonly Key[], number> = defineWrite(
-  "deleteMany",
-  "write",
-  keysSchema,
-  (table, keys) => keys.filter((key) => table.delete(key)).length,
-);
+export const deleteEntries: WriteOperation<readonly Key[], number> = defineWrite({
+  name: "deleteMany",
+  needs: "write",
+  input: keysLayout,
+  output: layout.uint(),
+  run: (table, keys) => keys.filter((key) => table.delete(key)).length,
+});
 
 /** Replaces or removes the TTL of an entry, and returns whether there is such an entry. */
 export const expireEntry: WriteOperation<
   { readonly key: Key; readonly lifetime: Lifetime },
   boolean
-> = defineWrite(
-  "expire",
-  "write",
-  v.object({ key: keySchema, lifetime: lifetimeSchema }),
-  (table, { key, lifetime }, { now }) => {
+> = defineWrite({
+  name: "expire",
+  needs: "write",
+  allowance: "always",
+  input: layout.struct({ key: keyLayout, lifetime: lifetimeLayout }),
+  output: layout.flag,
+  run: (table, { key, lifetime }, { now }) => {
     const entry = table.get(key);
     if (entry === undefined) return false;
     const expiresAt = expiryOf(lifetime, entry, now);
     if (expiresAt !== entry.expiresAt) table.put(key, entry.value, expiresAt);
     return true;
   },
-  "always",
-);
+});
 
 /**
  * An expected value. A large value is given as its hash, because it might not fit into one write
@@ -157,11 +163,12 @@ export const expireEntry: WriteOperation<
  */
 export type Comparison = Uint8Array | { readonly sha256: Uint8Array };
 
-/** The schema of a {@link Comparison}. */
-export const comparisonSchema: v.GenericSchema<unknown, Comparison> = v.union([
-  bytesSchema,
-  v.object({ sha256: bytesSchema }),
-]);
+/** The layout of a {@link Comparison}. */
+export const comparisonLayout: Layout<Comparison> = layout.either(
+  layout.bytes(),
+  layout.struct({ sha256: layout.bytes() }),
+  (expected) => !("sha256" in expected),
+);
 
 /** The input of {@link swapEntry}. `null` stands for a missing entry. */
 interface Swap {
@@ -172,23 +179,24 @@ interface Swap {
 }
 
 /** Replaces or removes an entry if it has the expected bytes, and returns true if it did. */
-export const swapEntry: WriteOperation<Swap, boolean> = defineWrite(
-  "swap",
-  "write",
-  v.object({
-    key: keySchema,
-    expected: v.nullable(comparisonSchema),
-    next: v.nullable(bytesSchema),
-    lifetime: lifetimeSchema,
+export const swapEntry: WriteOperation<Swap, boolean> = defineWrite({
+  name: "swap",
+  needs: "write",
+  input: layout.struct({
+    key: keyLayout,
+    expected: layout.nullable(comparisonLayout),
+    next: layout.nullable(layout.bytes()),
+    lifetime: lifetimeLayout,
   }),
-  (table, { key, expected, next, lifetime }, { now }) => {
+  output: layout.flag,
+  run: (table, { key, expected, next, lifetime }, { now }) => {
     const before = table.get(key);
     if (!isExpected(before, expected)) return false;
     if (next === null) table.delete(key);
     else table.put(key, next, expiryOf(lifetime, before, now));
     return true;
   },
-);
+});
 
 /** Whether an entry has the expected value, or is missing if `null` is expected. */
 export function isExpected(
@@ -213,19 +221,20 @@ interface Increment {
 }
 
 /** Adds to a number, and returns the result. It refuses with `REJECTED`, and says why in `data.reason`. */
-export const incrementEntry: WriteOperation<Increment, number> = defineWrite(
-  "increment",
-  "write",
-  v.object({
-    key: keySchema,
-    by: finiteSchema,
-    bounds: v.pipe(
-      v.array(v.tuple([v.picklist(["at least", "above", "at most", "below"]), finiteSchema])),
-      v.maxLength(8),
+export const incrementEntry: WriteOperation<Increment, number> = defineWrite({
+  name: "increment",
+  needs: "write",
+  input: layout.struct({
+    key: keyLayout,
+    by: layout.float,
+    bounds: layout.list(
+      layout.tuple(layout.oneOf(["at least", "above", "at most", "below"]), layout.float),
+      8,
     ),
-    created: v.nullable(lifetimeSchema),
+    created: layout.nullable(lifetimeLayout),
   }),
-  (table, { key, by, bounds, created }, { now }) => {
+  output: layout.float,
+  run: (table, { key, by, bounds, created }, { now }) => {
     const before = table.get(key);
     const current = before === undefined ? 0 : decodeNumberValue(before.value);
     if (current === undefined) throw refusal("not-a-number", "the stored value is not a number");
@@ -246,11 +255,19 @@ export const incrementEntry: WriteOperation<Increment, number> = defineWrite(
     table.put(key, encodeNumberValue(result), expiryOf(lifetime, before, now));
     return result;
   },
-);
+});
 
 function satisfies(value: number, relation: Bound[0], limit: number): boolean {
-  if (value === limit) return relation === "at least" || relation === "at most";
-  return value > limit === (relation === "at least" || relation === "above");
+  switch (relation) {
+    case "at least":
+      return value >= limit;
+    case "above":
+      return value > limit;
+    case "at most":
+      return value <= limit;
+    case "below":
+      return value < limit;
+  }
 }
 
 function refusal(reason: string, problem: string): MosaikError {

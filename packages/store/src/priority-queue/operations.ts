@@ -1,20 +1,20 @@
-import * as v from "valibot";
+import { layout } from "@mosaik/primitives/binary";
 import { encodedKeyBytesMax, pageEntriesMax } from "../config.ts";
 import { encodeKey } from "../encoding/key-format.ts";
 import {
   type Page,
   type PageRequest,
+  pageLayout,
   pageOf,
-  pageRequestSchema,
+  pageRequestLayout,
 } from "../engine/common-operations.ts";
 import { plainWrites } from "../engine/entry-operations.ts";
 import {
-  bytesSchema,
-  counterSchema,
   defineRead,
   defineWrite,
+  entryLayout,
   type Kind,
-  keySchema,
+  keyLayout,
   type ReadOperation,
   type WriteOperation,
 } from "../engine/operation.ts";
@@ -29,13 +29,13 @@ import {
 } from "../engine/table.ts";
 import {
   type Comparison,
-  comparisonSchema,
+  comparisonLayout,
   expiryOf,
   getTtl,
   hasEntry,
   isExpected,
   type Lifetime,
-  lifetimeSchema,
+  lifetimeLayout,
 } from "../map/operations.ts";
 
 // A priority queue has two entries for each item, which expire at the same time:
@@ -137,17 +137,17 @@ function removeByRank(table: Table, rank: Key): void {
   table.delete(itemPrefix + keyOfRank(rank));
 }
 
-const prioritySchema = v.pipe(v.number(), v.finite());
 const allRanks: Range = { start: rankPrefix };
 
 /** Reads the first items of a range of ranks. */
-export const readRankedItems: ReadOperation<PageRequest, Page> = defineRead(
-  "priority-queue.page",
-  "read",
-  pageRequestSchema,
-  (table, { limit = pageEntriesMax, ...range }) =>
+export const readRankedItems: ReadOperation<PageRequest, Page> = defineRead({
+  name: "priority-queue.page",
+  needs: "read",
+  input: pageRequestLayout,
+  output: pageLayout,
+  run: (table, { limit = pageEntriesMax, ...range }) =>
     pageOf(scanItems(table, range, Math.min(limit, pageEntriesMax)), limit),
-);
+});
 
 /** The input of {@link putRankedItems}. */
 export interface RankedInsertion {
@@ -166,19 +166,17 @@ export interface RankedInsertion {
  * Stores items, and evicts the lowest items beyond the capacity. Returns how many were stored and
  * not evicted at once.
  */
-export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWrite(
-  "priority-queue.put",
-  "write",
-  v.object({
-    items: v.pipe(
-      v.array(v.tuple([prioritySchema, keySchema, bytesSchema])),
-      v.maxLength(pageEntriesMax),
-    ),
-    lifetime: lifetimeSchema,
-    ifAbsent: v.boolean(),
-    capacity: v.nullable(v.pipe(counterSchema, v.minValue(1))),
+export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWrite({
+  name: "priority-queue.put",
+  needs: "write",
+  input: layout.struct({
+    items: layout.list(layout.tuple(layout.float, keyLayout, layout.bytes()), pageEntriesMax),
+    lifetime: lifetimeLayout,
+    ifAbsent: layout.flag,
+    capacity: layout.nullable(layout.uint(1)),
   }),
-  (table, { items, lifetime, ifAbsent, capacity }, { now }) => {
+  output: layout.uint(),
+  run: (table, { items, lifetime, ifAbsent, capacity }, { now }) => {
     let stored = 0;
     // After the capacity was lowered, the queue shrinks over several writes, so that none of them stalls the log.
     let evictionsLeft = items.length + pageEntriesMax;
@@ -194,7 +192,7 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
     }
     return stored;
   },
-);
+});
 
 /** The input of {@link changeRankedItem}. Fields that are absent stay unchanged. */
 interface RankedChange {
@@ -207,17 +205,18 @@ interface RankedChange {
 }
 
 /** Changes an item. Returns false if the item is missing or does not have the expected value. */
-export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWrite(
-  "priority-queue.change",
-  "write",
-  v.object({
-    key: keySchema,
-    expected: v.optional(comparisonSchema),
-    priority: v.optional(prioritySchema),
-    value: v.nullish(bytesSchema),
-    lifetime: lifetimeSchema,
+export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWrite({
+  name: "priority-queue.change",
+  needs: "write",
+  input: layout.struct({
+    key: keyLayout,
+    expected: layout.optional(comparisonLayout),
+    priority: layout.optional(layout.float),
+    value: layout.optional(layout.nullable(layout.bytes())),
+    lifetime: lifetimeLayout,
   }),
-  (table, { key, expected, priority, value, lifetime }, { now }) => {
+  output: layout.flag,
+  run: (table, { key, expected, priority, value, lifetime }, { now }) => {
     const entry = table.get(itemPrefix + key);
     if (entry === undefined) return false;
     const before = decodeRankedItem(entry);
@@ -227,43 +226,51 @@ export const changeRankedItem: WriteOperation<RankedChange, boolean> = defineWri
     store(table, key, priority ?? before.priority, value ?? before.value, expiresAt);
     return true;
   },
-);
+});
 
 /** Removes the item with the lowest or the highest rank, and returns its key and its stored entry. */
 export const popRankedItem: WriteOperation<"min" | "max", readonly [Key, Entry] | undefined> =
-  defineWrite("priority-queue.pop", "write", v.picklist(["min", "max"]), (table, end) => {
-    const [first] = table.scan({ ...allRanks, reverse: end === "max" });
-    if (first === undefined) return undefined;
-    const key = keyOfRank(first[0]);
-    const item = table.get(itemPrefix + key);
-    removeByRank(table, first[0]);
-    return item && ([key, item] as const);
+  defineWrite({
+    name: "priority-queue.pop",
+    needs: "write",
+    input: layout.oneOf(["min", "max"]),
+    output: layout.optional(layout.tuple(keyLayout, entryLayout)),
+    run: (table, end) => {
+      const [first] = table.scan({ ...allRanks, reverse: end === "max" });
+      if (first === undefined) return undefined;
+      const key = keyOfRank(first[0]);
+      const item = table.get(itemPrefix + key);
+      removeByRank(table, first[0]);
+      return item && ([key, item] as const);
+    },
   });
 
 /** Removes the items of some keys, and returns how many there were. */
-export const deleteRankedItems: WriteOperation<readonly Key[], number> = defineWrite(
-  "priority-queue.delete",
-  "write",
-  v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax)),
-  (table, keys) => keys.filter((key) => removeByKey(table, key)).length,
-);
+export const deleteRankedItems: WriteOperation<readonly Key[], number> = defineWrite({
+  name: "priority-queue.delete",
+  needs: "write",
+  input: layout.list(keyLayout, pageEntriesMax),
+  output: layout.uint(),
+  run: (table, keys) => keys.filter((key) => removeByKey(table, key)).length,
+});
 
 /** Removes the first items of a range of priorities, a page of them at most, and returns their number. */
-export const deleteRankedRange: WriteOperation<PriorityRange, number> = defineWrite(
-  "priority-queue.delete-range",
-  "write",
-  v.object({
-    atLeast: v.optional(prioritySchema),
-    above: v.optional(prioritySchema),
-    atMost: v.optional(prioritySchema),
-    below: v.optional(prioritySchema),
+export const deleteRankedRange: WriteOperation<PriorityRange, number> = defineWrite({
+  name: "priority-queue.delete-range",
+  needs: "write",
+  input: layout.struct({
+    atLeast: layout.optional(layout.float),
+    above: layout.optional(layout.float),
+    atMost: layout.optional(layout.float),
+    below: layout.optional(layout.float),
   }),
-  (table, range) => {
+  output: layout.uint(),
+  run: (table, range) => {
     const ranks = take(table, ranksOf(range), pageEntriesMax);
     for (const [rank] of ranks) removeByRank(table, rank);
     return ranks.length;
   },
-);
+});
 
 /** The kind of priority queues. */
 export const priorityQueueKind: Kind = {

@@ -116,7 +116,7 @@ export class Attempt implements TransactionExecutor {
   #accept({ collection, operation, input }: Call): Call {
     this.open(collection);
     try {
-      return { collection, operation, input: checkInput(operation, copy(input)) };
+      return { collection, operation, input: checkInput(operation, input) };
     } catch (error) {
       throw isMosaikError(error) ? inCollection(collection, error) : error;
     }

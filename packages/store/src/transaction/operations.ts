@@ -1,22 +1,23 @@
 import { MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
+import { layout } from "@mosaik/primitives/binary";
 import { checkedEntriesMax, pageBytesMax, pageEntriesMax } from "../config.ts";
 import {
-  counterSchema,
   defineRead,
   defineWrite,
-  keySchema,
+  entryLayout,
+  keyLayout,
   type ReadOperation,
   type WriteOperation,
 } from "../engine/operation.ts";
 import type { Entry, Key, ReadonlyTable } from "../engine/table.ts";
 
 /** Reads the entries of some keys, with `null` for an absent key. It stops early when a page is full. */
-export const fetchEntries: ReadOperation<readonly Key[], readonly (Entry | null)[]> = defineRead(
-  "transaction.read",
-  "read",
-  v.pipe(v.array(keySchema), v.maxLength(pageEntriesMax)),
-  (table, keys) => {
+export const fetchEntries: ReadOperation<readonly Key[], readonly (Entry | null)[]> = defineRead({
+  name: "transaction.read",
+  needs: "read",
+  input: layout.list(keyLayout, pageEntriesMax),
+  output: layout.list(layout.nullable(entryLayout)),
+  run: (table, keys) => {
     const entries: (Entry | null)[] = [];
     let bytes = 0;
     for (const key of keys) {
@@ -27,7 +28,7 @@ export const fetchEntries: ReadOperation<readonly Key[], readonly (Entry | null)
     }
     return entries;
   },
-);
+});
 
 /** A range that a transaction has read, with the number of entries that it had. A `null` end is no limit. */
 export type ReadRange = readonly [start: Key, end: Key | null, entries: number];
@@ -50,17 +51,18 @@ export interface ReadSet {
  * An entry that is not newer than the read was there at the read. So a range is unchanged if it has no newer entry and
  * as many entries as before. The table hides expired entries, so an expiry counts like a deletion.
  */
-export const checkReads: WriteOperation<ReadSet, void> = defineWrite(
-  "transaction.check",
-  "read",
-  v.object({
-    version: counterSchema,
-    present: v.array(keySchema),
-    absent: v.array(keySchema),
-    ranges: v.array(v.tuple([keySchema, v.nullable(keySchema), counterSchema])),
-    count: v.optional(counterSchema),
+export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
+  name: "transaction.check",
+  needs: "read",
+  input: layout.struct({
+    version: layout.uint(),
+    present: layout.list(keyLayout),
+    absent: layout.list(keyLayout),
+    ranges: layout.list(layout.tuple(keyLayout, layout.nullable(keyLayout), layout.uint())),
+    count: layout.optional(layout.uint()),
   }),
-  (table, { version, present, absent, ranges, count }, context) => {
+  output: layout.nothing,
+  run: (table, { version, present, absent, ranges, count }, context) => {
     const entries = ranges.reduce((sum, range) => sum + range[2], 0);
     if (entries > checkedEntriesMax) {
       const message =
@@ -79,7 +81,7 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite(
     if (!ranges.every((range) => isUnchanged(table, range, version))) throw conflict("a range");
     if (count !== undefined && table.count() !== count) throw conflict("the size");
   },
-);
+});
 
 function isUnchanged(table: ReadonlyTable, [start, end, entries]: ReadRange, version: number) {
   let left = entries;

@@ -1,7 +1,10 @@
 import { encodeUtf8, invariant, MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
 import * as v from "valibot";
 import { cronLengthMax, lockNameBytesMax, reservedPrefix } from "../../config.ts";
 import {
+  anyOutput,
+  bySchema,
   type CollectionRef,
   collectionSchema,
   counterSchema,
@@ -126,31 +129,35 @@ const textSchema = v.pipe(v.string(), v.maxLength(cronLengthMax));
 const timeSchema = v.pipe(counterSchema, v.maxValue(8.64e15));
 
 /** Creates a schedule, or changes its terms and keeps its progress. */
-export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = defineWrite(
-  "schedule.store",
+export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = defineWrite({
+  name: "schedule.store",
   // The action runs later, when its author may be gone, so the rights for it are checked now.
-  ({ terms, action }, { needsOf }) =>
+  needs: ({ terms, action }, { needsOf }) =>
     action === null
       ? [needToChange("", terms.name)]
       : [needToChange(action.collection.name, terms.name), ...needsOf(action)],
-  v.object({
-    terms: v.object({
-      name: nameSchema,
-      cron: textSchema,
-      timeZone: textSchema,
-      missed: v.picklist(["once", "skip"]),
-    }),
-    action: v.nullable(
-      v.object({
-        collection: collectionSchema,
-        operation: v.string(),
-        input: v.record(v.string(), v.unknown()),
+  allowance: "reserve",
+  input: bySchema(
+    v.object({
+      terms: v.object({
+        name: nameSchema,
+        cron: textSchema,
+        timeZone: textSchema,
+        missed: v.picklist(["once", "skip"]),
       }),
-    ),
-    pending: v.nullable(v.object({ version: counterSchema, atMs: timeSchema })),
-    known: v.nullable(v.object({ doneMs: timeSchema, finishedMs: timeSchema })),
-  }),
-  (table, update, context) => {
+      action: v.nullable(
+        v.object({
+          collection: collectionSchema,
+          operation: v.string(),
+          input: v.record(v.string(), v.unknown()),
+        }),
+      ),
+      pending: v.nullable(v.object({ version: counterSchema, atMs: timeSchema })),
+      known: v.nullable(v.object({ doneMs: timeSchema, finishedMs: timeSchema })),
+    }),
+  ),
+  output: anyOutput(),
+  run: (table, update, context) => {
     const { terms, action } = update;
     const queue = action?.collection.name ?? "";
     const key = scheduleKey(queue, terms.name);
@@ -171,8 +178,7 @@ export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = def
     const progress = continuedProgress(entry && readSchedule(entry), update, context.wallMs);
     return put(table, key, { ...terms, queue, ...progress }, context);
   },
-  "reserve",
-);
+});
 
 function continuedProgress(
   stored: StoredSchedule | undefined,
@@ -201,42 +207,46 @@ function continuedProgress(
 export const advanceSchedule: WriteOperation<
   { readonly key: Key; readonly version: number; readonly progress: ScheduleProgress },
   StoredSchedule | null
-> = defineWrite(
-  "schedule.advance",
-  ({ key }) => [needToRun(key) ?? needToKeep],
-  v.object({
-    key: keySchema,
-    version: counterSchema,
-    progress: v.object({
-      doneMs: timeSchema,
-      lastMs: v.nullable(timeSchema),
-      attempts: counterSchema,
+> = defineWrite({
+  name: "schedule.advance",
+  needs: ({ key }) => [needToRun(key) ?? needToKeep],
+  allowance: "always",
+  input: bySchema(
+    v.object({
+      key: keySchema,
+      version: counterSchema,
+      progress: v.object({
+        doneMs: timeSchema,
+        lastMs: v.nullable(timeSchema),
+        attempts: counterSchema,
+      }),
     }),
-  }),
-  (table, { key, version, progress }, context) => {
+  ),
+  output: anyOutput(),
+  run: (table, { key, version, progress }, context) => {
     const stored = findRecord(table, key);
     if (stored?.version !== version) return null;
     if (stored.queue !== "") checkDataNode(context);
     return put(table, key, { ...stored, ...progress }, context);
   },
-  "always",
-);
+});
 
 /** Notes that the run for a time has ended. It needs no lease, because that stays true whoever leads now. */
 export const finishRun: WriteOperation<
   { readonly name: string; readonly atMs: number },
   StoredSchedule | null
-> = defineWrite(
-  "schedule.finish",
-  ({ name }) => [needToChange("", name)],
-  v.object({ name: nameSchema, atMs: timeSchema }),
-  (table, { name, atMs }, context) => {
+> = defineWrite({
+  name: "schedule.finish",
+  needs: ({ name }) => [needToChange("", name)],
+  allowance: "always",
+  input: bySchema(v.object({ name: nameSchema, atMs: timeSchema })),
+  output: anyOutput(),
+  run: (table, { name, atMs }, context) => {
     const key = scheduleKey("", name);
     const stored = findRecord(table, key);
     return stored?.lastMs === atMs ? put(table, key, { ...stored, attempts: 0 }, context) : null;
   },
-  "always",
-);
+});
 
 /**
  * Runs the action of a schedule for a scheduled time and records the run, if the record still has
@@ -245,11 +255,13 @@ export const finishRun: WriteOperation<
 export const fireSchedule: WriteOperation<
   { readonly key: Key; readonly version: number; readonly atMs: number },
   void
-> = defineWrite(
-  "schedule.fire",
-  () => [needToKeep],
-  v.object({ key: keySchema, version: counterSchema, atMs: timeSchema }),
-  (table, { key, version, atMs }, context) => {
+> = defineWrite({
+  name: "schedule.fire",
+  needs: () => [needToKeep],
+  allowance: "reserve",
+  input: bySchema(v.object({ key: keySchema, version: counterSchema, atMs: timeSchema })),
+  output: layout.nothing,
+  run: (table, { key, version, atMs }, context) => {
     checkDataNode(context);
     const stored = findRecord(table, key);
     if (stored?.version !== version) return;
@@ -261,19 +273,19 @@ export const fireSchedule: WriteOperation<
     // could not do itself.
     context.actingAs(peer).call(context.resolve({ ...action, input: { ...action.input, atMs } }));
   },
-  "reserve",
-);
+});
 
 /** Removes a schedule, and returns whether there was one. */
 export const deleteSchedule: WriteOperation<
   { readonly queue: string; readonly name: string },
   boolean
-> = defineWrite(
-  "schedule.delete",
-  ({ queue, name }) => [needToChange(queue, name)],
-  v.object({ queue: nameSchema, name: nameSchema }),
-  (table, { queue, name }) => remove(table, scheduleKey(queue, name)),
-);
+> = defineWrite({
+  name: "schedule.delete",
+  needs: ({ queue, name }) => [needToChange(queue, name)],
+  input: bySchema(v.object({ queue: nameSchema, name: nameSchema })),
+  output: anyOutput(),
+  run: (table, { queue, name }) => remove(table, scheduleKey(queue, name)),
+});
 
 /** Removes the schedules whose actions write to a collection that is being dropped. */
 export function deleteSchedulesOf({ name }: CollectionRef, context: WriteContext): void {

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
-import * as v from "valibot";
+import { layout } from "@mosaik/primitives/binary";
 import { describe, expect, test, vi } from "vitest";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../../test/cluster.ts";
 import { clearEntries, deleteEntry, putEntry } from "../../engine/entry-operations.ts";
@@ -20,13 +20,19 @@ import { decodeData, encodeData } from "../../wire.ts";
 import { checkReads } from "../operations.ts";
 
 /** Adds to each key and keeps its TTL. It refuses a negative result, after it has changed the keys before that one. */
-const add = defineWrite("add", "write", v.record(v.string(), v.number()), (table, amounts) => {
-  for (const [key, amount] of Object.entries(amounts)) {
-    const entry = table.get(key);
-    const sum = (entry === undefined ? 0 : decodeData<number>(entry.value)) + amount;
-    if (sum < 0) throw new MosaikError("REJECTED", `${key} would be negative`);
-    table.put(key, encodeData(sum), entry?.expiresAt);
-  }
+const add = defineWrite<Record<string, number>, void>({
+  name: "add",
+  needs: "write",
+  input: layout.cbor(),
+  output: layout.nothing,
+  run: (table, amounts) => {
+    for (const [key, amount] of Object.entries(amounts)) {
+      const entry = table.get(key);
+      const sum = (entry === undefined ? 0 : decodeData<number>(entry.value)) + amount;
+      if (sum < 0) throw new MosaikError("REJECTED", `${key} would be negative`);
+      table.put(key, encodeData(sum), entry?.expiresAt);
+    }
+  },
 });
 
 function defineNumbers(name: string, codec = "cbor") {

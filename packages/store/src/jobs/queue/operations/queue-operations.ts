@@ -1,8 +1,11 @@
 import { formatIsoTime, invariant, MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
 import * as v from "valibot";
 import { pageBytesMax } from "../../../config.ts";
 import { encodeKey } from "../../../encoding/key-format.ts";
 import {
+  anyOutput,
+  bySchema,
   type CollectionRef,
   counterSchema,
   defineRead,
@@ -20,7 +23,7 @@ import {
   prefixRange,
   type ReadonlyTable,
 } from "../../../engine/table.ts";
-import { findOwnLease, leaseIdSchema, leasesCollection } from "../../../lock/lease-operations.ts";
+import { findOwnLease, leasesCollection } from "../../../lock/lease-operations.ts";
 import { startChild, tellRelatives } from "../../workflow/operations/family-operations.ts";
 import type { StepReceipt, StepReport } from "../../workflow/operations/journals.ts";
 import {
@@ -113,14 +116,15 @@ function needsToAdd(jobs: readonly NewJob[], queue: CollectionRef): Requirement[
 }
 
 /** Adds a job, unless its id is taken and it replaces nothing. */
-export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
-  "queue.add",
-  (job, { collection }) => [
+export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite({
+  name: "queue.add",
+  needs: (job, { collection }) => [
     ...needsToAdd([job], collection),
     { ...need(collection, "read"), isOnlyForOutput: true },
   ],
-  newJobSchema,
-  (table, job, context): AddOutput => {
+  input: bySchema(newJobSchema),
+  output: anyOutput(),
+  run: (table, job, context): AddOutput => {
     const isNew = change(table, context, (queue) => queue.add(job));
     const output = readAdded(table, job.id);
     if (!isNew && !context.mayRead) {
@@ -137,18 +141,19 @@ export const addJob: WriteOperation<NewJob, AddOutput> = defineWrite(
     const existingValue = isNew ? undefined : table.get(queueKeys.value + job.id)?.value;
     return existingValue ? { ...output, existingValue } : output;
   },
-);
+});
 
 /** Adds jobs. It returns the record of each, or `null` if its id was taken. */
-export const addJobs: WriteOperation<readonly NewJob[], (AddOutput | null)[]> = defineWrite(
-  "queue.add-many",
-  (jobs, { collection }) => needsToAdd(jobs, collection),
-  batchOf(newJobSchema),
-  (table, jobs: readonly NewJob[], context) => {
+export const addJobs: WriteOperation<readonly NewJob[], (AddOutput | null)[]> = defineWrite({
+  name: "queue.add-many",
+  needs: (jobs, { collection }) => needsToAdd(jobs, collection),
+  input: bySchema(batchOf(newJobSchema)),
+  output: anyOutput(),
+  run: (table, jobs: readonly NewJob[], context) => {
     const areNew = change(table, context, (queue) => jobs.map((job) => queue.add(job)));
     return jobs.map(({ id }, at) => (areNew[at] ? readAdded(table, id) : null));
   },
-);
+});
 
 /** Adds the job of a schedule for one of its times, which the scheduler puts into `atMs`. */
 export const addScheduledJob: WriteOperation<
@@ -160,21 +165,24 @@ export const addScheduledJob: WriteOperation<
     readonly capacity?: number | undefined;
   },
   void
-> = defineWrite(
-  "queue.add-scheduled",
-  "add",
-  v.object({
-    name: v.pipe(v.string(), v.maxLength(queueLimits.scheduleNameLength)),
-    atMs: timeSchema,
-    value: valueSchema,
-    priority: prioritySchema,
-    capacity: v.optional(counterSchema),
-  }),
-  (table, { name, atMs, value, priority, capacity }, context) => {
+> = defineWrite({
+  name: "queue.add-scheduled",
+  needs: "add",
+  input: bySchema(
+    v.object({
+      name: v.pipe(v.string(), v.maxLength(queueLimits.scheduleNameLength)),
+      atMs: timeSchema,
+      value: valueSchema,
+      priority: prioritySchema,
+      capacity: v.optional(counterSchema),
+    }),
+  ),
+  output: layout.nothing,
+  run: (table, { name, atMs, value, priority, capacity }, context) => {
     const id = encodeKey(`${name}@${formatIsoTime(atMs)}`);
     change(table, context, (queue) => queue.add({ id, value, priority, capacity }));
   },
-);
+});
 
 /** The jobs to change. A change that adds to the unfinished jobs is refused if there would be more than `capacity`. */
 export interface JobSelection {
@@ -195,61 +203,66 @@ function idsToEnd(queue: QueueWrite, { ids, sparesBlocking }: JobSelection): rea
 }
 
 /** Lets dead letters and cancelled jobs wait again, and returns their number. */
-export const retryJobs: WriteOperation<JobSelection, number> = defineWrite(
-  "queue.retry",
-  "manage",
-  selectionSchema,
-  (table, { ids, capacity }: JobSelection, context) =>
+export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.retry",
+  needs: "manage",
+  allowance: "always",
+  input: bySchema(selectionSchema),
+  output: anyOutput(),
+  run: (table, { ids, capacity }: JobSelection, context) =>
     change(table, context, (queue) => ids.filter((id) => queue.retry(id, capacity)).length),
-  "always",
-);
+});
 
 /** Ends the delay of jobs, and returns the number of those that were delayed. */
-export const promoteJobs: WriteOperation<JobSelection, number> = defineWrite(
-  "queue.promote",
-  "manage",
-  selectionSchema,
-  (table, { ids }: JobSelection, context) =>
+export const promoteJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.promote",
+  needs: "manage",
+  allowance: "always",
+  input: bySchema(selectionSchema),
+  output: anyOutput(),
+  run: (table, { ids }: JobSelection, context) =>
     change(table, context, (queue) => ids.filter((id) => queue.promote(id)).length),
-  "always",
-);
+});
 
 /** Cancels jobs, and returns the number of those that had not ended. */
-export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite(
-  "queue.cancel",
-  "manage",
-  selectionSchema,
-  (table, jobs: JobSelection, context) =>
+export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.cancel",
+  needs: "manage",
+  allowance: "always",
+  input: bySchema(selectionSchema),
+  output: anyOutput(),
+  run: (table, jobs: JobSelection, context) =>
     change(
       table,
       context,
       (queue) => idsToEnd(queue, jobs).filter((id) => queue.cancel(id)).length,
     ),
-  "always",
-);
+});
 
 /** Removes jobs, and returns the number of those that existed. */
-export const removeJobs: WriteOperation<JobSelection, number> = defineWrite(
-  "queue.remove",
-  "manage",
-  selectionSchema,
-  (table, jobs: JobSelection, context) =>
+export const removeJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.remove",
+  needs: "manage",
+  allowance: "always",
+  input: bySchema(selectionSchema),
+  output: anyOutput(),
+  run: (table, jobs: JobSelection, context) =>
     change(
       table,
       context,
       (queue) => idsToEnd(queue, jobs).filter((id) => queue.remove(id)).length,
     ),
-  "always",
-);
+});
 
 /** Changes the mode, and returns false if the queue was in it already. */
-export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite(
-  "queue.set-mode",
-  "manage",
-  v.picklist(["running", "paused", "draining"]),
-  (table, mode, context) => change(table, context, (queue) => queue.setMode(mode)),
-  "always",
-);
+export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite({
+  name: "queue.set-mode",
+  needs: "manage",
+  allowance: "always",
+  input: bySchema(v.picklist(["running", "paused", "draining"])),
+  output: anyOutput(),
+  run: (table, mode, context) => change(table, context, (queue) => queue.setMode(mode)),
+});
 
 /**
  * Registers a worker under its lease, and returns the time and its number, which is the version of this write. Its
@@ -263,27 +276,31 @@ export const registerWorker: WriteOperation<
     readonly isNew: boolean;
   },
   { readonly worker: number; readonly now: number }
-> = defineWrite(
-  "queue.register",
-  "work",
-  v.object({
-    lease: leaseIdSchema,
-    state: workerStateSchema,
-    rules: v.object({
-      retainJobs: counterSchema,
-      retainMs: durationSchema,
-      retainFailedJobs: counterSchema,
-      retainFailedMs: durationSchema,
-      rateJobs: counterSchema,
-      rateMs: durationSchema,
-      concurrency: counterSchema,
-      keyConcurrency: positiveSchema,
-      keyRateJobs: counterSchema,
-      keyRateMs: durationSchema,
+> = defineWrite({
+  name: "queue.register",
+  needs: "work",
+  allowance: "always",
+  input: bySchema(
+    v.object({
+      lease: v.pipe(keySchema, v.maxLength(96)),
+      state: workerStateSchema,
+      rules: v.object({
+        retainJobs: counterSchema,
+        retainMs: durationSchema,
+        retainFailedJobs: counterSchema,
+        retainFailedMs: durationSchema,
+        rateJobs: counterSchema,
+        rateMs: durationSchema,
+        concurrency: counterSchema,
+        keyConcurrency: positiveSchema,
+        keyRateJobs: counterSchema,
+        keyRateMs: durationSchema,
+      }),
+      isNew: v.boolean(),
     }),
-    isNew: v.boolean(),
-  }),
-  (table, { lease, state, rules, isNew }, context, collection) => {
+  ),
+  output: anyOutput(),
+  run: (table, { lease, state, rules, isNew }, context, collection) => {
     // Without a lease for this very queue, nothing would ever remove the worker.
     const leases = context.table(leasesCollection);
     if (findOwnLease(leases, { id: lease, collection, key: "" }, context) === undefined) {
@@ -294,8 +311,7 @@ export const registerWorker: WriteOperation<
       return { worker: queue.join(lease, state), now: context.now };
     });
   },
-  "always",
-);
+});
 
 /** Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step. */
 export const reportRuns: WriteOperation<
@@ -311,17 +327,21 @@ export const reportRuns: WriteOperation<
     readonly now: number;
     readonly receipts?: readonly StepReceipt[];
   }
-> = defineWrite(
-  "queue.report",
-  "work",
-  v.object({
-    worker: counterSchema,
-    state: workerStateSchema,
-    started: batchOf(v.tuple([counterSchema, counterSchema])),
-    reports: batchOf(reportSchema),
-    steps: v.optional(batchOf(v.object({ ...runEntries, change: v.optional(stepChangeSchema) }))),
-  }),
-  (table, { worker, state, started, reports, steps }, context) =>
+> = defineWrite({
+  name: "queue.report",
+  needs: "work",
+  allowance: "always",
+  input: bySchema(
+    v.object({
+      worker: counterSchema,
+      state: workerStateSchema,
+      started: batchOf(v.tuple([counterSchema, counterSchema])),
+      reports: batchOf(reportSchema),
+      steps: v.optional(batchOf(v.object({ ...runEntries, change: v.optional(stepChangeSchema) }))),
+    }),
+  ),
+  output: anyOutput(),
+  run: (table, { worker, state, started, reports, steps }, context) =>
     change(table, context, (queue) => {
       checkWorker(table, worker, context.peer);
       for (const run of started) queue.started(run);
@@ -330,42 +350,50 @@ export const reportRuns: WriteOperation<
       const output = { isRegistered: queue.update(worker, state), now: context.now };
       return receipts === undefined ? output : { ...output, receipts };
     }),
-  "always",
-);
+});
 
 /** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
 export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =
-  defineRead("queue.check-run", "work", v.object(runEntries), (table, run, { peer }) => {
-    PLANTED: if (globalThis.plantedBug === "unfenced-transaction") return;
-    heldJob(table, run, peer);
+  defineRead({
+    name: "queue.check-run",
+    needs: "work",
+    input: bySchema(v.object(runEntries)),
+    output: layout.nothing,
+    run: (table, run, { peer }) => {
+      PLANTED: if (globalThis.plantedBug === "unfenced-transaction") return;
+      heldJob(table, run, peer);
+    },
   });
 
 /** Reads one job. */
-export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead(
-  "queue.get",
-  "read",
-  keySchema,
-  readJob,
-);
+export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
+  name: "queue.get",
+  needs: "read",
+  input: bySchema(keySchema),
+  output: anyOutput(),
+  run: readJob,
+});
 
 /** Reads the errors that a job keeps, oldest first. A job that does not exist has none. */
-export const getJobErrors: ReadOperation<Key, JobError[]> = defineRead(
-  "queue.errors",
-  "read",
-  keySchema,
-  (table, id) => {
+export const getJobErrors: ReadOperation<Key, JobError[]> = defineRead({
+  name: "queue.errors",
+  needs: "read",
+  input: bySchema(keySchema),
+  output: anyOutput(),
+  run: (table, id) => {
     const entry = table.get(queueKeys.job + id);
     return entry === undefined ? [] : readErrors(table, decodeJob(entry.value));
   },
-);
+});
 
 /** Reads the mode and the counts. */
-export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead(
-  "queue.status",
-  "read",
-  v.null(),
-  (table, _input, { now }) => readQueueStatus(table, now),
-);
+export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
+  name: "queue.status",
+  needs: "read",
+  input: bySchema(v.null()),
+  output: anyOutput(),
+  run: (table, _input, { now }) => readQueueStatus(table, now),
+});
 
 /** Some of the jobs in a state. If more may follow, `next` is the `start` of the next page. */
 export interface JobPage {
@@ -377,11 +405,14 @@ export interface JobPage {
 export const readJobPage: ReadOperation<
   { readonly state: JobState; readonly start?: Key | undefined; readonly limit: number },
   JobPage
-> = defineRead(
-  "queue.list",
-  "read",
-  v.object({ state: v.picklist(jobStates), start: v.optional(keySchema), limit: counterSchema }),
-  (table, { state, start = "", limit }): JobPage => {
+> = defineRead({
+  name: "queue.list",
+  needs: "read",
+  input: bySchema(
+    v.object({ state: v.picklist(jobStates), start: v.optional(keySchema), limit: counterSchema }),
+  ),
+  output: anyOutput(),
+  run: (table, { state, start = "", limit }): JobPage => {
     const prefix = indexPrefixes[state];
     const jobs: StoredJob[] = [];
     let bytes = 0;
@@ -399,7 +430,7 @@ export const readJobPage: ReadOperation<
     }
     return { jobs };
   },
-);
+});
 
 /** A job queue. It has no plain writes, because its entries only make sense together. */
 export const queueKind: Kind = {

@@ -1,6 +1,8 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import {
+  anyOutput,
+  bySchema,
   type CollectionRef,
   defineWrite,
   type WriteContext,
@@ -48,16 +50,19 @@ function queueOf({ name, codec }: ChildStart["queue"]): CollectionRef {
  * Adds a job to any queue, and records it in the journal of the job that a run holds. Returns the id of the child.
  * Repeating it has no further effect.
  */
-export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
-  "queue.start-child",
-  ({ queue }, { collection }) => [need(collection, "work"), need(queueOf(queue), "add")],
-  v.object({
-    ...runEntries,
-    name: stepNameSchema,
-    queue: v.object({ name: v.string(), codec: v.string() }),
-    job: newJobSchema,
-  }),
-  (table, start: ChildStart, context, collection) => {
+export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
+  name: "queue.start-child",
+  needs: ({ queue }, { collection }) => [need(collection, "work"), need(queueOf(queue), "add")],
+  input: bySchema(
+    v.object({
+      ...runEntries,
+      name: stepNameSchema,
+      queue: v.object({ name: v.string(), codec: v.string() }),
+      job: newJobSchema,
+    }),
+  ),
+  output: anyOutput(),
+  run: (table, start: ChildStart, context, collection) => {
     const { id, name, job } = start;
     const held = heldJob(table, start, context.peer);
     const record = readStepRecord(table, held, name);
@@ -101,7 +106,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite(
     );
     return link.child.id;
   },
-);
+});
 
 /** A parent that is retried goes on with the child that it had, so that the child keeps its own steps. */
 function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): JobRecord {

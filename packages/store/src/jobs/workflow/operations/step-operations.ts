@@ -2,6 +2,8 @@ import { encodeUtf8, MosaikError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { pageBytesMax, pageEntriesMax } from "../../../config.ts";
 import {
+  anyOutput,
+  bySchema,
   counterSchema,
   defineRead,
   defineWrite,
@@ -45,11 +47,13 @@ export interface StepPage {
 export const commitStep: WriteOperation<
   { readonly id: Key; readonly token: number; readonly change: StepChange },
   StepReceipt
-> = defineWrite(
-  "queue.commit-step",
-  "work",
-  v.object({ ...runEntries, change: stepChangeSchema }),
-  (table, input, context) => {
+> = defineWrite({
+  name: "queue.commit-step",
+  needs: "work",
+  allowance: "always",
+  input: bySchema(v.object({ ...runEntries, change: stepChangeSchema })),
+  output: anyOutput(),
+  run: (table, input, context) => {
     heldJob(table, input, context.peer);
     const receipt = change(table, context, (queue) =>
       queue.journals.record(input.id, input.change),
@@ -61,49 +65,53 @@ export const commitStep: WriteOperation<
     const message = "the job has no room for another step, so nothing was written";
     throw new MosaikError("TOO_LARGE", message, { data: { field: "steps" } });
   },
-  "always",
-);
+});
 
 /** Sends a signal to a job, and returns false if there is no such job or it has ended. An empty value is `undefined`. */
 export const signalJob: WriteOperation<
   { readonly id: Key; readonly signal: string; readonly value: Uint8Array },
   boolean
-> = defineWrite(
-  "queue.signal",
-  "manage",
-  v.object({
-    id: keySchema,
-    signal: v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.stepNameLength)),
-    value: outputSchema,
-  }),
-  (table, { id, signal, value }, context) =>
+> = defineWrite({
+  name: "queue.signal",
+  needs: "manage",
+  allowance: "reserve",
+  input: bySchema(
+    v.object({
+      id: keySchema,
+      signal: v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.stepNameLength)),
+      value: outputSchema,
+    }),
+  ),
+  output: anyOutput(),
+  run: (table, { id, signal, value }, context) =>
     change(table, context, (queue) => queue.journals.signal(id, encodeUtf8(signal), value)),
-  "reserve",
-);
+});
 
 /** Reads the journal for a run that holds its job. With `after`, it has only the outcomes with a higher sequence. */
 export const readSteps: ReadOperation<
   { readonly id: Key; readonly token: number; readonly start: Key; readonly after: number | null },
   StepPage
-> = defineRead(
-  "queue.read-steps",
-  "work",
-  v.object({ ...runEntries, start: keySchema, after: v.nullable(counterSchema) }),
-  (table, input, { peer, now }) =>
+> = defineRead({
+  name: "queue.read-steps",
+  needs: "work",
+  input: bySchema(v.object({ ...runEntries, start: keySchema, after: v.nullable(counterSchema) })),
+  output: anyOutput(),
+  run: (table, input, { peer, now }) =>
     readStepPage(table, heldJob(table, input, peer), input.start, input.after ?? -1, now),
-);
+});
 
 /** Reads the journal of any job. Returns `null` if there is no such job. */
 export const listSteps: ReadOperation<{ readonly id: Key; readonly start: Key }, StepPage | null> =
-  defineRead(
-    "queue.steps",
-    "read",
-    v.object({ id: keySchema, start: keySchema }),
-    (table, { id, start }, { now }) => {
+  defineRead({
+    name: "queue.steps",
+    needs: "read",
+    input: bySchema(v.object({ id: keySchema, start: keySchema })),
+    output: anyOutput(),
+    run: (table, { id, start }, { now }) => {
       const entry = table.get(queueKeys.job + id);
       return entry ? readStepPage(table, decodeJob(entry.value), start, -1, now) : null;
     },
-  );
+  });
 
 function readStepPage(
   table: ReadonlyTable,
