@@ -141,8 +141,9 @@ export class EntryBlock {
     return at < this.#recordsEnd && this.#compare(at, key) === 0;
   }
 
-  key(at: number): Key {
-    return readKey(this.#bytes, at + recordHeaderBytes, this.#view.getUint16(at));
+  /** The key of a record, without its first `skip` bytes. */
+  key(at: number, skip = 0): Key {
+    return readKey(this.#bytes, at + recordHeaderBytes + skip, this.#view.getUint16(at) - skip);
   }
 
   version(at: number): number {

@@ -1,9 +1,11 @@
 import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { allocateBytes } from "@mosaik/primitives/binary";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { bookkeepingBytes, type DiskLimits } from "../config.ts";
 import type { Engine, EngineSnapshot } from "../engine/engine.ts";
 import {
   afterAllKeys,
+  boundsUnder,
   compareKeys,
   type Entry,
   type Key,
@@ -79,6 +81,8 @@ export class DiskEngine implements Engine {
   /** The block that was read from the disk last, unless the cache has admitted it. */
   #visitor: EntryBlock | undefined;
   #misses = 0;
+  /** Counts the changes of blocks, so that a scan notices one. */
+  #modifications = 0;
   /** The block of the last lookup. A write looks up the key that was just read. */
   #recent: EntryBlock | undefined;
   readonly #unusedSlabs: Uint8Array[] = [];
@@ -171,8 +175,11 @@ export class DiskEngine implements Engine {
     if (block.start !== "") this.#mergeIfSmall(this.#find(block.start, false), block);
   }
 
-  scan({ start = "", end = afterAllKeys, reverse }: Range): Iterable<readonly [Key, Entry]> {
-    return reverse === true ? this.#descending(start, end) : this.#ascending(start, end);
+  scan(range: Range, prefix: Key = ""): Iterable<readonly [Key, Entry]> {
+    const { start, end } = boundsUnder(prefix, range);
+    return range.reverse
+      ? this.#descending(start, end, prefix)
+      : this.#ascending(start, end, prefix);
   }
 
   snapshot(): EngineSnapshot {
@@ -251,33 +258,38 @@ export class DiskEngine implements Engine {
     return this.#closing;
   }
 
-  *#ascending(start: Key, end: Key): Generator<readonly [Key, Entry]> {
+  *#ascending(start: Key, end: Key, prefix: Key): Generator<readonly [Key, Entry]> {
+    const modifications = this.#modifications;
     for (let from = start; from < end; ) {
       const block = this.#find(from, true);
       let at = block.seek(from);
-      for (from = block.end; at < block.recordsEnd; at = block.next(at)) {
-        const key = block.key(at);
-        if (key >= end) return;
+      const endAt = end < block.end ? block.seek(end) : block.recordsEnd;
+      for (from = block.end; at < endAt; at = block.next(at)) {
+        const key = block.key(at, prefix.length);
         yield [key, this.#entry(block, at)];
+        invariant(modifications === this.#modifications, "the engine is not changed during a scan");
         // The caller may have read so much else that the block was evicted.
         if (!block.isReleased) continue;
-        from = keyAfter(key);
+        from = keyAfter(prefix + key);
         break;
       }
     }
   }
 
-  *#descending(start: Key, end: Key): Generator<readonly [Key, Entry]> {
+  *#descending(start: Key, end: Key, prefix: Key): Generator<readonly [Key, Entry]> {
+    const modifications = this.#modifications;
     for (let to = end; to > start; ) {
       const block = this.#find(to, false);
+      const startAt = start > block.start ? block.seek(start) : block.first;
       const offsets = block.offsets(to === block.end ? undefined : block.seek(to));
       to = block.start;
       for (const at of offsets.reverse()) {
-        const key = block.key(at);
-        if (key < start) return;
+        if (at < startAt) return;
+        const key = block.key(at, prefix.length);
         yield [key, this.#entry(block, at)];
+        invariant(modifications === this.#modifications, "the engine is not changed during a scan");
         if (!block.isReleased) continue;
-        to = key;
+        to = prefix + key;
         break;
       }
     }
@@ -304,12 +316,9 @@ export class DiskEngine implements Engine {
 
   #entry(block: EntryBlock, at: number): Entry {
     const pointer = block.pointer(at);
-    const value =
-      pointer &&
-      (this.#newValues.byId.get(pointer.id)?.slice() ??
-        this.#savingValues.byId.get(pointer.id)?.slice() ??
-        this.#readValue(this.#rows, pointer));
-    return entryOf(block, at, value ?? block.value(at).slice());
+    if (pointer === undefined) return entryOf(block, at, copyOf(block.value(at)));
+    const unsaved = this.#newValues.byId.get(pointer.id) ?? this.#savingValues.byId.get(pointer.id);
+    return entryOf(block, at, unsaved ? copyOf(unsaved) : this.#readValue(this.#rows, pointer));
   }
 
   /**
@@ -370,6 +379,7 @@ export class DiskEngine implements Engine {
 
   /** Must be called before a block is changed. */
   #change(block: EntryBlock): void {
+    this.#modifications++;
     if (this.#saving?.unsealed.has(block)) this.#seal(block, this.#saving);
     if (block.checksum === undefined) return;
     if (block === this.#visitor) this.#admit(block);
@@ -585,6 +595,13 @@ function covers({ start, end }: EntryBlock, bound: Key, orEqual: boolean): boole
 
 function entryOf(block: EntryBlock, at: number, value: Uint8Array): Entry {
   return { value, version: block.version(at), expiresAt: block.expiresAt(at) };
+}
+
+/** Copies a value out of memory that will be overwritten. `slice()` would allocate a buffer for each value. */
+function copyOf(value: Uint8Array): Uint8Array {
+  const copy = allocateBytes(value.length);
+  copy.set(value);
+  return copy;
 }
 
 /** Keeps unused buffers of the usual size, at most as many as the cache holds. */

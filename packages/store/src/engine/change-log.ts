@@ -1,6 +1,6 @@
 import { changeLogLimits } from "../config.ts";
 import type { Change } from "../wire.ts";
-import type { StoredCollection } from "./store.ts";
+import type { StoredCollection } from "./stored-collection.ts";
 import { type Entry, type Key, readKey, writeKey } from "./table.ts";
 
 // A record:   kind u8 | version f64 | length of the key u16 | key | the new entry | the former entry

@@ -1,18 +1,23 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { invariant, isMosaikError } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
-import { compareKeys, type Entry, type Key, type Range } from "./table.ts";
+import { boundsUnder, compareKeys, type Entry, type Key, type Range } from "./table.ts";
 
 /**
  * The port to the ordered storage under the key space. It knows nothing of collections, expiry or leases. An engine on
  * disk may throw `STORAGE_FAILED` from every method.
  */
 export interface Engine {
+  /** The value never changes. It may be a view of a shared slab, so copy it if you keep it for long. */
   get(key: Key): Entry | undefined;
   /** The value may be a view of a larger buffer. An engine that holds on to it must copy it. */
   set(key: Key, entry: Entry): void;
   delete(key: Key): void;
-  /** Iterates over a range in the order of the keys' bytes. The engine is not changed during the iteration. */
-  scan(range: Range): Iterable<readonly [Key, Entry]>;
+  /**
+   * Iterates over a range in the order of the keys' bytes. The engine must not be changed during the iteration.
+   *
+   * @param prefix - selects the keys that begin with it. The range and the yielded keys leave it out.
+   */
+  scan(range: Range, prefix?: Key): Iterable<readonly [Key, Entry]>;
   /** All entries in order, as they are at the call. They are read later, while the engine is changed. */
   snapshot(): EngineSnapshot;
 }
@@ -56,12 +61,24 @@ function ownBytes(value: Uint8Array): Uint8Array {
 /** Creates an engine that keeps its entries in a B+ tree on the heap. */
 export function memoryEngine(): Engine {
   const tree = new SortedTree<Key, Entry>(compareKeys);
+  let modifications = 0;
   return {
     get: (key) => tree.get(key),
-    set: (key, { value, version, expiresAt }) =>
-      tree.set(key, { value: ownBytes(value), version, expiresAt }),
-    delete: (key) => void tree.delete(key),
-    scan: (range) => tree.scan(range),
+    set(key, { value, version, expiresAt }) {
+      modifications++;
+      tree.set(key, { value: ownBytes(value), version, expiresAt });
+    },
+    delete(key) {
+      if (tree.delete(key)) modifications++;
+    },
+    *scan(range, prefix = "") {
+      const before = modifications;
+      const { start, end } = boundsUnder(prefix, range);
+      for (const [key, entry] of tree.scan({ start, end, reverse: range.reverse })) {
+        yield [key.slice(prefix.length), entry];
+        invariant(modifications === before, "the engine is not changed during a scan");
+      }
+    },
     snapshot: () => Object.assign(tree.entries(), { [Symbol.dispose]: () => {} }),
   };
 }

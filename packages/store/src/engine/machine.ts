@@ -21,15 +21,17 @@ import {
 } from "../wire.ts";
 import type { LoggedChange } from "./change-log.ts";
 import { type Engine, isEngineFailure } from "./engine.ts";
-import { type Call, type CollectionRef, inCollection, type WriteContext } from "./operation.ts";
-import { type Capacity, noQuota, Quota, type QuotaState } from "./quota.ts";
+import type { Head } from "./head.ts";
+import { type CollectionRef, inCollection, type WriteContext } from "./operation.ts";
+import { type Capacity, noQuota, Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import { needsOfCall, type Requirement } from "./rights.ts";
 import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { type DueEntry, Store } from "./store.ts";
 import { type ReadonlyTable, take } from "./table.ts";
-import { outdated, TableView, WritableTable } from "./tables.ts";
+import { outdated, TableView } from "./tables.ts";
+import { Write, type WriteTarget } from "./write.ts";
 
 /** The time at which a data node proposed a command. This is the only way in which time enters the state. */
 export interface Stamp {
@@ -95,21 +97,6 @@ export interface Reader {
 /** The outcomes of the writes of a command, or the reason why a frame has none. */
 export type CommandResult = readonly Uint8Array[] | FrameFailure;
 
-/** The state of the key space, apart from its collections and sessions. */
-export interface Head {
-  /** The instance of the group in which the key space first began. It is empty until then. */
-  origin: string;
-  /** The instance of the group in which the present epoch began. */
-  instance: string;
-  /** The version at which the present epoch began; 0 before the first. */
-  epoch: number;
-  /** The last number that was used as a version or as a token. */
-  version: number;
-  now: number;
-  graceUntil: number;
-  quota: QuotaState;
-}
-
 /** What a machine tells the data node that runs it. Nothing here can influence the state. */
 export interface MachineHost {
   /** The machine has committed a write. */
@@ -157,6 +144,7 @@ export class KeyspaceMachine
     graceUntil: 0,
     quota: noQuota,
   };
+  readonly #target: WriteTarget;
   /** The wall-clock time in the stamp of the command that is being applied. */
   #wallMs = 0;
 
@@ -166,6 +154,7 @@ export class KeyspaceMachine
     this.#engine = engine;
     this.#registry = registry;
     this.#host = host;
+    this.#target = { store: this.store, quota: this.quota, head: this.#head, registry };
   }
 
   get head(): Readonly<Head> {
@@ -462,45 +451,8 @@ export class KeyspaceMachine
   }
 
   /** The context of the next write, which gets the next version. */
-  #context(peer: string, mayRead = true, version: number = ++this.#head.version): WriteContext {
-    const { store } = this;
-    const head = this.#head;
-    const context: WriteContext = {
-      version,
-      peer,
-      mayRead,
-      now: head.now,
-      wallMs: this.#wallMs,
-      epoch: head.epoch,
-      graceUntil: head.graceUntil,
-      collections: () => store.list(),
-      has: (ref) => store.has(ref),
-      isReserveSpent: () => this.quota.exceeds(1),
-      nextToken: () => ++head.version,
-      table: (ref) => {
-        this.#registry.kindOf(ref);
-        return new WritableTable(store, ref, version, head.now);
-      },
-      create: (ref) => void store.create(ref),
-      drop: (ref) => {
-        const collection = store.find(ref);
-        if (collection === undefined) return;
-        this.#registry.kindOf(ref).dropping?.(context.table(ref), context, ref);
-        store.drop(collection, version);
-      },
-      leaseEnded: (lease) => {
-        // The collection may have been dropped while the lease was held, and its name may have been
-        // reused since.
-        if (!store.has(lease.collection)) return;
-        const table = context.table(lease.collection);
-        this.#registry.kindOf(lease.collection).leaseEnded?.(table, lease, context);
-      },
-      call: <Output>({ collection, operation, input }: Call<Output>) =>
-        operation.run(context.table(collection), input, context, collection),
-      resolve: (named) => this.#registry.resolve(named),
-      actingAs: (other) => this.#context(other, mayRead, version),
-    };
-    return context;
+  #context(peer: string, mayRead = true): WriteContext {
+    return new Write(this.#target, ++this.#head.version, this.#wallMs, peer, mayRead);
   }
 
   /** The error that a client gets for what an operation threw. Its text is the same on every data node. */

@@ -2,7 +2,8 @@ import { formatBytes, MosaikError } from "@mosaik/primitives";
 import { quotaReserveBytesMin, quotaReserveShare, quotaWarningShare } from "../config.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import { electionsCollection, locksCollection, schedulersCollection } from "../lock/operations.ts";
-import type { Store, StoredCollection } from "./store.ts";
+import type { Store } from "./store.ts";
+import type { StoredCollection } from "./stored-collection.ts";
 import { compareKeys } from "./table.ts";
 
 /** How much one data node can hold, as it has told the others through the log. */

@@ -2,7 +2,8 @@ import { formatBytes, MosaikError } from "@mosaik/primitives";
 import { choreWorkPerWrite } from "../config.ts";
 import type { Allowance, Call, CollectionRef, WriteContext } from "./operation.ts";
 import type { Quota } from "./quota.ts";
-import { isOverLimit, type Store, type StoredCollection } from "./store.ts";
+import type { Store } from "./store.ts";
+import { isOverLimit, type StoredCollection } from "./stored-collection.ts";
 
 /** The size of a collection before a write. */
 type Size = Pick<StoredCollection, "entries" | "bytes">;

@@ -2,8 +2,9 @@ import type { SessionsCapture } from "@mosaik/groups";
 import { invariant } from "@mosaik/primitives";
 import { pageEntriesMax, snapshotChunkBytes } from "../config.ts";
 import { decodeData, encodeData } from "../wire.ts";
-import type { Head } from "./machine.ts";
-import type { CollectionCatalog, Store, StoredCollection } from "./store.ts";
+import type { Head } from "./head.ts";
+import type { CollectionCatalog, Store } from "./store.ts";
+import type { StoredCollection } from "./stored-collection.ts";
 import { type Entry, type Key, readKey, writeKey } from "./table.ts";
 
 // Entries are nearly all of a large snapshot, so their chunks are written without CBOR, which leaves much garbage.

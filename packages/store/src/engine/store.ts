@@ -3,6 +3,7 @@ import { choreUnitBytes } from "../config.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
 import type { CollectionInfo, CollectionLimit, CollectionRef } from "./operation.ts";
+import { type AgeIndex, isOverLimit, type StoredCollection } from "./stored-collection.ts";
 import {
   checkEntrySize,
   compareKeys,
@@ -17,36 +18,15 @@ import {
   readCounter,
 } from "./table.ts";
 
-/**
- * A collection in the catalog of the store. Clearing a collection replaces this record with a
- * record that has a new `id`.
- */
-export interface StoredCollection extends CollectionRef {
-  /** The number with which the keys of its entries begin in the engine. */
-  readonly id: number;
-  readonly prefix: Key;
-  entries: number;
-  bytes: number;
-  /** The number of its entries that have a TTL. */
-  expiring: number;
-  /** The number and the size of its records in the engine: its entries, and their places in the store's indexes. */
-  records: number;
-  recordBytes: number;
-  limit?: CollectionLimit | undefined;
-  /** Present if it evicts entries. */
-  ages?: AgeIndex | undefined;
-}
-
-/** The index of a cache that sorts its entries by their last write. Its keys are a version, followed by the key. */
-interface AgeIndex {
-  /** The number with which its keys begin in the engine. */
-  readonly id: number;
-  /**
-   * The entries from this key on are not indexed yet, because the collection is older than its
-   * index. Chores add them.
-   */
-  readonly missingFrom?: Key | undefined;
-}
+/** A change of the catalog that watchers do not see. `limit` and `ages` are what the collection had before. */
+type CatalogChange =
+  | { readonly kind: "created"; readonly collection: StoredCollection }
+  | {
+      readonly kind: "limited";
+      readonly collection: StoredCollection;
+      readonly limit: CollectionLimit | undefined;
+      readonly ages: AgeIndex | undefined;
+    };
 
 /** The write that evicts an entry. */
 interface Eviction {
@@ -81,8 +61,11 @@ const indexMark: Entry = { value: new Uint8Array(), version: 0, expiresAt: 0 };
 /**
  * The collections of the key space in one engine, with their catalog and the index of expiries.
  *
- * Every change belongs to a write, which ends with either `commit` or `rollback`. The store does not hide expired
- * entries; the tables above it do.
+ * Every change belongs to a write, which ends with either `commit` or `rollback`. A write changes the engine at once,
+ * and lists each change with the entry that it replaced. The change log needs that list anyway, and `rollback` reads
+ * it backwards, so a write that succeeds pays nothing for being atomic.
+ *
+ * The store does not hide expired entries; the tables above it do.
  */
 export class Store {
   readonly log: ChangeLog = new ChangeLog();
@@ -98,11 +81,8 @@ export class Store {
   #work = 0;
   #lastId = 0;
   #garbage: number[] = [];
-  /** The changes of the current write, and the steps that undo them. */
-  #changes: LoggedChange[] = [];
-  #undo: (() => void)[] = [];
-  /** Counts changes of the engine, so that a scan notices one. */
-  #modifications = 0;
+  /** The changes of the current write, in order. */
+  #changes: (LoggedChange | CatalogChange)[] = [];
   /** The earliest time in the index of expiries; `undefined` if it has to be looked up again. */
   #nextExpiry: number | undefined;
 
@@ -113,8 +93,8 @@ export class Store {
   /** The earliest time at which an entry expires; infinite if none does. */
   get nextExpiry(): number {
     if (this.#nextExpiry === undefined) {
-      const [first] = this.#engine.scan(prefixRange(expiryPrefix));
-      this.#nextExpiry = first ? readCounter(first[0], counterKeyBytes) : Number.POSITIVE_INFINITY;
+      const [first] = this.#engine.scan({}, expiryPrefix);
+      this.#nextExpiry = first ? readCounter(first[0]) : Number.POSITIVE_INFINITY;
     }
     return this.#nextExpiry;
   }
@@ -211,38 +191,23 @@ export class Store {
       ages: undefined,
     };
     this.#enter(collection);
-    this.#undo.push(() => {
-      this.#lastId--;
-      this.#withdraw(collection);
-    });
+    this.#changes.push({ kind: "created", collection });
     return collection;
   }
 
   /** Removes a collection from the catalog. Its entries become garbage. */
   drop(collection: StoredCollection, version: number): void {
     this.#withdraw(collection);
-    const { id, ages, entries } = collection;
-    const garbageBefore = this.#garbage.length;
-    if (entries > 0) this.#garbage.push(id, ...(ages === undefined ? [] : [ages.id]));
+    this.#garbage.push(...garbageOf(collection));
     this.#changes.push({ collection, change: { kind: "cleared", version }, before: undefined });
-    this.#undo.push(() => {
-      this.#garbage.length = garbageBefore;
-      this.#enter(collection);
-    });
   }
 
   get(collection: StoredCollection, key: Key): Entry | undefined {
     return this.#engine.get(collection.prefix + key);
   }
 
-  *scan({ prefix, id }: StoredCollection, range: Range): Generator<readonly [Key, Entry]> {
-    const start = prefix + (range.start ?? "");
-    const end = range.end === undefined ? counterKey(id + 1) : prefix + range.end;
-    const modifications = this.#modifications;
-    for (const [key, entry] of this.#engine.scan({ start, end, reverse: range.reverse })) {
-      yield [key.slice(counterKeyBytes), entry];
-      invariant(modifications === this.#modifications, "a table is not changed during a scan");
-    }
+  scan(collection: StoredCollection, range: Range): Iterable<readonly [Key, Entry]> {
+    return this.#engine.scan(range, collection.prefix);
   }
 
   /** @throws `TOO_LARGE` if the key or the value exceeds its limit; `QUOTA_EXCEEDED` if no eviction can make room. */
@@ -268,10 +233,10 @@ export class Store {
     const { ages } = cache;
     // An incomplete index does not know the oldest entry yet.
     if (ages === undefined || ages.missingFrom !== undefined) return false;
-    const [oldest] = this.#engine.scan(prefixRange(counterKey(ages.id)));
+    const [oldest] = this.#engine.scan({}, counterKey(ages.id));
     if (oldest === undefined) return false;
-    if (sparesOwn && readCounter(oldest[0], counterKeyBytes) === version) return false;
-    const key = oldest[0].slice(2 * counterKeyBytes);
+    if (sparesOwn && readCounter(oldest[0]) === version) return false;
+    const key = oldest[0].slice(counterKeyBytes);
     const before = this.#replace(cache, key, undefined);
     invariant(before !== undefined, "the index of a cache lists stored entries");
     const kind = hasExpired(before, now) ? "expired" : "evicted";
@@ -303,28 +268,48 @@ export class Store {
 
   /** Ends the current write, and returns its changes. */
   commit(): readonly LoggedChange[] {
-    const changes = this.#changes;
+    const changes = this.#changes.filter(isLogged);
     for (const logged of changes) this.log.append(logged);
     this.#changes = [];
-    this.#undo = [];
     return changes;
   }
 
   /** Undoes the current write. */
   rollback(): void {
-    for (const undo of this.#undo.reverse()) undo();
-    this.#changes = [];
-    this.#undo = [];
+    for (const one of this.#changes.splice(0).reverse()) {
+      if (isLogged(one)) this.#revert(one);
+      else this.#revertCatalog(one);
+    }
+  }
+
+  #revert({ collection, change, before }: LoggedChange): void {
+    if (change.kind === "cleared") {
+      this.#garbage.length -= garbageOf(collection).length;
+      this.#enter(collection);
+    } else this.#replace(collection, change.key, before);
+  }
+
+  #revertCatalog(change: CatalogChange): void {
+    const { collection } = change;
+    switch (change.kind) {
+      case "created":
+        this.#lastId--;
+        return this.#withdraw(collection);
+      case "limited":
+        if (collection.ages !== change.ages) this.#lastId--; // the new index has taken an id
+        collection.limit = change.limit;
+        collection.ages = change.ages;
+        return this.#reviewCache(collection);
+    }
   }
 
   /** The entries that have expired at a time but are still stored, in the order of their expiry. */
   *due(now: number): Generator<DueEntry> {
     if (this.nextExpiry > now) return;
-    const range = { start: expiryPrefix, end: expiryPrefix + counterKey(now + 1) };
-    for (const [indexKey] of this.#engine.scan(range)) {
-      const engineKey = indexKey.slice(2 * counterKeyBytes);
+    for (const [indexKey] of this.#engine.scan({ end: counterKey(now + 1) }, expiryPrefix)) {
+      const engineKey = indexKey.slice(counterKeyBytes);
       const collection = this.#byId.get(readCounter(engineKey));
-      const expiresAt = readCounter(indexKey, counterKeyBytes);
+      const expiresAt = readCounter(indexKey);
       yield { collection, key: engineKey.slice(counterKeyBytes), engineKey, expiresAt };
     }
   }
@@ -413,7 +398,7 @@ export class Store {
       limit?.bytes === former?.bytes &&
       limit?.evicts === former?.evicts;
     if (isSame) return;
-    const lastId = this.#lastId;
+    this.#changes.push({ kind: "limited", collection, limit: former, ages: formerAges });
     collection.limit = limit;
     // A collection that stops evicting keeps its index until it is cleared, which avoids a second
     // kind of garbage.
@@ -422,12 +407,6 @@ export class Store {
       collection.ages = { id: ++this.#lastId, missingFrom };
     }
     this.#reviewCache(collection);
-    this.#undo.push(() => {
-      this.#lastId = lastId;
-      collection.limit = former;
-      collection.ages = formerAges;
-      this.#reviewCache(collection);
-    });
   }
 
   #reviewCache(collection: StoredCollection): void {
@@ -483,36 +462,31 @@ export class Store {
     this.#footprint.recordBytes += recordBytes;
   }
 
-  /** Replaces or removes an entry as a part of the current write, and returns the former entry. */
+  /** Replaces or removes an entry, keeps the sizes and the indexes in step, and returns the former entry. */
   #replace(collection: StoredCollection, key: Key, after: Entry | undefined): Entry | undefined {
     const engineKey = collection.prefix + key;
     const before = this.#engine.get(engineKey);
     if (before === undefined && after === undefined) return undefined;
-    const move = (from: Entry | undefined, to: Entry | undefined): void => {
-      this.#write(engineKey, from, to);
-      const entries = Number(to !== undefined) - Number(from !== undefined);
-      const bytes = sizeOf(key, to) - sizeOf(key, from);
-      collection.entries += entries;
-      collection.bytes += bytes;
-      this.#entries += entries;
-      this.#bytes += bytes;
-      const expiring = Number((to?.expiresAt ?? 0) !== 0) - Number((from?.expiresAt ?? 0) !== 0);
-      collection.expiring += expiring;
-      this.#count(collection, entries + expiring, bytes + expiring * key.length);
-      const { ages } = collection;
-      if (ages === undefined) return;
-      const isIndexed = ages.missingFrom === undefined || key < ages.missingFrom;
-      if (isIndexed) this.#moveAge(collection, ages.id, key, from, to);
-      this.#reviewCache(collection);
-    };
-    move(before, after);
-    this.#undo.push(() => move(after, before));
+    this.#write(engineKey, before, after);
+    const entries = Number(after !== undefined) - Number(before !== undefined);
+    const bytes = sizeOf(key, after) - sizeOf(key, before);
+    collection.entries += entries;
+    collection.bytes += bytes;
+    this.#entries += entries;
+    this.#bytes += bytes;
+    const expiring = Number((after?.expiresAt ?? 0) !== 0) - Number((before?.expiresAt ?? 0) !== 0);
+    collection.expiring += expiring;
+    this.#count(collection, entries + expiring, bytes + expiring * key.length);
+    const { ages } = collection;
+    if (ages === undefined) return before;
+    const isIndexed = ages.missingFrom === undefined || key < ages.missingFrom;
+    if (isIndexed) this.#moveAge(collection, ages.id, key, before, after);
+    this.#reviewCache(collection);
     return before;
   }
 
   /** Changes one entry of the engine, and keeps the index of expiries in step. */
   #write(engineKey: Key, before: Entry | undefined, after: Entry | undefined): void {
-    this.#modifications++;
     this.#work += workOf(after ?? before);
     if (after === undefined) this.#engine.delete(engineKey);
     else this.#engine.set(engineKey, after);
@@ -529,13 +503,18 @@ export class Store {
   }
 }
 
-function sizeOf(key: Key, entry: Entry | undefined): number {
-  return entry === undefined ? 0 : key.length + entry.value.byteLength;
+function isLogged(change: LoggedChange | CatalogChange): change is LoggedChange {
+  return "change" in change;
 }
 
-/** Whether a collection has more entries or bytes than its limit allows. */
-export function isOverLimit({ entries, bytes, limit }: StoredCollection): boolean {
-  return entries > (limit?.entries ?? entries) || bytes > (limit?.bytes ?? bytes);
+/** The ids whose records stay in the engine when a collection is dropped. */
+function garbageOf({ id, ages, entries }: StoredCollection): number[] {
+  if (entries === 0) return [];
+  return ages === undefined ? [id] : [id, ages.id];
+}
+
+function sizeOf(key: Key, entry: Entry | undefined): number {
+  return entry === undefined ? 0 : key.length + entry.value.byteLength;
 }
 
 /** The units of work for reading or writing one record. */

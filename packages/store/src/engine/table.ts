@@ -115,6 +115,14 @@ export function prefixRange(prefix: Key): Range {
   return { start: prefix, end: prefix.slice(0, length - 1) + raised };
 }
 
+/** The bounds of a range whose keys all get a prefix. */
+export function boundsUnder(prefix: Key, { start = "", end }: Range): { start: Key; end: Key } {
+  return {
+    start: prefix + start,
+    end: end === undefined ? (prefixRange(prefix).end ?? afterAllKeys) : prefix + end,
+  };
+}
+
 /** Whether a key lies in a range. */
 export function isInRange(key: Key, { start, end }: Range): boolean {
   return (start === undefined || key >= start) && (end === undefined || key < end);

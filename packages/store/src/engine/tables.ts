@@ -2,7 +2,8 @@ import { invariant, MosaikError } from "@mosaik/primitives";
 import { expiredStepsMax } from "../config.ts";
 import type { ReadPoint } from "../wire.ts";
 import type { CollectionRef } from "./operation.ts";
-import type { Store, StoredCollection } from "./store.ts";
+import type { Store } from "./store.ts";
+import type { StoredCollection } from "./stored-collection.ts";
 import {
   compareKeys,
   type Entry,
@@ -29,34 +30,34 @@ export class TableView implements ReadonlyTable {
   readonly #collection: StoredCollection | undefined;
   readonly #now: number;
   readonly #readAt: number;
-  /** For each key that has changed since the version, the entry that it had then. */
-  readonly #earlier = new Map<Key, Entry | undefined>();
+  readonly #name: string;
+  readonly #version: number;
+  #earlier: Map<Key, Entry | undefined> | undefined;
 
-  /** @throws `CONFLICT` if the version cannot be reconstructed any more. */
+  /** @throws `CONFLICT` if the version cannot be reconstructed any more. The methods may throw it too. */
   constructor(store: Store, ref: CollectionRef, { version, committedAt, readAt }: ReadPoint) {
     this.#store = store;
     this.#collection = store.find(ref);
     this.#now = committedAt;
     this.#readAt = readAt;
+    this.#name = ref.name;
+    this.#version = version;
     if (!store.log.covers(version)) throw outdated();
-    for (const { change, before } of store.log.after(version, ref.name)) {
-      if (change.kind === "cleared") throw outdated();
-      if (!this.#earlier.has(change.key)) this.#earlier.set(change.key, before);
-    }
   }
 
   get(key: Key): Entry | undefined {
-    if (this.#collection === undefined) return undefined;
-    const entry = this.#earlier.has(key)
-      ? this.#earlier.get(key)
-      : this.#store.get(this.#collection, key);
+    let entry = this.#collection && this.#store.get(this.#collection, key);
+    // An entry that is not newer than the version was there at the version, so most reads need no change log.
+    if (entry === undefined || entry.version > this.#version)
+      entry = this.#earlierEntries().get(key);
     return entry !== undefined && this.#isVisible(entry) ? entry : undefined;
   }
 
   *scan(range: Range): Generator<readonly [Key, Entry]> {
+    const earlier = this.#earlierEntries();
     if (this.#collection === undefined) return;
     const reverse = range.reverse === true;
-    const replacements = [...this.#earlier]
+    const replacements = [...earlier]
       .filter(([key]) => isInRange(key, range))
       .sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
     for (const item of overlaid(this.#store.scan(this.#collection, range), replacements, reverse)) {
@@ -66,6 +67,7 @@ export class TableView implements ReadonlyTable {
   }
 
   count(): number {
+    const earlierEntries = this.#earlierEntries();
     const collection = this.#collection;
     if (collection === undefined) return 0;
     let count = collection.entries;
@@ -75,12 +77,24 @@ export class TableView implements ReadonlyTable {
       if (due.expiresAt > this.#now) this.hasReadExpired = true;
       else count--;
     }
-    for (const [key, earlier] of this.#earlier) {
+    for (const [key, earlier] of earlierEntries) {
       const present = this.#store.get(collection, key);
       if (present !== undefined && !hasExpired(present, this.#now)) count--;
       if (earlier !== undefined && this.#isVisible(earlier)) count++;
     }
     return count;
+  }
+
+  /** For each key that has changed since the version, the entry that it had then. */
+  #earlierEntries(): ReadonlyMap<Key, Entry | undefined> {
+    if (this.#earlier !== undefined) return this.#earlier;
+    const earlier = new Map<Key, Entry | undefined>();
+    for (const { change, before } of this.#store.log.after(this.#version, this.#name)) {
+      if (change.kind === "cleared") throw outdated();
+      if (!earlier.has(change.key)) earlier.set(change.key, before);
+    }
+    this.#earlier = earlier;
+    return earlier;
   }
 
   /** Counts a step over an expired entry, and returns true if the read has to give up for now. */
@@ -96,7 +110,7 @@ export class TableView implements ReadonlyTable {
   }
 }
 
-/** A collection as one write sees and changes it. */
+/** A collection as one write sees and changes it. An operation has no other way to the stored entries. */
 export class WritableTable implements Table {
   readonly #store: Store;
   readonly #ref: CollectionRef;

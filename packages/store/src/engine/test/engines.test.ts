@@ -92,16 +92,19 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
     for (const key of keys.toReversed()) subject.engine.set(key, entryOf(1));
     await subject.save();
     await subject.reopen();
-    const scanned = (range: Range) => Array.from(subject.engine.scan(range), ([key]) => key);
+    const scanned = (range: Range, prefix?: Key) =>
+      Array.from(subject.engine.scan(range, prefix), ([key]) => key);
     expect(scanned({})).toEqual(keys);
     expect(scanned({ reverse: true })).toEqual(keys.toReversed());
     expect(scanned({ start: "a", end: "ab" })).toEqual(["a", "a\0", "a\0b"]);
     expect(scanned({ start: "a", end: "ab", reverse: true })).toEqual(["a\0b", "a\0", "a"]);
+    expect(scanned({}, "a")).toEqual(["", "\0", "\0b", "b"]);
+    expect(scanned({ start: "\0", end: "b", reverse: true }, "a")).toEqual(["\0b", "\0"]);
     expect(scanned({ end: "", reverse: true })).toEqual([]);
     expect(scanned({ start: "b", end: "a" })).toEqual([]);
   });
 
-  it("keeps empty and largest values, versions and expiries, and gives out no views", async () => {
+  it("keeps empty and largest values, versions and expiries, and never changes a value that it gave out", async () => {
     const subject = await open();
     const largest = Number.MAX_SAFE_INTEGER;
     const entries = [0, 1, 64, 65, 505, 506, writeBytesMax].map((bytes, at): [Key, Entry] => [
@@ -111,23 +114,26 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
     for (const [key, entry] of entries) subject.engine.set(key, entry);
     await subject.save();
     await subject.reopen();
-    expect(shown(subject.engine.scan({}))).toEqual(shown(entries));
-    for (const [, { value }] of subject.engine.scan({}))
-      expect(value.buffer.byteLength).toBe(value.byteLength);
+    const read = [...subject.engine.scan({})];
+    for (const [key, { value }] of entries) subject.engine.set(key, entryOf(1, value.length));
+    expect(shown(read)).toEqual(shown(entries));
   });
 
-  it.each([3, 3_000])(
-    "keeps no value of %i bytes as a view into a larger buffer",
-    async (bytes) => {
-      const { engine } = await open();
-      engine.set("view", {
-        value: new Uint8Array(9_000).subarray(1, 1 + bytes),
-        version: 1,
-        expiresAt: 0,
-      });
-      expect(engine.get("view")?.value.buffer.byteLength).toBe(bytes);
-    },
-  );
+  it.each([3, 3_000])("copies a value of %i bytes out of a larger buffer", async (bytes) => {
+    const { engine } = await open();
+    const buffer = new Uint8Array(9_000);
+    engine.set("view", { value: buffer.subarray(1, 1 + bytes), version: 1, expiresAt: 0 });
+    buffer.fill(1);
+    expect(engine.get("view")?.value).toEqual(new Uint8Array(bytes));
+  });
+
+  it.each([false, true])("refuses to scan on after a change (reverse: %s)", async (reverse) => {
+    const { engine } = await open();
+    for (const key of ["a", "b"]) engine.set(key, entryOf(1));
+    expect(() => {
+      for (const [key] of engine.scan({ reverse })) engine.delete(key);
+    }).toThrow("not changed during a scan");
+  });
 
   it.each([false, true])("scans on while other keys are read (reverse: %s)", async (reverse) => {
     const subject = await open();
@@ -135,8 +141,8 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
     for (const key of keys) subject.engine.set(key, entryOf(1));
     await subject.save();
     const scanned: Key[] = [];
-    for (const [key] of subject.engine.scan({ reverse })) {
-      scanned.push(key);
+    for (const [key] of subject.engine.scan({ reverse }, "1")) {
+      scanned.push(`1${key}`);
       for (let at = 0; at < 300; at += 10) subject.engine.get(`${1_000 + at}`);
     }
     expect(scanned).toEqual(reverse ? keys.toReversed() : keys);

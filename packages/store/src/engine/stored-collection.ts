@@ -1,0 +1,38 @@
+import type { CollectionLimit, CollectionRef } from "./operation.ts";
+import type { Key } from "./table.ts";
+
+/**
+ * A collection in the catalog of the store. Clearing a collection replaces this record with a
+ * record that has a new `id`.
+ */
+export interface StoredCollection extends CollectionRef {
+  /** The number with which the keys of its entries begin in the engine. */
+  readonly id: number;
+  readonly prefix: Key;
+  entries: number;
+  bytes: number;
+  /** The number of its entries that have a TTL. */
+  expiring: number;
+  /** The number and the size of its records in the engine: its entries, and their places in the store's indexes. */
+  records: number;
+  recordBytes: number;
+  limit?: CollectionLimit | undefined;
+  /** Present if it evicts entries. */
+  ages?: AgeIndex | undefined;
+}
+
+/** The index of a cache that sorts its entries by their last write. Its keys are a version, followed by the key. */
+export interface AgeIndex {
+  /** The number with which its keys begin in the engine. */
+  readonly id: number;
+  /**
+   * The entries from this key on are not indexed yet, because the collection is older than its
+   * index. Chores add them.
+   */
+  readonly missingFrom?: Key | undefined;
+}
+
+/** Whether a collection has more entries or bytes than its limit allows. */
+export function isOverLimit({ entries, bytes, limit }: StoredCollection): boolean {
+  return entries > (limit?.entries ?? entries) || bytes > (limit?.bytes ?? bytes);
+}

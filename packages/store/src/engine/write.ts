@@ -1,0 +1,111 @@
+import type { Head } from "./head.ts";
+import type {
+  Call,
+  CollectionInfo,
+  CollectionRef,
+  EndedLease,
+  NamedCall,
+  WriteContext,
+} from "./operation.ts";
+import type { Quota } from "./quota.ts";
+import type { Registry } from "./registry.ts";
+import type { Store } from "./store.ts";
+import type { Table } from "./table.ts";
+import { WritableTable } from "./tables.ts";
+
+/** The parts of the state machine that writes work on. */
+export interface WriteTarget {
+  readonly store: Store;
+  readonly quota: Quota;
+  readonly head: Head;
+  readonly registry: Registry;
+}
+
+/** One atomic write on a data node, as its operations see it. */
+export class Write implements WriteContext {
+  readonly version: number;
+  readonly wallMs: number;
+  readonly peer: string;
+  readonly mayRead: boolean;
+  readonly #target: WriteTarget;
+
+  constructor(
+    target: WriteTarget,
+    version: number,
+    wallMs: number,
+    peer: string,
+    mayRead: boolean,
+  ) {
+    this.#target = target;
+    this.version = version;
+    this.wallMs = wallMs;
+    this.peer = peer;
+    this.mayRead = mayRead;
+  }
+
+  get now(): number {
+    return this.#target.head.now;
+  }
+
+  get epoch(): number {
+    return this.#target.head.epoch;
+  }
+
+  get graceUntil(): number {
+    return this.#target.head.graceUntil;
+  }
+
+  collections(): readonly CollectionInfo[] {
+    return this.#target.store.list();
+  }
+
+  has(ref: CollectionRef): boolean {
+    return this.#target.store.has(ref);
+  }
+
+  isReserveSpent(): boolean {
+    return this.#target.quota.exceeds(1);
+  }
+
+  nextToken(): number {
+    return ++this.#target.head.version;
+  }
+
+  table(ref: CollectionRef): Table {
+    const { store, registry } = this.#target;
+    registry.kindOf(ref); // refuses a collection that cannot exist
+    return new WritableTable(store, ref, this.version, this.now);
+  }
+
+  create(ref: CollectionRef): void {
+    this.#target.store.create(ref);
+  }
+
+  drop(ref: CollectionRef): void {
+    const { store, registry } = this.#target;
+    const collection = store.find(ref);
+    if (collection === undefined) return;
+    registry.kindOf(ref).dropping?.(this.table(ref), this, ref);
+    store.drop(collection, this.version);
+  }
+
+  leaseEnded(lease: EndedLease): void {
+    const { collection } = lease;
+    // The collection may have been dropped while the lease was held, and its name may have been
+    // reused since.
+    if (!this.has(collection)) return;
+    this.#target.registry.kindOf(collection).leaseEnded?.(this.table(collection), lease, this);
+  }
+
+  call<Output>({ collection, operation, input }: Call<Output>): Output {
+    return operation.run(this.table(collection), input, this, collection);
+  }
+
+  resolve(named: NamedCall): Call {
+    return this.#target.registry.resolve(named);
+  }
+
+  actingAs(peer: string): WriteContext {
+    return new Write(this.#target, this.version, this.wallMs, peer, this.mayRead);
+  }
+}
