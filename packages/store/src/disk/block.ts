@@ -1,4 +1,4 @@
-import { afterAllKeys, type Key, readKey, writeKey } from "../engine/table.ts";
+import { afterAllKeys, type Entry, type Key, readKey, writeKey } from "../engine/table.ts";
 
 // A block:   checksum u32 | id f64 | end of the records u16 | length of start u16 | length of end u16 | records |
 //            start | end | zeros
@@ -173,31 +173,18 @@ export class EntryBlock {
     return this.#bytes.subarray(this.#payloadOffset(at), this.next(at));
   }
 
-  /**
-   * Writes a record in place of the bytes from `at` to `to`. That span is either one record or
-   * empty.
-   */
-  write(
-    at: number,
-    to: number,
-    key: Key,
-    { version, expiresAt }: { readonly version: number; readonly expiresAt: number },
-    payload: Uint8Array | Pointer,
-  ): void {
-    const isPointer = "id" in payload;
-    const from = at + recordHeaderBytes + key.length;
-    this.#moveTail(to, from + (isPointer ? pointerBytes : payload.byteLength));
-    const view = this.#view;
-    view.setUint16(at, key.length);
-    view.setUint16(at + 2, isPointer ? special : payload.byteLength);
-    view.setFloat64(at + 4, version);
-    view.setFloat64(at + 12, expiresAt);
+  /** Inserts a record at the offset that {@link seek} returned for its key. */
+  insert(at: number, key: Key, entry: Entry, payload: Uint8Array | Pointer): void {
+    this.#moveTail(at, at + recordHeaderBytes + key.length + sizeOf(payload));
+    this.#view.setUint16(at, key.length);
     writeKey(key, this.#bytes, at + recordHeaderBytes);
-    if (isPointer) {
-      view.setFloat64(from, payload.id);
-      view.setUint32(from + 8, payload.checksum);
-      view.setUint32(from + 12, payload.bytes);
-    } else this.#bytes.set(payload, from);
+    this.#fill(at, entry, payload);
+  }
+
+  /** Replaces all of a record except its key. */
+  replace(at: number, entry: Entry, payload: Uint8Array | Pointer): void {
+    this.#moveTail(this.next(at), this.#payloadOffset(at) + sizeOf(payload));
+    this.#fill(at, entry, payload);
   }
 
   remove(at: number): void {
@@ -266,6 +253,22 @@ export class EntryBlock {
     if (!this.#isLent) this.#buffers.give(this.#bytes);
   }
 
+  #fill(at: number, { version, expiresAt }: Entry, payload: Uint8Array | Pointer): void {
+    const view = this.#view;
+    const from = this.#payloadOffset(at);
+    view.setFloat64(at + 4, version);
+    view.setFloat64(at + 12, expiresAt);
+    if (ArrayBuffer.isView(payload)) {
+      view.setUint16(at + 2, payload.length);
+      this.#bytes.set(payload, from);
+    } else {
+      view.setUint16(at + 2, special);
+      view.setFloat64(from, payload.id);
+      view.setUint32(from + 8, payload.checksum);
+      view.setUint32(from + 12, payload.bytes);
+    }
+  }
+
   #setEnd(end: Key): void {
     this.#end = end;
     this.#sharedBytes = sharedLength(this.start, end);
@@ -297,10 +300,10 @@ export class EntryBlock {
   #moveTail(from: number, to: number): void {
     const recordsEnd = this.#recordsEnd + to - from;
     if (Math.min(from, to) <= this.#finger) this.#finger = headerBytes;
-    if (this.#isLent || recordsEnd > this.#bytes.byteLength) {
+    if (this.#isLent || recordsEnd > this.#bytes.length) {
       this.#moveTo(Math.max(recordsEnd, this.#recordsEnd));
     }
-    if (from !== to) this.#bytes.copyWithin(to, from, this.#recordsEnd);
+    if (from !== to && from < this.#recordsEnd) this.#bytes.copyWithin(to, from, this.#recordsEnd);
     this.#recordsEnd = recordsEnd;
   }
 
@@ -313,6 +316,10 @@ export class EntryBlock {
     this.#bytes = bytes;
     this.#view = viewOf(bytes);
   }
+}
+
+function sizeOf(payload: Uint8Array | Pointer): number {
+  return ArrayBuffer.isView(payload) ? payload.length : pointerBytes;
 }
 
 function viewOf(bytes: Uint8Array): DataView {

@@ -151,28 +151,33 @@ export class DiskEngine implements Engine {
     return block.holds(at, key) ? this.#entry(block, at) : undefined;
   }
 
-  set(key: Key, entry: Entry): void {
+  set(key: Key, entry: Entry): Entry | undefined {
     const block = this.#find(key, true);
     const at = block.seek(key);
     const isNew = !block.holds(at, key);
+    const before = isNew ? undefined : this.#entry(block, at);
     this.#change(block);
     const payload = this.#replaceValue(isNew ? undefined : block.pointer(at), entry.value);
-    block.write(at, isNew ? at : block.next(at), key, entry, payload);
+    if (isNew) block.insert(at, key, entry, payload);
+    else block.replace(at, entry, payload);
     const isAscending = isNew && at === block.afterLastInsert;
     if (isNew) block.afterLastInsert = block.next(at);
     this.#splitIfFull(block, isAscending ? block.afterLastInsert : undefined);
+    return before;
   }
 
-  delete(key: Key): void {
+  delete(key: Key): Entry | undefined {
     const block = this.#find(key, true);
     const at = block.seek(key);
-    if (!block.holds(at, key)) return;
+    if (!block.holds(at, key)) return undefined;
+    const before = this.#entry(block, at);
     this.#change(block);
     this.#removeValue(block.pointer(at));
     block.remove(at);
-    if (block.recordBytes * 4 > this.#limits.blockBytes) return;
+    if (block.recordBytes * 4 > this.#limits.blockBytes) return before;
     if (block.end !== afterAllKeys) this.#mergeIfSmall(block, this.#find(block.end, true));
     if (block.start !== "") this.#mergeIfSmall(this.#find(block.start, false), block);
+    return before;
   }
 
   scan(range: Range, prefix: Key = ""): Iterable<readonly [Key, Entry]> {
@@ -437,7 +442,7 @@ export class DiskEngine implements Engine {
    * that it replaces.
    */
   #replaceValue(former: Pointer | undefined, value: Uint8Array): Uint8Array | Pointer {
-    const bytes = value.byteLength;
+    const bytes = value.length;
     if (bytes * 4 <= this.#limits.blockBytes) {
       this.#removeValue(former);
       return value;

@@ -3,9 +3,9 @@ import type { Change } from "../wire.ts";
 import type { StoredCollection } from "./stored-collection.ts";
 import { type Entry, type Key, readKey, writeKey } from "./table.ts";
 
-// A record:   kind u8 | version f64 | length of the key u16 | key | the new entry | the former entry
+// A record:   kind u8 | length of the key u16 | key | the new entry | the former entry
 // An entry:   length of the value i32 | version f64 | expiry f64 | value. A missing entry is only the length -1.
-const recordHeaderBytes = 11;
+const recordHeaderBytes = 3;
 const entryHeaderBytes = 20;
 const missingEntryBytes = 4;
 const kinds = ["put", "deleted", "expired", "evicted", "cleared"] as const;
@@ -37,8 +37,9 @@ export class ChangeLog {
    */
   #first = 0;
   #next = 0;
-  /** The offset and the collection of each change, at its number modulo the limit of changes. */
+  /** The offset, the version and the collection of each change, at its number modulo the limit of changes. */
   readonly #offsets: number[] = [];
+  readonly #versions: number[] = [];
   readonly #collections: StoredCollection[] = [];
   #completeAfter = 0;
   #latest = 0;
@@ -69,13 +70,13 @@ export class ChangeLog {
     const entry = change.kind === "put" ? change.entry : undefined;
     const at = this.#makeRoom(recordHeaderBytes + key.length + sizeOf(entry) + sizeOf(before));
     this.#view.setUint8(at, kinds.indexOf(change.kind));
-    this.#view.setFloat64(at + 1, change.version);
-    this.#view.setUint16(at + 9, key.length);
+    this.#view.setUint16(at + 1, key.length);
     writeKey(key, this.#bytes, at + recordHeaderBytes);
     const beforeAt = this.#writeEntry(at + recordHeaderBytes + key.length, entry);
     this.#end = this.#writeEntry(beforeAt, before);
     const slot = this.#next++ % this.#limits.changes;
     this.#offsets[slot] = at;
+    this.#versions[slot] = change.version;
     this.#collections[slot] = collection;
     this.#latest = change.version;
   }
@@ -99,13 +100,13 @@ export class ChangeLog {
       const collection = this.#collections[number % this.#limits.changes];
       if (collection === undefined || (name !== undefined && collection.name !== name)) continue;
       const at = this.#offsetOf(number);
-      if (this.#concerns(at, prefix)) yield this.#read(at, collection);
+      if (this.#concerns(at, prefix)) yield this.#read(at, this.#versionOf(number), collection);
     }
   }
 
   /** It compares the bytes in the ring, because a watch of one key would otherwise decode every change of its collection. */
   #concerns(at: number, prefix: Key): boolean {
-    if (this.#view.getUint16(at + 9) < prefix.length)
+    if (this.#view.getUint16(at + 1) < prefix.length)
       return kinds[this.#view.getUint8(at)] === "cleared";
     for (let index = 0; index < prefix.length; index++) {
       if (this.#bytes[at + recordHeaderBytes + index] !== prefix.charCodeAt(index)) return false;
@@ -118,14 +119,14 @@ export class ChangeLog {
   }
 
   #versionOf(number: number): number {
-    return this.#view.getFloat64(this.#offsetOf(number) + 1);
+    return this.#versions[number % this.#limits.changes] ?? 0;
   }
 
   /** Returns the offset for a record of this size. It lets the ring grow, or else forgets the oldest changes. */
   #makeRoom(bytes: number): number {
     if (this.#next - this.#first === this.#limits.changes) this.#forgetOldest();
     for (;;) {
-      const capacity = this.#bytes.byteLength;
+      const capacity = this.#bytes.length;
       const isEmpty = this.#first === this.#next;
       if (isEmpty) this.#end = 0;
       const start = isEmpty ? capacity : this.#offsetOf(this.#first);
@@ -143,7 +144,7 @@ export class ChangeLog {
 
   /** Doubles the ring. The records that had wrapped around to its beginning move to the beginning of the new half. */
   #grow(isWrapped: boolean): void {
-    const capacity = this.#bytes.byteLength;
+    const capacity = this.#bytes.length;
     const bytes = new Uint8Array(Math.max(1, 2 * capacity));
     bytes.set(this.#bytes);
     if (isWrapped) {
@@ -160,7 +161,7 @@ export class ChangeLog {
 
   /** Returns the offset after the entry. */
   #writeEntry(at: number, entry: Entry | undefined): number {
-    this.#view.setInt32(at, entry?.value.byteLength ?? -1);
+    this.#view.setInt32(at, entry?.value.length ?? -1);
     if (entry !== undefined) {
       this.#view.setFloat64(at + 4, entry.version);
       this.#view.setFloat64(at + 12, entry.expiresAt);
@@ -169,11 +170,10 @@ export class ChangeLog {
     return at + sizeOf(entry);
   }
 
-  #read(at: number, collection: StoredCollection): LoggedChange {
+  #read(at: number, version: number, collection: StoredCollection): LoggedChange {
     const kind = kinds[this.#view.getUint8(at)] ?? "cleared";
-    const version = this.#view.getFloat64(at + 1);
     if (kind === "cleared") return { collection, change: { kind, version }, before: undefined };
-    const key = readKey(this.#bytes, at + recordHeaderBytes, this.#view.getUint16(at + 9));
+    const key = readKey(this.#bytes, at + recordHeaderBytes, this.#view.getUint16(at + 1));
     const entryAt = at + recordHeaderBytes + key.length;
     if (kind !== "put") {
       const before = this.#readFormer(entryAt + missingEntryBytes);
@@ -199,10 +199,10 @@ export class ChangeLog {
 /** The size of a change in a message. */
 export function changeBytes(change: Change): number {
   if (change.kind === "cleared") return 32;
-  return 32 + 2 * change.key.length + (change.kind === "put" ? change.entry.value.byteLength : 0);
+  return 32 + 2 * change.key.length + (change.kind === "put" ? change.entry.value.length : 0);
 }
 
 /** The size of an entry in a record. */
 function sizeOf(entry: Entry | undefined): number {
-  return entry === undefined ? missingEntryBytes : entryHeaderBytes + entry.value.byteLength;
+  return entry === undefined ? missingEntryBytes : entryHeaderBytes + entry.value.length;
 }

@@ -9,9 +9,13 @@ import { boundsUnder, compareKeys, type Entry, type Key, type Range } from "./ta
 export interface Engine {
   /** The value never changes. It may be a view of a shared slab, so copy it if you keep it for long. */
   get(key: Key): Entry | undefined;
-  /** The value may be a view of a larger buffer. An engine that holds on to it must copy it. */
-  set(key: Key, entry: Entry): void;
-  delete(key: Key): void;
+  /**
+   * Stores an entry, and returns the entry that it replaces. The value may be a view of a larger buffer, so an engine
+   * that holds on to it must copy it.
+   */
+  set(key: Key, entry: Entry): Entry | undefined;
+  /** Removes an entry, and returns it. */
+  delete(key: Key): Entry | undefined;
   /**
    * Iterates over a range in the order of the keys' bytes. The engine must not be changed during the iteration.
    *
@@ -65,11 +69,15 @@ export function memoryEngine(): Engine {
   return {
     get: (key) => tree.get(key),
     set(key, { value, version, expiresAt }) {
+      const before = tree.get(key);
       modifications++;
       tree.set(key, { value: ownBytes(value), version, expiresAt });
+      return before;
     },
     delete(key) {
+      const before = tree.get(key);
       if (tree.delete(key)) modifications++;
+      return before;
     },
     *scan(range, prefix = "") {
       const before = modifications;

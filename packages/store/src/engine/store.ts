@@ -11,6 +11,7 @@ import {
   counterKeyBytes,
   type Entry,
   hasExpired,
+  joinKeys,
   type Key,
   keyAfter,
   prefixRange,
@@ -203,7 +204,7 @@ export class Store {
   }
 
   get(collection: StoredCollection, key: Key): Entry | undefined {
-    return this.#engine.get(collection.prefix + key);
+    return this.#engine.get(joinKeys(collection.prefix, key));
   }
 
   scan(collection: StoredCollection, range: Range): Iterable<readonly [Key, Entry]> {
@@ -316,7 +317,7 @@ export class Store {
 
   /** Removes an entry of a collection that was cleared or dropped. Nobody can see this, so it is never undone. */
   discard(engineKey: Key): void {
-    this.#write(engineKey, this.#engine.get(engineKey), undefined);
+    this.#write(engineKey, undefined);
   }
 
   /** Removes records of collections that were cleared or dropped, for about this many units of work. */
@@ -336,7 +337,7 @@ export class Store {
         isLast = left > 0;
         if (!isLast) break;
       }
-      for (const [key, entry] of found) this.#write(key, entry, undefined);
+      for (const [key] of found) this.#write(key, undefined);
       if (isLast) this.#garbage.shift();
     }
   }
@@ -464,10 +465,7 @@ export class Store {
 
   /** Replaces or removes an entry, keeps the sizes and the indexes in step, and returns the former entry. */
   #replace(collection: StoredCollection, key: Key, after: Entry | undefined): Entry | undefined {
-    const engineKey = collection.prefix + key;
-    const before = this.#engine.get(engineKey);
-    if (before === undefined && after === undefined) return undefined;
-    this.#write(engineKey, before, after);
+    const before = this.#write(joinKeys(collection.prefix, key), after);
     const entries = Number(after !== undefined) - Number(before !== undefined);
     const bytes = sizeOf(key, after) - sizeOf(key, before);
     collection.entries += entries;
@@ -485,13 +483,17 @@ export class Store {
     return before;
   }
 
-  /** Changes one entry of the engine, and keeps the index of expiries in step. */
-  #write(engineKey: Key, before: Entry | undefined, after: Entry | undefined): void {
+  /** Changes one entry of the engine, keeps the index of expiries in step, and returns the former entry. */
+  #write(engineKey: Key, after: Entry | undefined): Entry | undefined {
+    const before =
+      after === undefined ? this.#engine.delete(engineKey) : this.#engine.set(engineKey, after);
+    if (before === undefined && after === undefined) return undefined;
     this.#work += workOf(after ?? before);
-    if (after === undefined) this.#engine.delete(engineKey);
-    else this.#engine.set(engineKey, after);
-    const expired = before?.expiresAt ?? 0;
-    const expires = after?.expiresAt ?? 0;
+    this.#moveExpiry(engineKey, before?.expiresAt ?? 0, after?.expiresAt ?? 0);
+    return before;
+  }
+
+  #moveExpiry(engineKey: Key, expired: number, expires: number): void {
     if (expired === expires) return;
     this.#work++;
     if (expired !== 0) this.#engine.delete(expiryPrefix + counterKey(expired) + engineKey);
@@ -514,12 +516,12 @@ function garbageOf({ id, ages, entries }: StoredCollection): number[] {
 }
 
 function sizeOf(key: Key, entry: Entry | undefined): number {
-  return entry === undefined ? 0 : key.length + entry.value.byteLength;
+  return entry === undefined ? 0 : key.length + entry.value.length;
 }
 
 /** The units of work for reading or writing one record. */
 function workOf(entry: Entry | undefined): number {
-  return 1 + Math.floor((entry?.value.byteLength ?? 0) / choreUnitBytes);
+  return 1 + Math.floor((entry?.value.length ?? 0) / choreUnitBytes);
 }
 
 /** An entry that is larger than its whole cache would evict everything, and then itself. */

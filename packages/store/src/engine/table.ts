@@ -55,9 +55,9 @@ export interface Table extends ReadonlyTable {
 }
 
 /** @throws `TOO_LARGE` if the key or the value of an entry exceeds its limit. */
-export function checkEntrySize(key: Key, { byteLength }: Uint8Array): void {
+export function checkEntrySize(key: Key, { length }: Uint8Array): void {
   if (key.length > encodedKeyBytesMax) throw tooLarge("key", key.length, encodedKeyBytesMax);
-  if (byteLength > writeBytesMax) throw tooLarge("value", byteLength, writeBytesMax);
+  if (length > writeBytesMax) throw tooLarge("value", length, writeBytesMax);
 }
 
 function tooLarge(field: "key" | "value", bytes: number, bytesMax: number): MosaikError {
@@ -86,7 +86,20 @@ export function readKey(bytes: Uint8Array, offset: number, length: number): Key 
   // Arguments are taken from a plain array several times faster than from a typed array.
   const codes = new Array<number>(length);
   for (let at = 0; at < length; at++) codes[at] = bytes[offset + at] ?? 0;
-  return String.fromCharCode(...codes);
+  return String.fromCharCode.apply(null, codes);
+}
+
+/**
+ * Returns `prefix + key`. For a long result, the operator only links its two parts, and V8 then compares the string and
+ * reads its characters several times more slowly.
+ */
+export function joinKeys(prefix: Key, key: Key): Key {
+  // A request may ask for a key that is too long to be stored, and to be passed as arguments.
+  if (key.length > encodedKeyBytesMax) return prefix + key;
+  const codes = new Array<number>(prefix.length + key.length);
+  for (let at = 0; at < prefix.length; at++) codes[at] = prefix.charCodeAt(at);
+  for (let at = 0; at < key.length; at++) codes[prefix.length + at] = key.charCodeAt(at);
+  return String.fromCharCode.apply(null, codes);
 }
 
 /** The lowest key that sorts after the given key. */
