@@ -1,17 +1,16 @@
 import type { SessionsCapture } from "@mosaik/groups";
-import { invariant } from "@mosaik/primitives";
+import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { pageEntriesMax, snapshotChunkBytes } from "../config.ts";
 import { decodeData, encodeData } from "../wire.ts";
 import type { Head } from "./head.ts";
+import { entryLayout, keyLayout } from "./operation.ts";
 import type { CollectionCatalog, Store } from "./store.ts";
 import type { StoredCollection } from "./stored-collection.ts";
-import { type Entry, type Key, readKey, writeKey } from "./table.ts";
+import type { Entry, Key } from "./table.ts";
 
 // Entries are nearly all of a large snapshot, so their chunks are written without CBOR, which leaves much garbage.
-// A chunk of entries: 0 u8 | entries. The other chunks are CBOR maps, which never begin with 0.
-// An entry:           length of the key u16 | length of the value u32 | version f64 | expiry f64 | key | value
+// Such a chunk is this byte, followed by keys and entries in turn. The others are CBOR maps, which never begin with 0.
 const entriesMark = 0;
-const entryHeaderBytes = 22;
 
 /** A chunk of a snapshot. The head comes first. The format does not depend on the engine. */
 export type Chunk =
@@ -49,29 +48,15 @@ export function* writeChunks(
   entries: Iterable<readonly [Key, Entry]>,
 ): Generator<Uint8Array> {
   yield* leading;
-  let chunk = Uint8Array.of(entriesMark);
-  let view = new DataView(chunk.buffer);
-  let at = 1;
-  for (const [key, { value, version, expiresAt }] of entries) {
-    const end = at + entryHeaderBytes + key.length + value.byteLength;
-    if (end > chunk.byteLength) {
-      const larger = new Uint8Array(2 * end);
-      larger.set(chunk);
-      chunk = larger;
-      view = new DataView(chunk.buffer);
-    }
-    view.setUint16(at, key.length);
-    view.setUint32(at + 2, value.byteLength);
-    view.setFloat64(at + 6, version);
-    view.setFloat64(at + 14, expiresAt);
-    writeKey(key, chunk, at + entryHeaderBytes);
-    chunk.set(value, end - value.byteLength);
-    at = end;
-    if (at < snapshotChunkBytes) continue;
-    yield chunk.subarray(0, at);
-    at = 1;
+  const chunk = new ByteWriter().u8(entriesMark);
+  for (const [key, entry] of entries) {
+    keyLayout.write(chunk, key);
+    entryLayout.write(chunk, entry);
+    if (chunk.length < snapshotChunkBytes) continue;
+    yield chunk.finish();
+    chunk.truncate(1);
   }
-  if (at > 1) yield chunk.subarray(0, at);
+  if (chunk.length > 1) yield chunk.finish();
 }
 
 /** Collects items until they fill a chunk. It reads no further ahead than that. */
@@ -95,18 +80,9 @@ function* inChunks<Item>(
 /** Decodes a chunk of {@link writeChunks}. The values of its entries are views of the bytes. */
 export function readChunk(bytes: Uint8Array): Chunk {
   if (bytes[0] !== entriesMark) return decodeData<Chunk>(bytes);
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const reader = new ByteReader(bytes.subarray(1));
   const entries: (readonly [Key, Entry])[] = [];
-  for (let at = 1; at < bytes.byteLength; ) {
-    const keyBytes = view.getUint16(at);
-    const valueAt = at + entryHeaderBytes + keyBytes;
-    const end = valueAt + view.getUint32(at + 2);
-    invariant(end <= bytes.byteLength, "a snapshot holds well-formed entries");
-    const value = bytes.subarray(valueAt, end);
-    const entry = { value, version: view.getFloat64(at + 6), expiresAt: view.getFloat64(at + 14) };
-    entries.push([readKey(bytes, at + entryHeaderBytes, keyBytes), entry]);
-    at = end;
-  }
+  while (reader.left > 0) entries.push([keyLayout.read(reader), entryLayout.read(reader)]);
   return { kind: "entries", entries };
 }
 
