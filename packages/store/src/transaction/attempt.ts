@@ -1,15 +1,10 @@
 import { abortable, fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import type { TransactionExecutor } from "../client/definition.ts";
 import { lookAheadCallsMax } from "../config.ts";
-import {
-  type Call,
-  type CollectionRef,
-  checkInput,
-  inCollection,
-  type WriteContext,
-} from "../engine/operation.ts";
-import { decodeData, encodeData } from "../wire.ts";
+import { type Call, type CollectionRef, checkInput, inCollection } from "../engine/operation.ts";
+import { DraftContext } from "./draft-context.ts";
 import { DraftJournal, DraftTable } from "./draft-table.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
 
@@ -31,6 +26,7 @@ interface PendingCall {
 export class Attempt implements TransactionExecutor {
   readonly #client: KeyspaceClient;
   readonly #snapshot: Snapshot;
+  readonly #context: DraftContext;
   readonly #tables = new Map<string, DraftTable>();
   readonly #deferred: Call[] = [];
   #journal = new DraftJournal();
@@ -45,6 +41,9 @@ export class Attempt implements TransactionExecutor {
   constructor(client: KeyspaceClient, signal: AbortSignal) {
     this.#client = client;
     this.#snapshot = new Snapshot(client, signal);
+    this.#context = new DraftContext(client.context.peer, this.#snapshot, (ref) =>
+      this.#table(ref),
+    );
   }
 
   /**
@@ -167,7 +166,7 @@ export class Attempt implements TransactionExecutor {
       if (!result.ok || journal.needs.length > 0) journal.rollback();
       if (journal.needs.length > 0) return false;
       // The reads of a refused call count too, because the callback may act on the refusal.
-      for (const note of journal.reads) note();
+      for (const [table, read] of journal.reads) table.addCondition(read);
     }
     if (result.ok) resolve(result.value);
     else {
@@ -212,53 +211,10 @@ export class Attempt implements TransactionExecutor {
     this.#journal = journal;
     try {
       // The output is copied, so that a caller who changes it cannot change what later calls read.
-      return ok(copy(this.#context().call(call)));
+      const { output } = call.operation;
+      return ok(layout.decode(output, layout.encode(output, this.#context.call(call))));
     } catch (error) {
       return fail(isMosaikError(error) ? inCollection(call.collection, error) : error);
     }
   }
-
-  /** Operations that need more than tables and the time can only run on the data nodes, through `defer`. */
-  #context(): WriteContext {
-    const { now } = this.#snapshot;
-    const context: WriteContext = {
-      now,
-      peer: this.#client.context.peer,
-      mayRead: true, // the data nodes have checked the reads that fill these tables
-      table: (collection) => this.#table(collection),
-      call: ({ collection, operation, input }) =>
-        operation.run(this.#table(collection), input, context, collection),
-      get version() {
-        return unsupported();
-      },
-      get wallMs() {
-        return unsupported();
-      },
-      get epoch() {
-        return unsupported();
-      },
-      get graceUntil() {
-        return unsupported();
-      },
-      collections: unsupported,
-      has: unsupported,
-      isReserveSpent: unsupported,
-      nextToken: unsupported,
-      create: unsupported,
-      drop: unsupported,
-      leaseEnded: unsupported,
-      resolve: unsupported,
-      actingAs: unsupported,
-    };
-    return context;
-  }
-}
-
-/** Copies plain data in the way that sending it would. */
-function copy(data: unknown): unknown {
-  return data === undefined ? undefined : decodeData(encodeData(data));
-}
-
-function unsupported(): never {
-  throw new MosaikError("UNSUPPORTED", "this operation cannot be used in a transaction");
 }

@@ -23,15 +23,25 @@ export class DraftJournal {
    * discarded.
    */
   readonly needs: (readonly [DraftTable, Need])[] = [];
-  /** The steps that undo its writes. */
-  readonly undo: (() => void)[] = [];
-  /** The steps that add its reads to the conditions of the commit. */
-  readonly reads: (() => void)[] = [];
+  readonly changes: (readonly [DraftTable, DraftChange])[] = [];
+  /** What the run has read. It becomes a condition of the commit, unless the run is discarded. */
+  readonly reads: (readonly [DraftTable, KeySpan | "count"])[] = [];
 
   rollback(): void {
-    for (const step of this.undo.splice(0).reverse()) step();
+    for (const [table, change] of this.changes.splice(0).reverse()) table.revert(change);
   }
 }
+
+/** A change of one key of a draft, or of the draft as a whole, with what was there before. */
+type DraftChange =
+  | {
+      readonly kind: "key";
+      readonly key: Key;
+      readonly wasWritten: boolean;
+      readonly written: Put | undefined;
+      readonly seen: Entry | Put | undefined;
+    }
+  | { readonly kind: "draft"; readonly draft: Draft };
 
 /** Thrown to stop a run that cannot continue without a fetch. It never escapes from the attempt. */
 const notFetched = new Error("the entries have not been fetched yet");
@@ -51,7 +61,7 @@ interface Draft {
   /** The fetched entries, with the writes applied to them. */
   readonly visible: SortedTree<Key, Entry | Put>;
   /** The keys that were written since the entries were last counted. */
-  uncounted: Key[];
+  readonly uncounted: Key[];
 }
 
 /**
@@ -102,13 +112,14 @@ export class DraftTable implements Table {
       end: known === undefined ? from : compareKeys(known.end, end) < 0 ? known.end : end,
     };
     // Only the part of the range that the operation consumes can cause a conflict.
-    let taken: KeySpan = { start: from, end: from };
-    if (!isCleared) journal.reads.push(() => this.#read.add(taken));
+    const taken = { start: from, end: from };
+    if (!isCleared) journal.reads.push([this, taken]);
     for (const [key, found] of visible.scan({ ...ready, reverse })) {
-      taken = reverse ? { start: key, end } : { start, end: keyAfter(key) };
+      if (reverse) taken.start = key;
+      else taken.end = keyAfter(key);
       yield [key, this.#entryOf(found)];
     }
-    taken = ready;
+    Object.assign(taken, ready);
     const rest = reverse ? { start, end: ready.start } : { start: ready.end, end };
     if (rest.start >= rest.end) return;
     journal.needs.push([this, { kind: "range", ...rest, reverse }]);
@@ -120,20 +131,14 @@ export class DraftTable implements Table {
     if (draft.isCleared) return draft.visible.size;
     const journal = this.#journal();
     // Whether a write has changed the size depends on whether its key had an entry.
-    const { uncounted } = draft;
-    for (const key of uncounted) this.#dependOn(key);
-    draft.uncounted = [];
-    journal.undo.push(() => {
-      draft.uncounted = uncounted;
-    });
+    for (const key of draft.uncounted) this.#dependOn(key);
+    this.#replaceDraft({ ...draft, uncounted: [] });
     const { count, entries } = this.fetched;
     if (count === undefined) {
       journal.needs.push([this, { kind: "count" }]);
       throw notFetched;
     }
-    journal.reads.push(() => {
-      this.#hasReadCount = true;
-    });
+    journal.reads.push([this, "count"]);
     return count - entries.size + draft.visible.size;
   }
 
@@ -153,11 +158,28 @@ export class DraftTable implements Table {
   }
 
   clear(): void {
-    const before = this.#draft;
-    this.#draft = newDraft(true);
-    this.#journal().undo.push(() => {
-      this.#draft = before;
-    });
+    this.#replaceDraft(newDraft(true));
+  }
+
+  /** Makes something that was read a condition of the commit. */
+  addCondition(read: KeySpan | "count"): void {
+    if (read === "count") this.#hasReadCount = true;
+    else this.#read.add(read);
+  }
+
+  /** Undoes the latest change. */
+  revert(change: DraftChange): void {
+    if (change.kind === "draft") {
+      this.#draft = change.draft;
+      return;
+    }
+    const { writes, uncounted } = this.#draft;
+    this.#show(change.key, change.seen);
+    if (change.wasWritten) writes.set(change.key, change.written);
+    else {
+      writes.delete(change.key);
+      uncounted.pop();
+    }
   }
 
   /**
@@ -200,7 +222,7 @@ export class DraftTable implements Table {
   #dependOn(key: Key): void {
     if (key.length > encodedKeyBytesMax) return; // it cannot have an entry
     const journal = this.#journal();
-    if (this.fetched.known.has(key)) journal.reads.push(() => this.#read.add(spanOf(key)));
+    if (this.fetched.known.has(key)) journal.reads.push([this, spanOf(key)]);
     else journal.needs.push([this, { kind: "key", key }]);
   }
 
@@ -208,17 +230,20 @@ export class DraftTable implements Table {
     const { writes, visible, uncounted } = this.#draft;
     const wasWritten = writes.has(key);
     const [written, seen] = [writes.get(key), visible.get(key)];
-    const show = (found: Entry | Put | undefined): unknown =>
-      found === undefined ? visible.delete(key) : visible.set(key, found);
+    this.#journal().changes.push([this, { kind: "key", key, wasWritten, written, seen }]);
     writes.set(key, put);
-    show(put);
+    this.#show(key, put);
     if (!wasWritten) uncounted.push(key);
-    this.#journal().undo.push(() => {
-      show(seen);
-      if (wasWritten) return void writes.set(key, written);
-      writes.delete(key);
-      uncounted.pop();
-    });
+  }
+
+  #show(key: Key, found: Entry | Put | undefined): void {
+    if (found === undefined) this.#draft.visible.delete(key);
+    else this.#draft.visible.set(key, found);
+  }
+
+  #replaceDraft(draft: Draft): void {
+    this.#journal().changes.push([this, { kind: "draft", draft: this.#draft }]);
+    this.#draft = draft;
   }
 
   /** A buffered write has no version yet, and its new TTL has not begun to run. */

@@ -14,15 +14,19 @@ export function spanOf(key: Key): KeySpan {
 
 /** A set of keys, held as spans that neither overlap nor touch. */
 export class RangeSet {
-  readonly #ends = new SortedTree<Key, Key>(compareKeys);
+  readonly #byStart = new SortedTree<Key, KeySpan>(compareKeys);
 
   add({ start, end }: KeySpan): void {
     if (start >= end) return;
-    const from = this.around(start)?.start ?? start;
-    const to = this.around(end)?.end ?? end;
-    for (const [covered] of [...this.#ends.scan({ start: from, end: to })])
-      this.#ends.delete(covered);
-    this.#ends.set(from, to);
+    const merged = { start, end };
+    let last = this.#byStart.below(end, true);
+    while (last !== undefined && last.end >= start) {
+      if (last.start < start) merged.start = last.start;
+      if (last.end > end) merged.end = last.end;
+      this.#byStart.delete(last.start);
+      last = this.#byStart.below(end, true);
+    }
+    this.#byStart.set(merged.start, merged);
   }
 
   has(key: Key): boolean {
@@ -31,11 +35,11 @@ export class RangeSet {
 
   /** The span that contains a key or ends at it. */
   around(key: Key): KeySpan | undefined {
-    const [last] = this.#ends.scan({ end: keyAfter(key), reverse: true });
-    return last !== undefined && last[1] >= key ? { start: last[0], end: last[1] } : undefined;
+    const last = this.#byStart.below(key, true);
+    return last !== undefined && last.end >= key ? last : undefined;
   }
 
   *[Symbol.iterator](): Generator<KeySpan> {
-    for (const [start, end] of this.#ends.scan({})) yield { start, end };
+    for (const [, span] of this.#byStart.scan({})) yield span;
   }
 }

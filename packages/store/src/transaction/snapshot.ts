@@ -55,16 +55,15 @@ export class Snapshot {
     this.#signal.throwIfAborted();
     const reading = this.#client.read(request, { point: this.#point });
     if (this.#point !== undefined) return (await reading).output;
-    const first = reading
-      .then(({ output, point }) => {
-        this.#point = point;
-        return output;
-      })
-      .finally(() => {
-        this.#firstRead = undefined;
-      });
-    this.#firstRead = first;
-    return first;
+    // This call awaits the read before any other does, so the others find the point set.
+    this.#firstRead = reading;
+    try {
+      const { output, point } = await reading;
+      this.#point = point;
+      return output;
+    } finally {
+      this.#firstRead = undefined;
+    }
   }
 
   /** Accounts for a key that was fetched. @throws `TOO_LARGE` if the attempt holds too much. */
@@ -110,16 +109,17 @@ export class Fetched {
 
   /** Fetches keys completely, and at least the beginning of each range. It settles when all its reads have ended. */
   async fetch(needs: readonly Need[]): Promise<void> {
-    const keys = new Set(needs.flatMap((need) => (need.kind === "key" ? [need.key] : [])));
-    const ranges = new Map(
-      needs.flatMap((need) => (need.kind === "range" ? [[JSON.stringify(need), need]] : [])),
-    );
-    const results = await Promise.allSettled([
-      ...inRequests(keys).map((part) => this.#fetchKeys(part)),
-      ...[...ranges.values()].map((range) => this.#fetchRange(range, range.reverse)),
-      needs.some(({ kind }) => kind === "count") && this.#fetchCount(),
-    ]);
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    const keys = new Set<Key>();
+    const others = new Map<string, Exclude<Need, { kind: "key" }>>();
+    for (const need of needs) {
+      if (need.kind === "key") keys.add(need.key);
+      else others.set(JSON.stringify(need), need);
+    }
+    const reads = inRequests(keys).map((part) => this.#fetchKeys(part));
+    for (const need of others.values())
+      reads.push(need.kind === "count" ? this.#fetchCount() : this.#fetchRange(need, need.reverse));
+    for (const result of await Promise.allSettled(reads))
+      if (result.status === "rejected") throw result.reason;
   }
 
   async #fetchCount(): Promise<void> {
