@@ -29,7 +29,7 @@ export { type Binary, isBinary, viewBytes } from "./codec/binary.ts";
 export { encodeBorrowed, keepBorrowed } from "./codec/borrowed.ts";
 export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, codecDepthMax, jsonCodec, rawCodec } from "./codec/codec.ts";
-export { superjsonCodec, superjsonText } from "./codec/superjson.ts";
+export { superjsonCodec, superjsonText, writeSuperjson } from "./codec/superjson.ts";
 export { Deadline, type DeadlineOptions, sleep, waitAtMost } from "./deadline.ts";
 export { detached } from "./detached.ts";
 export {

@@ -40,6 +40,13 @@ export const messageBytesMax: number = 4 * MiB;
 export const requestTimeoutMs = 10_000;
 /** The most writes that share one frame, and so one command of the log. */
 export const frameWritesMax = 256;
+/**
+ * Once the outcomes of a frame have this many bytes, its remaining writes are deferred to a later
+ * frame. So the answer fits into one message, even if the last outcome has `resultBytesMax`.
+ */
+export const frameOutcomeBytesMax: number = 1 * MiB;
+/** A session begins no frame this far after its oldest unanswered write, because the data nodes would refuse it. */
+export const writesInFlightMax = 4_096;
 /** The most items, and bytes of items, that a client gathers into one write. A larger item travels alone. */
 export const gatheredItemsMax = 256;
 export const gatheredBytesMax: number = 16 * KiB;
@@ -154,6 +161,8 @@ export const expiredStepsMax = 4_096;
  * message, which costs a client with a thousand pending reads about an eighth of its rate.
  */
 export const readSliceMs = 0.15;
+/** How many reads a client makes inside its own data node before it lets the event loop run, however fast they are. */
+export const localReadsMax = 128;
 
 /**
  * The default capacity of a data node, in bytes. `createNode` derives the capacity from the machine

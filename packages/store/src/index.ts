@@ -18,7 +18,7 @@
  * @module
  */
 
-export type { Executor, KeyspaceClient, WaitOptions, Written } from "./client/client.ts";
+export type { Executor, KeyspaceClient, WaitOptions } from "./client/client.ts";
 export {
   type CollectionDefinition,
   checkCollectionName,
@@ -122,6 +122,7 @@ export {
   type Operation,
   type ReadOperation,
 } from "./engine/operation.ts";
+export type { ReadPoint, Written } from "./engine/requests.ts";
 export {
   compareKeys,
   counterKey,
@@ -216,4 +217,4 @@ export {
   type Transaction,
   type TransactionOptions,
 } from "./transaction/transaction.ts";
-export { type Change, dataNodeOffer, keyspaceMachineName, type ReadPoint } from "./wire.ts";
+export { type Change, dataNodeOffer, keyspaceMachineName } from "./wire.ts";

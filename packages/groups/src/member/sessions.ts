@@ -82,12 +82,18 @@ export class Sessions {
     return "fresh";
   }
 
-  /** Remembers the result of a fresh frame. */
-  answer(key: string, answer: SessionAnswer): void {
+  /**
+   * Remembers the result of a fresh frame.
+   *
+   * @param count - how many sequence numbers the frame has used, if its client numbers each write.
+   * The writes after those can follow in another frame.
+   */
+  answer(key: string, answer: SessionAnswer, count = 1): void {
     const known = this.#sessions.get(key);
     if (known === undefined) return;
     const session = owned(known);
     if (session !== known) this.#sessions.set(key, session);
+    session.last += count - 1;
     const bytes = bytesOf(answer);
     if (bytes > answerBytesMax) return;
     session.answers.push(answer);

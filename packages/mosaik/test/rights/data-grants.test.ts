@@ -14,7 +14,9 @@ import { describe, expect, test } from "vitest";
 import { z } from "zod";
 import { groupIdentity } from "../../../groups/src/group-key.ts";
 import { peerLimits } from "../../../store/src/config.ts";
+import { joinParts } from "../../../store/src/engine/commands.ts";
 import { createCollection } from "../../../store/src/engine/common-operations.ts";
+import { encodeWrite } from "../../../store/src/engine/requests.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
 import { idInIndex, tokenInAssignment } from "../../../store/src/jobs/queue/operations/layout.ts";
 import { checkRun, reportRuns } from "../../../store/src/jobs/queue/operations/queue-operations.ts";
@@ -36,12 +38,7 @@ import {
 } from "../../../store/src/lock/lease-operations.ts";
 import { locksCollection } from "../../../store/src/lock/operations.ts";
 import { checkReads } from "../../../store/src/transaction/operations.ts";
-import {
-  dataNodeOffer,
-  encodeWrite,
-  type KeyspaceMessage,
-  KeyspaceProtocol,
-} from "../../../store/src/wire.ts";
+import { dataNodeOffer, type KeyspaceMessage, KeyspaceProtocol } from "../../../store/src/wire.ts";
 import { defineMap, defineQueue } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 
@@ -483,9 +480,9 @@ describe("one peer", () => {
       const terms = {
         session: new Uint8Array(8),
         settled: 0,
-        givenAt: db.data.client.epoch.value,
+        sentAfterVersion: db.data.client.epoch.value,
         epoch: db.data.client.epoch.value,
-        writes,
+        writes: joinParts(writes),
       };
       for (let id = 1; id <= 20; id++) {
         link.send({ kind: "write", id, frame: { ...terms, sequence: id } });

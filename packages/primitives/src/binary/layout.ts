@@ -1,5 +1,6 @@
 import { encodeUtf8 } from "../bytes.ts";
 import { cborCodec } from "../codec/cbor.ts";
+import { attemptDecode, type Codec } from "../codec/codec.ts";
 import { ByteReader, LayoutError } from "./reader.ts";
 import { type ByteWriter, writeBytes } from "./writer.ts";
 
@@ -30,7 +31,7 @@ export type ValueOf<Of> = Of extends { read(reader: ByteReader): infer Value } ?
 
 /** Encodes a value into memory from `allocateBytes`. @throws {@link LayoutError} */
 export function encode<Value>(layout: Layout<Value>, value: NoInfer<Value>): Uint8Array {
-  return writeBytes(layout.write, value);
+  return writeBytes((writer) => layout.write(writer, value));
 }
 
 /** Decodes bytes that hold exactly one value. @throws {@link LayoutError} */
@@ -38,6 +39,15 @@ export function decode<Value>(layout: Layout<Value>, bytes: Uint8Array): Value {
   const reader = new ByteReader(bytes);
   const value = layout.read(reader);
   return reader.left === 0 ? value : reader.refuse();
+}
+
+/** A codec for the values of a layout. It ignores bytes after a value, so that a later release can append fields. */
+export function codec<Value>(id: string, layout: Layout<Value>): Codec<Value> {
+  return {
+    id,
+    encode: (value) => encode(layout, value),
+    decode: (bytes) => attemptDecode(id, () => layout.read(new ByteReader(bytes))),
+  };
 }
 
 /** A value that is known in advance, and takes no bytes. */

@@ -97,6 +97,11 @@ export class ByteReader {
     }
   }
 
+  /** Passes over the next `count` bytes. */
+  skip(count: number): void {
+    this.#take(count);
+  }
+
   /** Skips the next bytes and returns true if they equal `expected`. Otherwise it reads nothing. */
   skipIf(expected: Uint8Array): boolean {
     const { length } = expected;

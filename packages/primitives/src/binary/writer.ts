@@ -2,6 +2,7 @@ import { encodeUtf8 } from "../bytes.ts";
 
 /** The text that was written last, because successive messages often repeat a name. */
 let written = { text: "", bytes: encodeUtf8("") };
+const encoder = new TextEncoder();
 const float = new DataView(new ArrayBuffer(8));
 
 /**
@@ -70,6 +71,15 @@ export class ByteWriter {
     const bytes = this.#bytes;
     for (let at = 0; at < text.length; at++) bytes[from + at] = text.charCodeAt(at);
     return this;
+  }
+
+  /** Text in UTF-8, without its length. */
+  utf8(text: string): this {
+    const from = this.#reserve(text.length);
+    const { read, written } = encoder.encodeInto(text, this.#bytes.subarray(from));
+    this.#length = from + written;
+    // Only text beyond ASCII can need more room than was reserved.
+    return read < text.length ? this.raw(encoder.encode(text.slice(read))) : this;
   }
 
   /** Leaves room for a length, and returns the mark for {@link endBytes}. Together they write what `bytes` does. */
@@ -156,12 +166,9 @@ const idleWriters: ByteWriter[] = [];
 const idleBytesMax = 1_024 * 1_024;
 
 /** Returns what `write` writes, in memory from {@link allocateBytes}. */
-export function writeBytes<Value>(
-  write: (writer: ByteWriter, value: Value) => void,
-  value: Value,
-): Uint8Array {
+export function writeBytes(write: (writer: ByteWriter) => void): Uint8Array {
   const writer = idleWriters.pop() ?? new ByteWriter();
-  write(writer, value);
+  write(writer);
   const bytes = allocateBytes(writer.length);
   bytes.set(writer.finish());
   if (writer.length <= idleBytesMax) idleWriters.push(writer.truncate(0));

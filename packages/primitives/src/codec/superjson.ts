@@ -1,3 +1,4 @@
+import type { ByteWriter } from "../binary/writer.ts";
 import { decodeHex, decodeUtf8, encodeHex, encodeUtf8 } from "../bytes.ts";
 import { MosaikError } from "../error.ts";
 import { type Binary, binaryTypeOf, createBinary, isBinary, viewBytes } from "./binary.ts";
@@ -56,6 +57,17 @@ export const superjsonCodec: Codec = {
       return value;
     }),
 };
+
+/**
+ * Appends what {@link superjsonCodec} encodes. For plain JSON it needs no buffer of its own, which
+ * would take longer to allocate than a small value takes to encode.
+ *
+ * @throws `INVALID_VALUE` if the codec cannot encode the value.
+ */
+export function writeSuperjson(writer: ByteWriter, value: unknown): void {
+  if (isPlainJson(value)) writer.latin1(envelopeStart).utf8(JSON.stringify(value)).latin1("}");
+  else writer.raw(superjsonCodec.encode(value));
+}
 
 /**
  * Writes a value as superjson text alone, for people to read and edit. Bytes appear as hexadecimal digits.

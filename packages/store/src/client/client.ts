@@ -10,6 +10,7 @@ import {
 import type { ServiceContext } from "@mosaik/transport";
 import {
   clientCloseWaitMs,
+  localReadsMax,
   pingIntervalMs,
   readBytesMax,
   requestTimeoutMs,
@@ -20,16 +21,19 @@ import type { ClientReport } from "../diagnostics/client-section.ts";
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import {
-  type DataNodeStatus,
-  decodeOutcome,
+  decodeReadOutcome,
+  decodeWriteOutcome,
   encodeRead,
   encodeWrite,
-  type KeyspaceMessage,
   type ReadPoint,
-} from "../wire.ts";
+  type ReadResult,
+  type Written,
+} from "../engine/requests.ts";
+import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
 import { DataNodeConnection } from "./connection.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
 import { Leases } from "./leases.ts";
+import { localDataNodes } from "./local-data-node.ts";
 import { ReadQueue } from "./read-queue.ts";
 import type { QueueHost } from "./requests.ts";
 import { type ChangeListener, type SubscribeOptions, Subscriptions } from "./subscriptions.ts";
@@ -48,14 +52,6 @@ export interface Executor {
    * refused or fails.
    */
   run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output>;
-}
-
-/** The result of an atomic write. */
-export interface Written {
-  /** The version of the write. Versions rise in the order of the log, and never repeat. */
-  readonly version: number;
-  /** The output of each call. */
-  readonly outputs: readonly unknown[];
 }
 
 /**
@@ -96,6 +92,8 @@ export class KeyspaceClient implements Executor {
   readonly #leaseWrites: WriteSession;
   readonly #gatherer: Gatherer;
   readonly #reads: ReadQueue;
+  readonly #discovery: Discovery;
+  #localReads = 0;
   readonly #subscriptions: Subscriptions;
   readonly #catalog: Disposable;
   readonly #reviews: Disposable;
@@ -122,6 +120,7 @@ export class KeyspaceClient implements Executor {
 
   constructor(context: ServiceContext, discovery: Discovery) {
     this.context = context;
+    this.#discovery = discovery;
     this.#connection = new DataNodeConnection(context, discovery, {
       accepts: (status) => this.#accepts(status),
       metOther: (status) => this.#metOther(status),
@@ -194,9 +193,10 @@ export class KeyspaceClient implements Executor {
   }
 
   /** Carries out one call, as a linearizable read or as a write, and resolves with its output. */
-  async run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
-    if (call.operation.access === "read") return (await this.read(call, options)).output;
-    return (await this.write([call], options)).outputs[0] as Output; // the output of that call
+  run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
+    if (call.operation.access === "read")
+      return this.read(call, options).then(({ output }) => output);
+    return this.write([call], options).then(({ outputs }) => outputs[0] as Output); // of that call
   }
 
   /**
@@ -244,13 +244,17 @@ export class KeyspaceClient implements Executor {
   async read<Output>(
     call: Call<Output>,
     options?: WaitOptions & { readonly point?: ReadPoint | undefined },
-  ): Promise<{ readonly output: Output; readonly point: ReadPoint }> {
-    this.#check([call], options?.signal);
-    const bytes = checkSize("read", [call], encodeRead(call, options?.point), readBytesMax);
-    const { numbers, outputs } = await this.#request(this.#reads, bytes, options?.signal);
-    this.#check([call], undefined);
-    const [version = 0, committedAt = 0, readAt = 0] = numbers;
-    return { output: outputs[0] as Output, point: { version, committedAt, readAt } }; // the output of that call
+  ): Promise<ReadResult<Output>> {
+    const signal = options?.signal;
+    const calls = [call];
+    this.#check(calls, signal);
+    const bytes = checkSize("read", calls, encodeRead(call, options?.point), readBytesMax);
+    const known = this.#known;
+    const outcome = this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal));
+    this.#check(calls, undefined);
+    const result = decodeReadOutcome(outcome, call);
+    this.#sawVersion(result.point.version, known);
+    return result;
   }
 
   /**
@@ -331,8 +335,21 @@ export class KeyspaceClient implements Executor {
     this.#gatherer.flush();
     this.#check(calls, signal);
     const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
-    const { numbers, outputs } = await this.#request(session, bytes, signal, series);
-    return { version: numbers[0] ?? 0, outputs };
+    const known = this.#known;
+    const written = decodeWriteOutcome(await this.#request(session, bytes, signal, series), calls);
+    this.#sawVersion(written.version, known);
+    return written;
+  }
+
+  /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
+  #readLocally(request: Uint8Array): Uint8Array | undefined {
+    const local = localDataNodes.get(this.#discovery);
+    if (local === undefined || this.#connection.link?.peer !== this.context.peer) return undefined;
+    // A read must not overtake the reads and the subscriptions that are still on the link.
+    if (this.#reads.isBusy || !this.#subscriptions.haveAllStarted) return undefined;
+    // A loop of reads would otherwise keep timers and sockets waiting for ever.
+    if (++this.#localReads % localReadsMax === 0) return undefined;
+    return local.readNow(request, this.#epoch.value);
   }
 
   #check(calls: readonly Pick<Call, "collection">[], signal: AbortSignal | undefined): void {
@@ -350,18 +367,10 @@ export class KeyspaceClient implements Executor {
     bytes: Uint8Array,
     signal: AbortSignal | undefined,
     series?: symbol,
-  ): Promise<{ numbers: readonly number[]; outputs: unknown[] }> {
-    const outcome = new Promise<{ numbers: readonly number[]; outputs: unknown[] }>(
-      (resolve, failed) => {
-        const answered = (answer: Uint8Array): void => {
-          const decoded = decodeOutcome(answer);
-          if (!decoded.ok) return failed(decoded.error);
-          this.#sawVersion(decoded.value.numbers[0] ?? 0);
-          resolve(decoded.value);
-        };
-        const deadlineMs = this.#waitedMs + requestTimeoutMs;
-        queue.add({ bytes, deadlineMs, signal, series, answered, failed });
-      },
+  ): Promise<Uint8Array> {
+    const deadlineMs = this.#waitedMs + requestTimeoutMs;
+    const outcome = new Promise<Uint8Array>((answered, failed) =>
+      queue.add({ bytes, deadlineMs, signal, series, answered, failed }),
     );
     this.#wake();
     return signal === undefined ? outcome : abortable(outcome, signal);
@@ -451,8 +460,11 @@ export class KeyspaceClient implements Executor {
     this.#resume();
   }
 
-  #sawVersion(version: number): void {
-    if (this.#known !== undefined && version > this.#known.version) this.#known.version = version;
+  /** Notes a version, unless the epoch has changed since the client knew `before`: versions of another key space may be higher. */
+  #sawVersion(version: number, before: Known | undefined): void {
+    const known = this.#known;
+    if (known !== undefined && known.epoch === before?.epoch && version > known.version)
+      known.version = version;
   }
 
   #receive(message: KeyspaceMessage): void {
@@ -461,7 +473,7 @@ export class KeyspaceClient implements Executor {
         this.#writes.written(message.id, message.outcomes);
         return this.#leaseWrites.written(message.id, message.outcomes);
       case "not-written":
-        this.#sawVersion(message.version);
+        this.#sawVersion(message.version, this.#known);
         this.#writes.notWritten(message.id, message.failure);
         return this.#leaseWrites.notWritten(message.id, message.failure);
       case "answers":

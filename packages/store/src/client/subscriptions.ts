@@ -1,8 +1,9 @@
 import { MosaikError } from "@mosaik/primitives";
 import { watchesMax } from "../config.ts";
 import type { CollectionRef } from "../engine/operation.ts";
+import { decodeFailure } from "../engine/requests.ts";
 import type { Key } from "../engine/table.ts";
-import { type Change, decodeChanges, decodeOutcome, type KeyspaceLink } from "../wire.ts";
+import { type Change, decodeChanges, type KeyspaceLink } from "../wire.ts";
 
 /** The callbacks of a subscription. They are called synchronously, in order, and must not throw. */
 export interface ChangeListener {
@@ -39,9 +40,8 @@ interface Subscription {
   readonly listener: ChangeListener;
   /** The version to resume after. It is unknown until the subscription has first been sent. */
   cursor: number | undefined;
-  /** Its id on the present link, and whether the data node has answered there. */
+  /** Its id on the present link. */
   id: number | undefined;
-  hasStarted: boolean;
   /** Whether the epoch has changed since the listener last heard anything. */
   needsResync: boolean;
   /** The changes of a version that has not arrived completely yet. */
@@ -52,6 +52,8 @@ interface Subscription {
 export class Subscriptions {
   readonly #all = new Set<Subscription>();
   readonly #unsent = new Set<Subscription>();
+  /** The subscriptions that the data node has not answered yet over the present link. */
+  readonly #starting = new Set<Subscription>();
   readonly #byId = new Map<number, Subscription>();
   readonly #attachedLink: () => KeyspaceLink | undefined;
   #lastId = 0;
@@ -62,6 +64,10 @@ export class Subscriptions {
 
   get isBusy(): boolean {
     return this.#all.size > 0;
+  }
+
+  get haveAllStarted(): boolean {
+    return this.#starting.size === 0;
   }
 
   /** @throws `OVERLOADED` if the client has too many subscriptions. */
@@ -83,11 +89,11 @@ export class Subscriptions {
       listener,
       cursor: after,
       id: undefined,
-      hasStarted: false,
       needsResync: false,
       incomplete: [],
     };
     this.#all.add(subscription);
+    this.#starting.add(subscription);
     this.#unsent.add(subscription);
     return { [Symbol.dispose]: () => this.#remove(subscription) };
   }
@@ -132,7 +138,7 @@ export class Subscriptions {
   /** The data node has confirmed that all subscriptions are complete up to a version. */
   advance(version: number): void {
     for (const subscription of this.#byId.values()) {
-      if (!subscription.hasStarted) continue;
+      if (this.#starting.has(subscription)) continue;
       subscription.cursor = Math.max(subscription.cursor ?? 0, version);
       subscription.listener.current?.(subscription.cursor);
     }
@@ -146,7 +152,7 @@ export class Subscriptions {
     const complete = received.findLastIndex((change) => change.version <= version) + 1;
     subscription.incomplete = received.splice(complete);
     subscription.cursor = version;
-    subscription.hasStarted = true;
+    this.#starting.delete(subscription);
     subscription.listener.changes(received, version);
   }
 
@@ -155,7 +161,7 @@ export class Subscriptions {
     if (subscription === undefined) return;
     subscription.incomplete = [];
     subscription.cursor = version;
-    subscription.hasStarted = true;
+    this.#starting.delete(subscription);
     subscription.needsResync = false;
     subscription.listener.resync(version);
   }
@@ -163,10 +169,10 @@ export class Subscriptions {
   /** The data node has refused a subscription, or has ended it because this node has lost the grant. */
   refused(id: number, outcome: Uint8Array): void {
     const subscription = this.#byId.get(id);
-    const decoded = decodeOutcome(outcome);
-    if (subscription === undefined || decoded.ok) return;
+    const error = decodeFailure(outcome);
+    if (subscription === undefined || error === undefined) return;
     this.#remove(subscription);
-    subscription.listener.failed(decoded.error);
+    subscription.listener.failed(error);
   }
 
   /** Ends the subscriptions to the collections that `isAffected` selects. */
@@ -181,7 +187,7 @@ export class Subscriptions {
   #reset(subscription: Subscription): void {
     if (subscription.id !== undefined) this.#byId.delete(subscription.id);
     subscription.id = undefined;
-    subscription.hasStarted = false;
+    this.#starting.add(subscription);
     subscription.incomplete = [];
     this.#unsent.add(subscription);
   }
@@ -190,6 +196,7 @@ export class Subscriptions {
     this.#unwatch(subscription);
     this.#reset(subscription);
     this.#unsent.delete(subscription);
+    this.#starting.delete(subscription);
     this.#all.delete(subscription);
   }
 

@@ -1,4 +1,4 @@
-import { backoffMs, MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
+import { backoffMs, invariant, MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
 import {
   bytesInFlightMax,
   framesInFlightMax,
@@ -6,23 +6,24 @@ import {
   messageBytesTarget,
   requestTimeoutMs,
   retryBackoff,
+  writesInFlightMax,
 } from "../config.ts";
-import type { FrameFailure, KeyspaceLink, Numbered } from "../wire.ts";
+import { type FrameFailure, joinParts, splitParts } from "../engine/commands.ts";
+import type { KeyspaceLink } from "../wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
 
-/** Writes that have a sequence number. They keep it however often they are sent. */
+/** Writes that have their sequence numbers. They keep them however often they are sent. */
 interface PendingFrame {
-  readonly sequence: number;
-  readonly writes: readonly PendingRequest[];
+  /** The number of the first write. */
+  sequence: number;
+  readonly writes: PendingRequest[];
   readonly bytes: number;
-  /** The number of writes whose outcomes have arrived. */
-  answered: number;
   /** The id of its transmission over the present link; `undefined` while it waits to be sent. */
   id: number | undefined;
   /** The number of its transmissions that may have been applied. */
   uncertain: number;
   /** A version from before the first of those transmissions. */
-  givenAt: number;
+  sentAfterVersion: number;
 }
 
 /**
@@ -43,6 +44,7 @@ export class WriteSession {
   #frames: PendingFrame[] = [];
   /** The series of writes that has begun and not ended. All other writes wait behind it. */
   #series: symbol | undefined;
+  /** The number of the last write that has entered a frame. */
   #sequence = 0;
   #failures = 0;
   #answeredAtMs = Number.NEGATIVE_INFINITY;
@@ -95,16 +97,24 @@ export class WriteSession {
     for (const frame of this.#frames) frame.id = undefined;
   }
 
-  written(id: number, outcomes: readonly Numbered[]): void {
+  written(id: number, joined: Uint8Array): void {
     const frame = this.#frames.find((one) => one.id === id);
     if (frame === undefined) return;
     this.#failures = 0;
     this.#answeredAtMs = this.#host.waitedMs();
-    for (const [at, outcome] of outcomes) {
-      // An earlier link may have delivered the first outcomes of this frame already.
-      if (at === frame.answered) frame.writes[frame.answered++]?.answered(outcome);
+    const outcomes = splitParts(joined);
+    for (const outcome of outcomes) {
+      const write = frame.writes.shift();
+      invariant(write !== undefined, "a data node answers only the writes of the frame");
+      this.#budget.give(write);
+      write.answered(outcome);
     }
-    if (frame.answered >= frame.writes.length) this.#finish(frame);
+    if (frame.writes.length === 0) return this.#finish(frame);
+    // The rest was deferred. No copy of the old frame can apply it, because that now counts as a duplicate.
+    frame.sequence += outcomes.length;
+    frame.id = undefined;
+    frame.uncertain = 0;
+    this.resume();
   }
 
   notWritten(id: number, failure: FrameFailure): void {
@@ -168,7 +178,7 @@ export class WriteSession {
   }
 
   #fail(frame: PendingFrame, error: MosaikError): void {
-    for (const write of frame.writes.slice(frame.answered)) write.failed(error);
+    for (const write of frame.writes) write.failed(error);
     this.#finish(frame);
   }
 
@@ -185,6 +195,12 @@ export class WriteSession {
     for (const frame of this.#frames) if (frame.id === undefined) this.#transmit(frame, link);
   }
 
+  /** The number up to which all writes have ended. */
+  get #settled(): number {
+    const oldest = this.#frames[0];
+    return oldest === undefined ? this.#sequence : oldest.sequence - 1;
+  }
+
   /** Moves waiting writes into frames, as far as the window allows. */
   #formFrames(): void {
     const waiting = this.#waiting;
@@ -193,7 +209,8 @@ export class WriteSession {
     while (
       at < waiting.length &&
       this.#frames.length < framesInFlightMax &&
-      inFlight < bytesInFlightMax
+      inFlight < bytesInFlightMax &&
+      this.#sequence - this.#settled < writesInFlightMax
     ) {
       const writes: PendingRequest[] = [];
       let bytes = 0;
@@ -214,15 +231,15 @@ export class WriteSession {
       }
       if (writes.length === 0) break;
       inFlight += bytes;
-      const sequence = ++this.#sequence;
+      const sequence = this.#sequence + 1;
+      this.#sequence += writes.length;
       this.#frames.push({
         sequence,
         writes,
         bytes,
-        answered: 0,
         id: undefined,
         uncertain: 0,
-        givenAt: 0,
+        sentAfterVersion: 0,
       });
     }
     waiting.splice(0, at);
@@ -230,22 +247,23 @@ export class WriteSession {
 
   #transmit(frame: PendingFrame, link: KeyspaceLink): void {
     const { epoch, version } = this.#host.position();
-    if (frame.uncertain++ === 0) frame.givenAt = version;
+    if (frame.uncertain++ === 0) frame.sentAfterVersion = version;
     frame.id = this.#nextId();
     // If the key space has forgotten this session, a later frame must not reopen it while an
     // earlier frame is in doubt. The earlier frame would then look new, and be applied twice. So
-    // every frame carries the oldest `givenAt`.
-    let { givenAt } = frame;
+    // every frame carries the oldest `sentAfterVersion`.
+    let { sentAfterVersion } = frame;
     for (const other of this.#frames)
-      if (other.uncertain > 0) givenAt = Math.min(givenAt, other.givenAt);
+      if (other.uncertain > 0)
+        sentAfterVersion = Math.min(sentAfterVersion, other.sentAfterVersion);
     const { sequence } = frame;
-    const settled = (this.#frames[0]?.sequence ?? sequence) - 1;
-    const writes = frame.writes.map(({ bytes }) => bytes);
+    const settled = this.#settled;
+    const writes = joinParts(frame.writes.map(({ bytes }) => bytes));
     const session = this.#session;
     link.send({
       kind: "write",
       id: frame.id,
-      frame: { session, sequence, settled, givenAt, epoch, writes },
+      frame: { session, sequence, settled, sentAfterVersion, epoch, writes },
     });
   }
 }

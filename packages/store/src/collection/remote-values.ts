@@ -206,6 +206,9 @@ export function decodeRemoved<Item>(
     const message =
       `an entry was removed from "${collection}", but this node cannot read it: ${reason}. Its encoded value is in ` +
       "data.bytes of this error. Remove entries in a transaction to keep such an entry stored";
-    throw new MosaikError("UNREADABLE_VALUE", message, { cause, data: { ...data, bytes } });
+    throw new MosaikError("UNREADABLE_VALUE", message, {
+      cause,
+      data: { ...data, bytes: bytes.slice() },
+    });
   }
 }

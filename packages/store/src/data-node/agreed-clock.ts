@@ -1,7 +1,7 @@
 import { type Clock, Deadline, every, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { clockRate, clockRoundMs, dataNodeDialTimeoutMs } from "../config.ts";
-import type { Stamp } from "../engine/machine.ts";
+import type { Stamp } from "../engine/commands.ts";
 import { keepData } from "../engine/rights.ts";
 import { type KeyspaceLink, KeyspaceProtocol } from "../wire.ts";
 

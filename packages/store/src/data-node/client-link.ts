@@ -3,26 +3,22 @@ import type { ServiceContext } from "@mosaik/transport";
 import {
   bookkeepingBytes,
   encodedKeyBytesMax,
-  frameWritesMax,
   messageBytesTarget,
   peerLimits,
   readBytesMax,
 } from "../config.ts";
+import type { FrameFailure, Stamp, WriteFrame } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
-import type { Reader, Stamp } from "../engine/machine.ts";
 import type { Registry } from "../engine/registry.ts";
 import type { Requirement } from "../engine/rights.ts";
 import {
   type DataNodeStatus,
-  type FrameFailure,
-  inMessages,
   type KeyspaceLink,
   type KeyspaceMessage,
   type Numbered,
   numberedBytes,
   type Reply,
   type Request,
-  type WriteFrame,
 } from "../wire.ts";
 import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
 import type { KeyspaceMember } from "./member.ts";
@@ -54,7 +50,6 @@ export class ClientLink {
   readonly #server: Server;
   readonly #load: PeerLoad;
   readonly #rights: ClientRights;
-  readonly #reader: Reader;
   readonly #watches = new Map<number, ServedWatch>();
   /** Watches that wait for a barrier or for the gate before they start. */
   readonly #starting = new Set<ServedWatch>();
@@ -81,10 +76,7 @@ export class ClientLink {
     this.#load = load;
     const { gate, clock } = server.context;
     this.#nextCatchUp = new OncePerTurn(clock, () => this.#catchUp());
-    const rights = new ClientRights(gate, server.registry, link.peer);
-    this.#rights = rights;
-    const check = gate.checksGrants ? rights.check.bind(rights) : undefined;
-    this.#reader = { peer: link.peer, check };
+    this.#rights = new ClientRights(gate, server.registry, link.peer);
     load.links++;
     link.listen({
       message: (message) => this.#receive(message),
@@ -185,9 +177,6 @@ export class ClientLink {
 
   async #write(id: number, frame: WriteFrame): Promise<void> {
     const link = this.#link;
-    if (frame.writes.length === 0 || frame.writes.length > frameWritesMax) {
-      return link.close("protocol-violation", `a frame has 1 to ${frameWritesMax} writes`);
-    }
     const stamp = this.#server.stamp();
     const load = this.#load;
     if (stamp === undefined || load.frameBytes > peerLimits.frameBytes) {
@@ -195,9 +184,9 @@ export class ClientLink {
     }
     const { checked, isOfWriter } = this.#rights.checkFrame(frame);
     // The client may have shown a new ticket just before this frame. It sends the frame again in a moment.
-    const isLimited = checked.refused !== undefined || checked.blind !== undefined;
+    const isLimited = checked.refused !== undefined || checked.withoutOutput !== undefined;
     if (isLimited && this.#rights.pending !== undefined) return this.#notWritten(id, "refused");
-    const bytes = frame.writes.reduce((sum, write) => sum + write.byteLength, 1_024);
+    const bytes = frame.writes.length + 1_024;
     if (!isOfWriter) {
       const nowMs = this.#server.context.clock.monotonic();
       if (load.idleBytes.available(nowMs) <= 0) return this.#notWritten(id, "refused");
@@ -218,8 +207,7 @@ export class ClientLink {
       if (typeof result === "string") return this.#notWritten(id, result);
       // The changes go first, so that a client's own watches have seen its write when the write resolves.
       this.#server.watches.flush();
-      const numbered = result.map((outcome, at): Numbered => [at, outcome]);
-      for (const outcomes of inMessages(numbered)) link.send({ kind: "written", id, outcomes });
+      link.send({ kind: "written", id, outcomes: result });
     } catch (error) {
       if (isMosaikError(error, "TOO_LARGE")) return link.close("protocol-violation", error.message);
       const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");
@@ -303,7 +291,9 @@ export class ClientLink {
         readAt,
       } = next;
       const outcome = readSlices.run(() =>
-        unlessEngineFails(() => member.machine.read(request, readAt, this.#reader) ?? "needs-time"),
+        unlessEngineFails(
+          () => member.machine.read(request, readAt, this.#rights.reader) ?? "needs-time",
+        ),
       );
       if (outcome === undefined) this.#notRead([next.read]);
       else if (outcome === "needs-time") needTime.push(next);

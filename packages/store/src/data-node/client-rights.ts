@@ -1,20 +1,20 @@
 import { isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
+import { ByteReader } from "@mosaik/primitives/binary";
 import { type Gate, missingGrant } from "@mosaik/transport";
-import type { CheckedFrame } from "../engine/machine.ts";
-import { type CollectionRef, inCollection, type NamedCall } from "../engine/operation.ts";
+import { type CheckedFrame, joinParts, splitParts, type WriteFrame } from "../engine/commands.ts";
+import type { Reader } from "../engine/machine.ts";
+import { type CollectionRef, inCollection } from "../engine/operation.ts";
 import type { Registry } from "../engine/registry.ts";
+import {
+  type CallTarget,
+  encodeFailure,
+  malformedRequest,
+  readCallCount,
+  readTarget,
+} from "../engine/requests.ts";
 import { needsOfCall, needToRead, type Requirement } from "../engine/rights.ts";
 import { type Key, prefixRange } from "../engine/table.ts";
-import {
-  decodeWrite,
-  encodeFailure,
-  headOfWrite,
-  type Numbered,
-  type WriteFrame,
-} from "../wire.ts";
-
-/** How many prefixes of allowed writes are remembered while one frame is checked. */
-const headsMax = 8;
+import type { Numbered } from "../wire.ts";
 
 /** What the check of a frame has found. */
 export interface FrameVerdict {
@@ -25,6 +25,8 @@ export interface FrameVerdict {
 
 /** Checks the requests of one peer against its grants. Every request of a client passes through here. */
 export class ClientRights {
+  /** The peer as the state machine sees it in a read. */
+  readonly reader: Reader;
   readonly #gate: Gate;
   readonly #registry: Registry;
   readonly #who: { readonly peer: PeerId };
@@ -33,6 +35,7 @@ export class ClientRights {
     this.#gate = gate;
     this.#registry = registry;
     this.#who = { peer };
+    this.reader = { peer, check: gate.checksGrants ? (needs) => this.check(needs) : undefined };
   }
 
   /** A promise while the gate is reading new tickets of the peer. A refusal is not final until then. */
@@ -68,43 +71,38 @@ export class ClientRights {
   checkFrame(frame: WriteFrame): FrameVerdict {
     if (!this.#gate.checksGrants) return { checked: { frame }, isOfWriter: true };
     const refused: Numbered[] = [];
-    const blind: number[] = [];
-    const allowedHeads: Uint8Array[] = [];
+    const withoutOutput: number[] = [];
+    /** The targets that the peer may call with any input. */
+    const allowed = new Set<CallTarget>();
     let isOfWriter = false;
-    const writes = frame.writes.map((write, at) => {
-      // Most writes of a frame repeat one operation on one collection, and decoding them all would
-      // lower the throughput.
-      if (allowedHeads.some((head) => startsWith(write, head))) return write;
-      let named: NamedCall | undefined;
+    const writes = splitParts(frame.writes).map((write, at) => {
+      let target: CallTarget | undefined;
       try {
+        const request = new ByteReader(write);
         const needs: Requirement[] = [];
-        const calls = decodeWrite(write);
-        let isSameForAnyInput = calls.length === 1;
-        for (named of calls) {
-          const call = this.#registry.resolve(named);
+        for (let left = readCallCount(request); left > 0; left--) {
+          target = readTarget(request);
+          // Most writes of a frame are one call of the same target, and their inputs need not be read here.
+          if (left === 1 && allowed.has(target)) break;
+          const call = this.#registry.readCall(target, request);
           const ofCall = needsOfCall(call, this.#registry);
           this.check(ofCall);
           needs.push(...ofCall);
-          isSameForAnyInput &&= typeof call.operation.needs === "string";
+          if (left === 1 && typeof call.operation.needs === "string") allowed.add(target);
         }
         isOfWriter ||= needs.some(isToChange);
-        if (needs.some((one) => one.isOnlyForOutput && !this.meets(one))) blind.push(at);
-        const mayRemember = isSameForAnyInput && allowedHeads.length < headsMax;
-        if (named !== undefined && mayRemember && at + 1 < frame.writes.length) {
-          const head = headOfWrite(named);
-          if (startsWith(write, head)) allowedHeads.push(head);
-        }
+        if (needs.some((one) => one.isOnlyForOutput && !this.meets(one))) withoutOutput.push(at);
         return write;
       } catch (error) {
         // A write that this data node cannot judge is refused here too: a later release might carry it out.
-        refused.push([at, encodeRefusal(named?.collection, error)]);
+        refused.push([at, encodeRefusal(target?.collection, error)]);
         return new Uint8Array(0);
       }
     });
     const checked = {
-      frame: refused.length > 0 ? { ...frame, writes } : frame,
+      frame: refused.length > 0 ? { ...frame, writes: joinParts(writes) } : frame,
       ...(refused.length > 0 && { refused }),
-      ...(blind.length > 0 && { blind }),
+      ...(withoutOutput.length > 0 && { withoutOutput }),
     };
     return { checked, isOfWriter };
   }
@@ -121,18 +119,10 @@ export function unmetError({ anyOf: [grant, ...others] }: Requirement): MosaikEr
 
 /** Encodes the outcome of a request whose check has thrown. */
 export function encodeRefusal(collection: CollectionRef | undefined, error: unknown): Uint8Array {
-  const refusal = isMosaikError(error)
-    ? error
-    : new MosaikError("INVALID_VALUE", "the request is malformed", { detail: "malformed" });
+  const refusal = isMosaikError(error) ? error : malformedRequest();
   return encodeFailure(inCollection(collection, refusal));
 }
 
 function isToChange({ anyOf: [grant] }: Requirement): boolean {
   return !grant.startsWith("read:") && !grant.startsWith("list:");
-}
-
-function startsWith(bytes: Uint8Array, head: Uint8Array): boolean {
-  if (bytes.length < head.length) return false;
-  for (let at = 0; at < head.length; at++) if (bytes[at] !== head[at]) return false;
-  return true;
 }

@@ -11,8 +11,6 @@ import {
   type MachineDefinition,
 } from "@mosaik/groups";
 import {
-  type Codec,
-  cborCodec,
   checkInteger,
   checkOptions,
   digest,
@@ -22,6 +20,7 @@ import {
   OncePerTurn,
   type OptionNames,
 } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
 import {
   missingGrant,
   type Service,
@@ -32,16 +31,17 @@ import { logMemoryBytes, peerLimits, quotaBytesDefault, quotaBytesMin } from "..
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
 import type { LoggedChange } from "../engine/change-log.ts";
-import { isEngineFailure, memoryEngine, unlessEngineFails } from "../engine/engine.ts";
-import { builtInKinds } from "../engine/kinds.ts";
 import {
   type CommandResult,
+  commandLayout,
   type KeyspaceCommand,
-  KeyspaceMachine,
-  type MachineHost,
   type ReplacedState,
+  resultLayout,
   type Stamp,
-} from "../engine/machine.ts";
+} from "../engine/commands.ts";
+import { isEngineFailure, memoryEngine, unlessEngineFails } from "../engine/engine.ts";
+import { builtInKinds } from "../engine/kinds.ts";
+import { KeyspaceMachine, type MachineHost } from "../engine/machine.ts";
 import type { Capacity } from "../engine/quota.ts";
 import { Registry } from "../engine/registry.ts";
 import { keepData } from "../engine/rights.ts";
@@ -52,7 +52,6 @@ import {
   dataNodeOffer,
   KeyspaceProtocol,
   keyspaceMachineName,
-  lent,
 } from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
@@ -242,12 +241,8 @@ export function keyspaceMachine(
 ): MachineDefinition<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
   const registry = new Registry(builtInKinds);
   return defineMachine(keyspaceMachineName, {
-    // Only data nodes make commands and results, and those are plain data of these types.
-    commandCodec: {
-      ...cborCodec,
-      decode: (bytes) => cborCodec.decode(lent(bytes)),
-    } as Codec<KeyspaceCommand>,
-    resultCodec: cborCodec as Codec<CommandResult>,
+    commandCodec: layout.codec("keyspace-command/1", commandLayout),
+    resultCodec: layout.codec("keyspace-result/1", resultLayout),
     sharesPositions: true,
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
     ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),

@@ -1,11 +1,12 @@
 import { backoffMs, type Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { clockRoundMs, frameWritesMax, recordOverheadBytes, retryBackoff } from "../config.ts";
+import type { Stamp } from "../engine/commands.ts";
+import { splitParts } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
-import type { Stamp } from "../engine/machine.ts";
 import { call } from "../engine/operation.ts";
+import { decodeFailure, encodeWrite } from "../engine/requests.ts";
 import { expireLease, leasesCollection } from "../lock/lease-operations.ts";
-import { decodeOutcome, encodeWrite } from "../wire.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /**
@@ -105,12 +106,9 @@ export class LeaderDuties {
     if (!isDue) return;
     const outcomes = await group.execute({ kind: "tick", ...stamp, writes });
     if (typeof outcomes === "string") return; // only the frames of clients fail as a whole
-    for (const [at, { ifRefused }] of scheduled.entries()) {
-      const outcome = outcomes[at] && decodeOutcome(outcomes[at]);
-      if (outcome?.ok === false)
-        this.#context.log.warn(`${ifRefused}: ${outcome.error.message}`, {
-          error: outcome.error,
-        });
+    for (const [at, outcome] of splitParts(outcomes).entries()) {
+      const [step, error] = [scheduled[at], decodeFailure(outcome)];
+      if (step && error) this.#context.log.warn(`${step.ifRefused}: ${error.message}`, { error });
     }
   }
 }

@@ -1,10 +1,6 @@
 import type { Group } from "@mosaik/groups";
-import type {
-  CommandResult,
-  KeyspaceCommand,
-  KeyspaceMachine,
-  ReplacedState,
-} from "../engine/machine.ts";
+import type { CommandResult, KeyspaceCommand, ReplacedState } from "../engine/commands.ts";
+import type { KeyspaceMachine } from "../engine/machine.ts";
 import type { Capacity } from "../engine/quota.ts";
 import type { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";
 import type { AgreedClock } from "./agreed-clock.ts";

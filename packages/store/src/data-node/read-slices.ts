@@ -9,7 +9,7 @@ import { readSliceMs } from "../config.ts";
 export class ReadSlices {
   readonly #clock: Pick<Clock, "monotonic" | "soon">;
   readonly #next: OncePerTurn;
-  /** The time spent on reads in this turn of the event loop. */
+  /** The time spent on reads in the present slice. */
   #spentMs = 0;
   #waiting = new Set<() => void>();
 
@@ -18,12 +18,17 @@ export class ReadSlices {
     this.#next = new OncePerTurn(clock, () => this.#nextSlice());
   }
 
+  /** Whether the present slice has time left. */
+  get hasTime(): boolean {
+    return this.#spentMs < readSliceMs;
+  }
+
   /**
    * True if a read may run now. If not, `resume` is called in a later turn, after the callers that
    * have waited longer.
    */
   admit(resume: () => void): boolean {
-    if (this.#spentMs < readSliceMs) return true;
+    if (this.hasTime) return true;
     this.#waiting.add(resume);
     return false;
   }
@@ -33,8 +38,9 @@ export class ReadSlices {
     const startMs = this.#clock.monotonic();
     const outcome = read();
     this.#spentMs += this.#clock.monotonic() - startMs;
-    // Each turn begins with a whole slice, so a client with few pending reads is never interrupted.
-    if (this.#spentMs > 0) this.#next.schedule();
+    // Each turn begins with most of a slice, so a client with few pending reads is never interrupted,
+    // and a lone read rarely pays for scheduling the next slice.
+    if (this.#spentMs > readSliceMs / 3) this.#next.schedule();
     return outcome;
   }
 

@@ -1,10 +1,6 @@
 import type { MachineFiles, PersistentMachine } from "@mosaik/groups";
-import {
-  type CommandResult,
-  type KeyspaceCommand,
-  KeyspaceMachine,
-  type MachineHost,
-} from "../engine/machine.ts";
+import type { CommandResult, KeyspaceCommand } from "../engine/commands.ts";
+import { KeyspaceMachine, type MachineHost } from "../engine/machine.ts";
 import type { Registry } from "../engine/registry.ts";
 import type { DiskEngine } from "./disk-engine.ts";
 

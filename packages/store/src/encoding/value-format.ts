@@ -8,7 +8,9 @@ import {
   type Result,
   rawCodec,
   superjsonCodec,
+  writeSuperjson,
 } from "@mosaik/primitives";
+import { writeBytes } from "@mosaik/primitives/binary";
 
 /**
  * The first byte of a stored value says what follows: the bytes of the collection's codec, or a float of 64 bits.
@@ -36,16 +38,14 @@ export function decodeNumberValue(bytes: Uint8Array): number | undefined {
 
 /** The stored form of bytes that a codec has written. */
 export function wrapCodecBytes(encoded: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(1 + encoded.byteLength);
-  bytes[0] = tags.codec;
-  bytes.set(encoded, 1);
-  return bytes;
+  return writeBytes((writer) => writer.u8(tags.codec).raw(encoded));
 }
 
 /** The stored form of a value, without any schema. @throws `INVALID_VALUE` if the codec cannot encode it. */
 export function encodeValue(codec: Codec, value: unknown): Uint8Array {
-  const isNumber = typeof value === "number" && Number.isFinite(value);
-  return isNumber ? encodeNumberValue(value) : wrapCodecBytes(codec.encode(value));
+  if (typeof value === "number" && Number.isFinite(value)) return encodeNumberValue(value);
+  if (codec !== superjsonCodec) return wrapCodecBytes(codec.encode(value));
+  return writeBytes((writer) => writeSuperjson(writer.u8(tags.codec), value));
 }
 
 /** Decodes a stored value without any schema. The result shares no memory with the bytes. */

@@ -1,14 +1,8 @@
 import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
+import { ByteReader, layout } from "@mosaik/primitives/binary";
 import { describe, expect, test } from "vitest";
-import {
-  decodeOutcome,
-  decodeWrite,
-  encodeRead,
-  encodeWrite,
-  type ReadPoint,
-  type WriteFrame,
-} from "../wire.ts";
+import type { WriteFrame } from "./commands.ts";
+import { joinParts, splitParts } from "./commands.ts";
 import { countEntries, dropCollection, getEntry, readPage } from "./common-operations.ts";
 import { memoryEngine } from "./engine.ts";
 import { clearEntries, deleteEntry, plainWrites, putEntry } from "./entry-operations.ts";
@@ -16,6 +10,15 @@ import { builtInKinds } from "./kinds.ts";
 import { KeyspaceMachine } from "./machine.ts";
 import { type Call, call, defineWrite, noInput } from "./operation.ts";
 import { Registry } from "./registry.ts";
+import {
+  decodeFailure,
+  decodeReadOutcome,
+  encodeRead,
+  encodeWrite,
+  type ReadPoint,
+  readCallCount,
+  readTarget,
+} from "./requests.ts";
 
 const reader = { peer: "", check: undefined };
 const crash = defineWrite<null, void>({
@@ -72,8 +75,9 @@ class Subject {
   }
 
   frame(...writes: (readonly Call[] | Uint8Array)[]): WriteFrame {
-    const { epoch, version: givenAt } = this.machine.head;
-    const sequence = ++this.#sequence;
+    const { epoch, version: sentAfterVersion } = this.machine.head;
+    const sequence = this.#sequence + 1;
+    this.#sequence += writes.length;
     const encoded = writes.map((write) =>
       write instanceof Uint8Array ? write : encodeWrite(write),
     );
@@ -81,9 +85,9 @@ class Subject {
       session: new Uint8Array(8),
       sequence,
       settled: sequence - 1,
-      givenAt,
+      sentAfterVersion,
       epoch,
-      writes: encoded,
+      writes: joinParts(encoded),
     };
   }
 
@@ -96,7 +100,7 @@ class Subject {
       frame,
     });
     if (typeof result === "string") return result;
-    return result.map(decodeOutcome).map((outcome) => (outcome.ok ? "ok" : outcome.error.code));
+    return splitParts(result).map((outcome) => decodeFailure(outcome)?.code ?? "ok");
   }
 
   write(...calls: Call[]): string | string[] {
@@ -110,10 +114,7 @@ class Subject {
   read<Output>(read: Call<Output>, at?: ReadPoint): { output: Output; point: ReadPoint } {
     const answer = this.machine.read(encodeRead(read, at), this.now, reader);
     if (answer === undefined) throw new Error("the time must be committed first");
-    const outcome = decodeOutcome(answer);
-    if (!outcome.ok) throw outcome.error;
-    const [version = 0, committedAt = 0, readAt = 0] = outcome.value.numbers;
-    return { output: outcome.value.outputs[0] as Output, point: { version, committedAt, readAt } };
+    return decodeReadOutcome(answer, read);
   }
 
   content(at?: ReadPoint, reverse = false): [string, number | undefined][] {
@@ -180,7 +181,7 @@ describe("the state machine of the key space", () => {
     const frame = subject.frame(
       [put("nail", 1)],
       Uint8Array.of(0xff),
-      [put("not a byte: €", 1)],
+      encodeWrite([put("cut short", 1)]).subarray(0, -1),
       [put("k".repeat(2_000), 1)],
       [put("a", 1, undefined, { ...prices, name: "mosaik/leases" })],
       [call(prices, crash, null)],
@@ -324,7 +325,9 @@ describe("the state machine of the key space", () => {
   test("decodes a large write without copying its values", () => {
     const value = seededRandom(1).bytes(5_000);
     const bytes = encodeWrite([call(prices, putEntry, { key: "large", value })]);
-    const input = decodeWrite(bytes)[0]?.input as { value: Uint8Array };
+    const request = new ByteReader(bytes);
+    expect(readCallCount(request)).toBe(1);
+    const input = registry.readCall(readTarget(request), request).input as { value: Uint8Array };
     expect(input.value).toStrictEqual(value);
     expect(input.value.buffer).toBe(bytes.buffer);
   });

@@ -1,86 +1,38 @@
 import { Sessions, type StateMachine } from "@mosaik/groups";
-import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { concatBytes, invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { ByteReader, type ByteWriter, writeBytes } from "@mosaik/primitives/binary";
 import {
   choreUnitBytes,
   choreWorkPerFrame,
   choreWorkPerTick,
   choreWorkPerWrite,
+  frameOutcomeBytesMax,
   leaseMsDefault,
   resultBytesMax,
 } from "../config.ts";
 import { endLease, leasesCollection, readLease } from "../lock/lease-operations.ts";
-import {
-  decodeRead,
-  decodeWrite,
-  encodeData,
-  encodeFailure,
-  encodeSuccess,
-  type FrameFailure,
-  type Numbered,
-  type WriteFrame,
-} from "../wire.ts";
+import { encodeData } from "../wire.ts";
 import type { LoggedChange } from "./change-log.ts";
+import type { CheckedFrame, CommandResult, KeyspaceCommand, ReplacedState } from "./commands.ts";
 import { type Engine, isEngineFailure } from "./engine.ts";
 import { type Call, type CollectionRef, inCollection, type WriteContext } from "./operation.ts";
-import { type Capacity, noQuota, Quota, type QuotaState } from "./quota.ts";
+import { noQuota, Quota, type QuotaState } from "./quota.ts";
 import type { Registry } from "./registry.ts";
+import {
+  beginWriteOutcome,
+  encodeFailure,
+  encodeReadOutcome,
+  malformedRequest,
+  readAskedPoint,
+  readCallCount,
+  readTarget,
+} from "./requests.ts";
 import { needsOfCall, type Requirement } from "./rights.ts";
 import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { type DueEntry, Store } from "./store.ts";
 import { type ReadonlyTable, take } from "./table.ts";
 import { outdated, TableView, WritableTable } from "./tables.ts";
-
-/** The time at which a data node proposed a command. This is the only way in which time enters the state. */
-export interface Stamp {
-  readonly now: number;
-  readonly wallMs: number;
-}
-
-/** What a data node knows about the state that a restore has replaced. */
-export interface ReplacedState {
-  readonly version: number;
-  readonly longestLeaseMs: number;
-}
-
-/** A command of the log. */
-export type KeyspaceCommand =
-  | TimedCommand
-  /** Stores the capacity of a data node, and removes the capacities of the peers in `gone`. */
-  | { readonly kind: "capacity"; readonly capacity: Capacity; readonly gone: readonly string[] };
-
-type TimedCommand = Stamp &
-  (
-    | ({ readonly kind: "frame"; readonly peer: string } & CheckedFrame)
-    /** Advances the time, removes some expired entries, and carries out writes of the data node itself. */
-    | { readonly kind: "tick"; readonly writes: readonly Uint8Array[] }
-    /** Begins an epoch: the group was bootstrapped, restored or recovered, and so has a new `instance`. */
-    | {
-        readonly kind: "begin";
-        readonly instance: string;
-        /** The epoch that it follows. The command has no effect after another epoch. */
-        readonly after: number;
-        readonly predecessor: ReplacedState;
-        /** The capacity of the leader. It is the quota until the other data nodes have stored theirs. */
-        readonly capacity: Capacity;
-        readonly overheadBytes: number;
-      }
-  );
-
-/**
- * A frame with the verdicts of the data node that has received it. Rights depend on tickets and on the time, so they
- * are checked once, before the log, and all data nodes apply the same verdicts.
- */
-export interface CheckedFrame {
-  readonly frame: WriteFrame;
-  /**
-   * The indexes of the writes that were refused, each with its outcome. Those writes are empty in
-   * the frame.
-   */
-  readonly refused?: readonly Numbered[];
-  /** The indexes of the writes whose output must reveal no data. */
-  readonly blind?: readonly number[];
-}
 
 /** The client of a read. */
 export interface Reader {
@@ -91,9 +43,6 @@ export interface Reader {
    */
   readonly check: ((needs: readonly Requirement[]) => void) | undefined;
 }
-
-/** The outcomes of the writes of a command, or the reason why a frame has none. */
-export type CommandResult = readonly Uint8Array[] | FrameFailure;
 
 /** The state of the key space, apart from its collections and sessions. */
 export interface Head {
@@ -130,12 +79,13 @@ const epochVersionGap = 2 ** 32;
 const clockLeadMsMax = 5_000;
 /** How many expired entries are looked up at a time. */
 const dueBatchEntries = 32;
+const noOutcomes = new Uint8Array();
 
 /**
  * The state machine of the key space.
  *
  * 1. A write is atomic: if one of its calls is refused, it changes nothing. It never affects another write.
- * 2. The frames of a client's session are applied in order, and each at most once.
+ * 2. The writes of a client's session are applied in order, and each at most once.
  * 3. Versions, tokens and the time never fall.
  * 4. A failure of the engine is thrown, and is never the outcome of a write or a read.
  */
@@ -207,20 +157,22 @@ export class KeyspaceMachine
         ({ peer }) => peer !== capacity.peer && !gone.includes(peer),
       );
       this.quota.setCapacities([...others, capacity]);
-      return [];
+      return noOutcomes;
     }
     this.#head.now = Math.max(this.#head.now, command.now);
     this.#wallMs = command.wallMs;
     if (command.kind === "begin") {
-      if (command.after !== this.#head.epoch) return [];
+      if (command.after !== this.#head.epoch) return noOutcomes;
       this.quota.setCapacities([command.capacity], command.overheadBytes);
       this.#begin(command.instance, command.predecessor);
-      return [];
+      return noOutcomes;
     }
     this.#doChores(command.kind === "tick" ? choreWorkPerTick : choreWorkPerFrame);
     this.quota.followData();
     if (command.kind === "frame") return this.#applyFrame(command.peer, command);
-    return command.writes.map((write) => this.#applyWrite(write, "", true));
+    return writeBytes((outcomes) => {
+      for (const write of command.writes) this.#applyWrite(write, "", true, outcomes);
+    });
   }
 
   /**
@@ -236,14 +188,17 @@ export class KeyspaceMachine
     let collection: CollectionRef | undefined;
     let table: TableView | undefined;
     try {
-      const request = decodeRead(bytes);
-      collection = request.call.collection;
-      const call = this.#registry.resolve(request.call);
+      const request = new ByteReader(bytes);
+      const askedPoint = readAskedPoint(request);
+      const target = readTarget(request);
+      collection = target.collection;
+      const call = this.#registry.readCall(target, request);
+      if (request.left > 0) throw malformedRequest();
       check?.(needsOfCall(call, this.#registry));
       const { operation, input } = call;
       if (operation.access !== "read")
         throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
-      const point = request.point ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
+      const point = askedPoint ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
       if (point.version > version) throw outdated();
       table = new TableView(this.store, collection, point);
       const context = {
@@ -255,12 +210,12 @@ export class KeyspaceMachine
       const output = operation.run(table, input, context, collection);
       if (table.isBlocked) return undefined;
       if (!table.hasReadExpired) {
-        return checkedSize(
-          encodeSuccess([point.version, point.committedAt, point.readAt], [output]),
-        );
+        const outcome = encodeReadOutcome(operation, point, output);
+        checkOutcomeSize(outcome.length);
+        return outcome;
       }
       // The entry had expired when the transaction began. Once the time is committed, its next attempt will not see it.
-      if (request.point !== undefined && now >= readAt) throw outdated();
+      if (askedPoint !== undefined && now >= readAt) throw outdated();
       return undefined;
     } catch (error) {
       if (table?.isBlocked) return undefined;
@@ -404,49 +359,63 @@ export class KeyspaceMachine
     return true;
   }
 
-  #applyFrame(peer: string, { frame, refused, blind }: CheckedFrame): CommandResult {
-    const { session: nonce, epoch, writes, ...order } = frame;
-    if (epoch !== this.#head.epoch) return "refused";
-    const session = sessionKey(peer, nonce);
-    const { sequence } = order;
+  #applyFrame(peer: string, { frame, refused, withoutOutput }: CheckedFrame): CommandResult {
+    const { sequence, settled, sentAfterVersion: givenAt } = frame;
+    if (frame.epoch !== this.#head.epoch) return "refused";
+    const session = sessionKey(peer, frame.session);
     const position = ++this.#head.version;
-    const verdict = this.#sessions.admit({ session, ...order }, position);
+    const verdict = this.#sessions.admit({ session, sequence, settled, givenAt }, position);
     if (verdict === "gap") return "refused";
     if (verdict === "stale") return "forgotten";
     if (verdict === "duplicate") {
       const answer = this.#sessions.lookUp(session, sequence);
-      return typeof answer === "string" ? "forgotten" : answer.outcomes;
+      return typeof answer === "string" ? "forgotten" : concatBytes(...answer.outcomes);
     }
-    // The decoded bytes are views of the command, and the session keeps its outcomes for long.
-    const refusals = refused && new Map(refused.map(([at, bytes]) => [at, new Uint8Array(bytes)]));
-    const outcomes = writes.map(
-      (write, at) => refusals?.get(at) ?? this.#applyWrite(write, peer, !blind?.includes(at)),
-    );
-    this.#sessions.answer(session, { sequence, position, outcomes });
+    const writes = new ByteReader(frame.writes);
+    let count = 0;
+    const outcomes = writeBytes((writer) => {
+      // The writes that are left over keep their numbers. Until their client has sent them again,
+      // the session sees a gap before its later frames, so their order is kept.
+      for (; writes.left > 0 && writer.length < frameOutcomeBytesMax; count++) {
+        const write = writes.bytes();
+        const refusal = refused?.find(([at]) => at === count);
+        if (refusal !== undefined) writer.bytes(refusal[1]);
+        else this.#applyWrite(write, peer, !withoutOutput?.includes(count), writer);
+      }
+    });
+    // The session may keep its answer for long, and a view would keep a whole slab alive.
+    this.#sessions.answer(session, { sequence, position, outcomes: [outcomes.slice()] }, count);
     return outcomes;
   }
 
-  /** Applies one atomic write, and returns its encoded outcome. */
-  #applyWrite(bytes: Uint8Array, peer: string, mayRead: boolean): Uint8Array {
+  /** Applies one atomic write, and appends its outcome to the joined outcomes of its command. */
+  #applyWrite(bytes: Uint8Array, peer: string, mayRead: boolean, outcomes: ByteWriter): void {
     const context = this.#context(peer, mayRead);
     let collection: CollectionRef | undefined;
-    let outcome: Uint8Array;
+    const mark = outcomes.beginBytes();
     const sizeCheck = new SizeCheck(this.store, this.quota, context);
     const { records, recordBytes } = this.store.footprint;
     try {
-      const outputs = decodeWrite(bytes).map((named) => {
-        collection = named.collection;
-        return sizeCheck.run(this.#registry.resolve(named));
-      });
-      outcome = checkedSize(encodeSuccess([context.version], outputs));
+      const request = new ByteReader(bytes);
+      beginWriteOutcome(outcomes, context.version);
+      for (let left = readCallCount(request); left > 0; left--) {
+        const target = readTarget(request);
+        collection = target.collection;
+        const call = this.#registry.readCall(target, request);
+        call.operation.output.write(outcomes, sizeCheck.run(call));
+        checkOutcomeSize(outcomes.length - mark);
+      }
+      if (request.left > 0) throw malformedRequest();
       sizeCheck.finish();
     } catch (error) {
       this.store.rollback();
-      return encodeFailure(this.#refusal(error, sizeCheck.subject ?? collection));
+      const refusal = this.#refusal(error, sizeCheck.subject ?? collection);
+      outcomes.truncate(mark).bytes(encodeFailure(refusal));
+      return;
     }
+    outcomes.endBytes(mark);
     this.#host.changed(this, this.store.commit());
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
-    return outcome;
   }
 
   /**
@@ -524,9 +493,8 @@ function sessionKey(peer: string, nonce: Uint8Array): string {
   return key;
 }
 
-function checkedSize(outcome: Uint8Array): Uint8Array {
-  const bytes = outcome.byteLength;
-  if (bytes <= resultBytesMax) return outcome;
+function checkOutcomeSize(bytes: number): void {
+  if (bytes <= resultBytesMax) return;
   const message = `the result has ${bytes} bytes, but at most ${resultBytesMax} are allowed; ask for less at a time`;
   throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
 }

@@ -1,4 +1,5 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
+import type { ByteReader } from "@mosaik/primitives/binary";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import { commonOperations } from "./common-operations.ts";
 import {
@@ -6,9 +7,11 @@ import {
   type Call,
   type CollectionRef,
   checkInput,
+  invalidInput,
   type Kind,
   type NamedCall,
 } from "./operation.ts";
+import type { CallTarget } from "./requests.ts";
 import { needsOfCall, type Requirement } from "./rights.ts";
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
@@ -48,11 +51,26 @@ export class Registry {
    * @throws the errors of `kindOf`, `UNSUPPORTED` for an unknown operation, and `INVALID_VALUE` for
    * invalid input.
    */
-  resolve({ collection, operation: name, input }: NamedCall): Call {
+  resolve(named: NamedCall): Call {
+    const operation = this.operationOf(named);
+    return { collection: named.collection, operation, input: checkInput(operation, named.input) };
+  }
+
+  /** @throws the errors of `kindOf`, and `UNSUPPORTED` for an unknown operation. */
+  operationOf({ collection, operation: name }: CallTarget): AnyOperation {
     const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
-    if (operation === undefined)
-      throw unsupported(`the operation "${name}" of a ${collection.kind}`);
-    return { collection, operation, input: checkInput(operation, input) };
+    if (operation !== undefined) return operation;
+    throw unsupported(`the operation "${name}" of a ${collection.kind}`);
+  }
+
+  /** Reads the input that follows a target. @throws the errors of `operationOf`, and `INVALID_VALUE`. */
+  readCall(target: CallTarget, reader: ByteReader): Call {
+    const operation = this.operationOf(target);
+    try {
+      return { collection: target.collection, operation, input: operation.input.read(reader) };
+    } catch (error) {
+      throw invalidInput(operation, error);
+    }
   }
 
   /**

@@ -1,7 +1,7 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { expiredStepsMax } from "../config.ts";
-import type { ReadPoint } from "../wire.ts";
 import type { CollectionRef } from "./operation.ts";
+import type { ReadPoint } from "./requests.ts";
 import type { Store, StoredCollection } from "./store.ts";
 import {
   compareKeys,

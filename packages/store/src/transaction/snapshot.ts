@@ -11,8 +11,8 @@ import {
 } from "../config.ts";
 import { countEntries, readPage } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
+import type { ReadPoint } from "../engine/requests.ts";
 import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter } from "../engine/table.ts";
-import type { ReadPoint } from "../wire.ts";
 import { fetchEntries } from "./operations.ts";
 import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 

@@ -1,7 +1,9 @@
 import { keyspaceGroupKey, keyspaceMachine } from "@mosaik/store";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
-import { dataNodeOffer, encodeSuccess, KeyspaceProtocol } from "../../../../store/src/wire.ts";
+import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
+import { hasEntry } from "../../../../store/src/map/operations.ts";
+import { dataNodeOffer, KeyspaceProtocol } from "../../../../store/src/wire.ts";
 import { defineMap, defineQueue } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
@@ -139,6 +141,7 @@ export const rows: readonly Row[] = [
       const client = await scene.start();
       return ({ raw, discovery }) => {
         const times = { epoch: 1, version: 1, now: 0, wallMs: 0 };
+        const point = { version: 1, committedAt: 0, readAt: 0 };
         const status = { ...times, origin: "made up", isDurable: false, areWatchesCurrent: true };
         discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
         raw.serve(KeyspaceProtocol, (link) =>
@@ -147,7 +150,7 @@ export const rows: readonly Row[] = [
               if (message.kind === "ping") link.send({ kind: "status", status });
               if (message.kind !== "read") return;
               const answers = message.reads.map(
-                ([id]) => [id, encodeSuccess([1], [true])] as const,
+                ([id]) => [id, encodeReadOutcome(hasEntry, point, true)] as const,
               );
               link.send({ kind: "answers", answers });
             },

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type Client, inCluster, leaderOf } from "../../../test/cluster.ts";
 import { putEntry } from "../../engine/entry-operations.ts";
 import { type Change, call, countEntries, getEntry } from "../../index.ts";
+import { insertListItems, removeListItem } from "../../list/operations.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };
 const put = (key: string, byte: number, ttlMs?: number) =>
@@ -46,6 +47,34 @@ describe("a client of the key space", () => {
       expect(seen.map((change) => change.kind === "put" && change.entry.value[0])).toEqual([
         ...writes.keys(),
       ]);
+    }));
+
+  test("applies the deferred writes of a frame with large outcomes once, and before later frames", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes();
+      const { client } = (await cluster.client()).data;
+      const line = { name: "line", kind: "list", codec: "raw" };
+      const values = Array.from({ length: 600 }, (_, at) => new Uint8Array(20_000 + at));
+      await Promise.all(
+        values.map((value) =>
+          client.run(
+            call(line, insertListItems, { index: null, values: [value], lifetime: "forever" }),
+          ),
+        ),
+      );
+      const removed = await Promise.all(
+        values.map(() => client.run(call(line, removeListItem, 0))),
+      );
+      expect(removed.map((value) => value?.length)).toEqual(values.map(({ length }) => length));
+    }));
+
+  test("refuses an input that does not fit its layout, and names the field", () =>
+    inCluster(async (cluster) => {
+      const { client } = (await cluster.client()).data;
+      await expect(client.run(put("not a byte: €", 1))).rejects.toMatchObject({
+        code: "INVALID_VALUE",
+        data: { collection: "prices", field: "key" },
+      });
     }));
 
   test("does not read or count an entry whose TTL is over", () =>

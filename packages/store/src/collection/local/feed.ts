@@ -2,7 +2,7 @@ import { backoffMs, isMosaikError, onAbort, sleep } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { readPage } from "../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { type Key, keyAfter, prefixRange, type Range } from "../../engine/table.ts";
+import { type Entry, type Key, keyAfter, prefixRange, type Range } from "../../engine/table.ts";
 import type { Change } from "../../wire.ts";
 import { bufferedChangeBytes, loadBackoff } from "../config.ts";
 import { ReplicaTable } from "./replica-table.ts";
@@ -160,7 +160,10 @@ export class Feed {
     return version === undefined || (version >= this.#quietSince && version <= this.#version);
   }
 
-  #receive(changes: readonly Change[], version: number): void {
+  #receive(received: readonly Change[], version: number): void {
+    const changes = received.map((change) =>
+      change.kind === "put" ? { ...change, entry: withOwnValue(change.entry) } : change,
+    );
     if (this.#version === 0) this.#quietSince = version;
     const load = this.#load;
     const table = this.isCurrent ? this.table : load?.table;
@@ -227,7 +230,7 @@ export class Feed {
       // Whatever exists after a clear was written after it, and so arrives as a change.
       const entries = load.wasCleared ? [] : output.entries;
       for (const [key, entry] of entries) {
-        if (!load.changedKeys.has(key)) load.table.replace(key, entry);
+        if (!load.changedKeys.has(key)) load.table.replace(key, withOwnValue(entry));
       }
       const last = entries.at(-1)?.[0];
       if (output.isLast || last === undefined) {
@@ -271,6 +274,11 @@ export class Feed {
     this.#cancelLoad();
     this.#subscription[Symbol.dispose]();
   }
+}
+
+/** A value arrives as a view, and would keep its whole message alive for as long as a replica or a slow watcher has it. */
+function withOwnValue({ value, version, expiresAt }: Entry): Entry {
+  return { value: value.slice(), version, expiresAt };
 }
 
 function commitsOf(changes: readonly Change[]): Commit[] {

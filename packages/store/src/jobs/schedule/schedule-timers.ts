@@ -3,8 +3,8 @@ import { clockRoundMs, schedulesPerTickMax } from "../../config.ts";
 import type { LoggedChange } from "../../engine/change-log.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import { call } from "../../engine/operation.ts";
+import { encodeWrite } from "../../engine/requests.ts";
 import { type Entry, type Key, prefixRange } from "../../engine/table.ts";
-import { encodeWrite } from "../../wire.ts";
 import {
   advanceSchedule,
   fireSchedule,

@@ -1,0 +1,155 @@
+import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/binary";
+import { frameWritesMax } from "../config.ts";
+import type { Capacity } from "./quota.ts";
+
+/**
+ * Joins encoded writes or outcomes, each after its length. They pass from the client through the
+ * leader into the log as one piece, which only the state machine takes apart.
+ */
+export function joinParts(parts: readonly Uint8Array[]): Uint8Array {
+  return writeBytes((writer) => {
+    for (const part of parts) writer.bytes(part);
+  });
+}
+
+/** The parts that {@link joinParts} has joined, as views. @throws `LayoutError` */
+export function splitParts(joined: Uint8Array): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  for (const reader = new ByteReader(joined); reader.left > 0; ) parts.push(reader.bytes());
+  return parts;
+}
+
+/** The joined writes of a frame, or their outcomes. Their lengths must add up. */
+export const partsLayout: Layout<Uint8Array> = layout.checked(layout.bytes(), (joined) => {
+  const reader = new ByteReader(joined);
+  for (let count = 0; count < frameWritesMax && reader.left > 0; count++) reader.skip(reader.u32());
+  return joined.length > 0 && reader.left === 0;
+});
+
+/** Writes that a client sends together. Data nodes apply the writes of a session in order, each at most once. */
+export interface WriteFrame {
+  /** Eight random bytes, which identify the session together with the client's peer id. */
+  readonly session: Uint8Array;
+  /** The number of its first write. A session numbers its writes from 1. */
+  readonly sequence: number;
+  /** The client needs no outcomes up to this number, and will not send those writes again. */
+  readonly settled: number;
+  /** A version from before the client first sent any write whose outcome it still does not know. */
+  readonly sentAfterVersion: number;
+  /** The epoch that the frame is meant for. It has no effect in another epoch. */
+  readonly epoch: number;
+  /** The joined writes, each of which is atomic by itself. */
+  readonly writes: Uint8Array;
+}
+
+/** The layout of a {@link WriteFrame}. */
+export const frameLayout: Layout<WriteFrame> = layout.struct({
+  session: layout.checked(layout.bytes(), ({ length }) => length === 8),
+  // The number of the last write must be a safe integer too, or no snapshot could hold it.
+  sequence: layout.uint(1, Number.MAX_SAFE_INTEGER - frameWritesMax),
+  settled: layout.uint(),
+  sentAfterVersion: layout.uint64,
+  epoch: layout.uint64,
+  writes: partsLayout,
+});
+
+/**
+ * Why a frame has no results.
+ *
+ * - `refused`: this transmission had no effect. Send it again.
+ * - `uncertain`: this transmission may have had an effect. Send it again to find out.
+ * - `forgotten`: this transmission had no effect, and the data nodes no longer know what became of earlier ones.
+ */
+export type FrameFailure = "refused" | "uncertain" | "forgotten";
+
+/** The layout of a {@link FrameFailure}. */
+export const frameFailureLayout: Layout<FrameFailure> = layout.oneOf([
+  "refused",
+  "uncertain",
+  "forgotten",
+]);
+
+/** The time at which a data node proposed a command. This is the only way in which time enters the state. */
+export interface Stamp {
+  readonly now: number;
+  readonly wallMs: number;
+}
+
+/** What a data node knows about the state that a restore has replaced. */
+export interface ReplacedState {
+  readonly version: number;
+  readonly longestLeaseMs: number;
+}
+
+/** A command of the log. */
+export type KeyspaceCommand =
+  | TimedCommand
+  /** Stores the capacity of a data node, and removes the capacities of the peers in `gone`. */
+  | { readonly kind: "capacity"; readonly capacity: Capacity; readonly gone: readonly string[] };
+
+type TimedCommand = Stamp &
+  (
+    | ({ readonly kind: "frame"; readonly peer: string } & CheckedFrame)
+    /** Advances the time, removes some expired entries, and carries out writes of the data node itself. */
+    | { readonly kind: "tick"; readonly writes: readonly Uint8Array[] }
+    /** Begins an epoch: the group was bootstrapped, restored or recovered, and so has a new `instance`. */
+    | {
+        readonly kind: "begin";
+        readonly instance: string;
+        /** The epoch that it follows. The command has no effect after another epoch. */
+        readonly after: number;
+        readonly predecessor: ReplacedState;
+        /** The capacity of the leader. It is the quota until the other data nodes have stored theirs. */
+        readonly capacity: Capacity;
+        readonly overheadBytes: number;
+      }
+  );
+
+/**
+ * A frame with the verdicts of the data node that has received it. Rights depend on tickets and on the time, so they
+ * are checked once, before the log, and all data nodes apply the same verdicts.
+ */
+export interface CheckedFrame {
+  readonly frame: WriteFrame;
+  /**
+   * The indexes of the writes that were refused, each with its outcome. Those writes are empty in
+   * the frame.
+   */
+  readonly refused?: readonly (readonly [index: number, outcome: Uint8Array])[] | undefined;
+  /** The indexes of the writes whose output must reveal no data. */
+  readonly withoutOutput?: readonly number[] | undefined;
+}
+
+const stamp = { now: layout.float, wallMs: layout.float };
+const capacity = layout.struct({ peer: layout.text(), bytes: layout.uint() });
+
+/** The layout of a command in the log. */
+export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
+  frame: {
+    ...stamp,
+    peer: layout.text(),
+    refused: layout.optional(layout.list(layout.tuple(layout.uint(), layout.bytes()))),
+    withoutOutput: layout.optional(layout.list(layout.uint())),
+    frame: frameLayout,
+  },
+  tick: { ...stamp, writes: layout.list(layout.bytes()) },
+  begin: {
+    ...stamp,
+    instance: layout.text(),
+    after: layout.uint64,
+    predecessor: layout.struct({ version: layout.uint64, longestLeaseMs: layout.uint() }),
+    capacity,
+    overheadBytes: layout.uint(),
+  },
+  capacity: { capacity, gone: layout.list(layout.text()) },
+});
+
+/** The joined outcomes of the writes of a command, or the reason why a frame has none. */
+export type CommandResult = Uint8Array | FrameFailure;
+
+/** The layout in which members compare their results. */
+export const resultLayout: Layout<CommandResult> = layout.either(
+  frameFailureLayout,
+  layout.rest,
+  (result) => typeof result === "string",
+);

@@ -1,0 +1,215 @@
+import { type ErrorCode, type ErrorDetail, MosaikError } from "@mosaik/primitives";
+import {
+  ByteReader,
+  type ByteWriter,
+  type Layout,
+  layout,
+  writeBytes,
+} from "@mosaik/primitives/binary";
+import {
+  type AnyOperation,
+  type Call,
+  type CollectionRef,
+  inCollection,
+  invalidInput,
+} from "./operation.ts";
+
+// The client encodes a request once. The same bytes are sent, stored in the log, and read by the operation.
+//
+// A call:                  target | input
+// A write:                 number of calls | calls
+// A read:                  point, if any | call
+// The outcome of a write:  1 | version | the output of each call
+// The outcome of a read:   1 | point | output
+// A refusal:               0 | error
+
+/** What a call is addressed to: a collection, and the name of an operation. */
+export interface CallTarget {
+  readonly collection: CollectionRef;
+  readonly operation: string;
+}
+
+const targetLayout: Layout<CallTarget> = layout.struct({
+  operation: layout.text(),
+  collection: layout.struct({
+    name: layout.text(),
+    kind: layout.text(),
+    codec: layout.text(),
+    limit: layout.optional(
+      layout.struct({
+        entries: layout.optional(layout.uint(1)),
+        bytes: layout.optional(layout.uint(1)),
+        evicts: layout.flag,
+      }),
+    ),
+  }),
+});
+
+// Most calls repeat a few targets, whose four names would cost more to encode and to decode than the rest of the call.
+const encodedTargets = new WeakMap<CollectionRef, Map<AnyOperation, Uint8Array>>();
+const recentTargets: { readonly target: CallTarget; readonly bytes: Uint8Array }[] = [];
+const recentTargetsMax = 16;
+
+function encodeTarget(collection: CollectionRef, operation: AnyOperation): Uint8Array {
+  const byOperation = encodedTargets.get(collection) ?? new Map<AnyOperation, Uint8Array>();
+  const known = byOperation.get(operation);
+  if (known !== undefined) return known;
+  // Storing a limit needs the right to write, so a read must not carry one.
+  const limit = operation.access === "write" ? collection.limit : undefined;
+  const target = { operation: operation.name, collection: { ...collection, limit } };
+  const bytes = layout.encode(targetLayout, target).slice();
+  encodedTargets.set(collection, byOperation.set(operation, bytes));
+  return bytes;
+}
+
+/** Reads the target of the next call. A recent target comes back as the same object. @throws `INVALID_VALUE` */
+export function readTarget(reader: ByteReader): CallTarget {
+  for (const { target, bytes } of recentTargets) if (reader.skipIf(bytes)) return target;
+  const target = readPart(targetLayout, reader);
+  const bytes = layout.encode(targetLayout, target).slice();
+  if (recentTargets.unshift({ target, bytes }) > recentTargetsMax) recentTargets.pop();
+  return target;
+}
+
+const callCountLayout = layout.uint();
+
+/** Reads the beginning of a write: the number of its calls. @throws `INVALID_VALUE` */
+export function readCallCount(reader: ByteReader): number {
+  return readPart(callCountLayout, reader);
+}
+
+function readPart<Value>(part: Layout<Value>, reader: ByteReader): Value {
+  try {
+    return part.read(reader);
+  } catch {
+    throw malformedRequest();
+  }
+}
+
+function writeCall(writer: ByteWriter, { collection, operation, input }: Call): void {
+  try {
+    operation.input.write(writer.raw(encodeTarget(collection, operation)), input);
+  } catch (error) {
+    throw inCollection(collection, invalidInput(operation, error));
+  }
+}
+
+/** Encodes the calls of one atomic write. @throws `INVALID_VALUE` if an input is outside its bounds. */
+export function encodeWrite(calls: readonly Call[]): Uint8Array {
+  return writeBytes((writer) => {
+    writer.varint(calls.length);
+    for (const call of calls) writeCall(writer, call);
+  });
+}
+
+/** The point in the history of the key space at which a read took place. Later reads can ask for the same point. */
+export interface ReadPoint {
+  readonly version: number;
+  /** The time of the key space that was committed at that version. */
+  readonly committedAt: number;
+  /** The time at which the read was made, which is later if nothing was written for a while. */
+  readonly readAt: number;
+}
+
+function writePoint(writer: ByteWriter, { version, committedAt, readAt }: ReadPoint): void {
+  writer.position(version).position(committedAt).position(readAt);
+}
+
+function readPoint(reader: ByteReader): ReadPoint {
+  return { version: reader.position(), committedAt: reader.position(), readAt: reader.position() };
+}
+
+const askedPointLayout = layout.optional({ write: writePoint, read: readPoint });
+
+/** Reads the beginning of a read: the point that it asks for, if any. @throws `INVALID_VALUE` */
+export function readAskedPoint(reader: ByteReader): ReadPoint | undefined {
+  return readPart(askedPointLayout, reader);
+}
+
+/** Encodes a read, which is made at `point` if that is given, and at the present version otherwise. */
+export function encodeRead(call: Call, point: ReadPoint | undefined): Uint8Array {
+  return writeBytes((writer) => {
+    askedPointLayout.write(writer, point);
+    writeCall(writer, call);
+  });
+}
+
+/** The result of an atomic write. */
+export interface Written {
+  /** The version of the write. Versions rise in the order of the log, and never repeat. */
+  readonly version: number;
+  /** The output of each call. */
+  readonly outputs: readonly unknown[];
+}
+
+/** The result of a read. */
+export interface ReadResult<Output> {
+  readonly point: ReadPoint;
+  readonly output: Output;
+}
+
+/** Begins the outcome of a write that succeeds. The output of each call follows. */
+export function beginWriteOutcome(writer: ByteWriter, version: number): void {
+  writer.u8(1).position(version);
+}
+
+/** Decodes the outcome of a write of these calls. @throws the error with which the write was refused. */
+export function decodeWriteOutcome(bytes: Uint8Array, calls: readonly Call[]): Written {
+  const reader = new ByteReader(bytes);
+  if (!reader.flag()) throw readError(reader);
+  return {
+    version: reader.position(),
+    outputs: calls.map(({ operation }) => operation.output.read(reader)),
+  };
+}
+
+/** Encodes the outcome of a read that has succeeded. */
+export function encodeReadOutcome(
+  operation: AnyOperation,
+  point: ReadPoint,
+  output: unknown,
+): Uint8Array {
+  return writeBytes((writer) => {
+    writePoint(writer.u8(1), point);
+    operation.output.write(writer, output);
+  });
+}
+
+/** Decodes the outcome of a read. @throws the error with which the read was refused. */
+export function decodeReadOutcome<Output>(
+  bytes: Uint8Array,
+  { operation }: Call<Output>,
+): ReadResult<Output> {
+  const reader = new ByteReader(bytes);
+  if (!reader.flag()) throw readError(reader);
+  return { point: readPoint(reader), output: operation.output.read(reader) };
+}
+
+const errorLayout = layout.cbor<{
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly detail: ErrorDetail | undefined;
+  readonly data: Record<string, unknown>;
+}>();
+
+/** Encodes the outcome of a request that was refused. */
+export function encodeFailure({ code, message, detail, data }: MosaikError): Uint8Array {
+  const error = { code, message: message.toWellFormed(), detail, data };
+  return writeBytes((writer) => errorLayout.write(writer.u8(0), error));
+}
+
+/** The error in an outcome, or `undefined` if its request has succeeded. */
+export function decodeFailure(bytes: Uint8Array): MosaikError | undefined {
+  const reader = new ByteReader(bytes);
+  return reader.flag() ? undefined : readError(reader);
+}
+
+function readError(reader: ByteReader): MosaikError {
+  const { code, message, detail, data } = errorLayout.read(reader);
+  return new MosaikError(code, message, { detail, data });
+}
+
+/** The error for bytes that are not a request. */
+export function malformedRequest(): MosaikError {
+  return new MosaikError("INVALID_VALUE", "the request is malformed", { detail: "malformed" });
+}
