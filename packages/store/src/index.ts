@@ -136,10 +136,8 @@ export {
 } from "./engine/table.ts";
 export type { ScheduledRunOptions, Schedules } from "./jobs/schedule/schedule.ts";
 export {
-  type ActionSchedule,
   type CronOptions,
   listSchedules,
-  putSchedule,
   removeSchedule,
   type ScheduleInfo,
 } from "./jobs/schedule/schedule-records.ts";

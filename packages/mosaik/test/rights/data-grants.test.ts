@@ -16,10 +16,11 @@ import { groupIdentity } from "../../../groups/src/group-key.ts";
 import { peerLimits } from "../../../store/src/config.ts";
 import { joinParts } from "../../../store/src/engine/commands.ts";
 import { createCollection } from "../../../store/src/engine/common-operations.ts";
+import type { CollectionRef } from "../../../store/src/engine/operation.ts";
 import { encodeWrite } from "../../../store/src/engine/requests.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
-import { idInIndex, tokenInAssignment } from "../../../store/src/jobs/queue/operations/layout.ts";
-import { checkRun, reportRuns } from "../../../store/src/jobs/queue/operations/queue-operations.ts";
+import { checkRun, reportRuns } from "../../../store/src/jobs/queue/operations/completing.ts";
+import { decodeMail } from "../../../store/src/jobs/queue/operations/mailbox.ts";
 import {
   scheduleKey,
   schedulesCollection,
@@ -246,10 +247,10 @@ describe("a queue", () => {
       await emails.add("ann", { id: "welcome" });
       await scene.world.sleep(500);
       const { data } = await client("work:queue:emails", "add:queue:emails");
-      const [[key] = [""]] = (
-        await data.client.run(call(Emails, readPage, { start: "a", end: "b" }))
-      ).entries;
-      const run = { id: idInIndex(key), token: tokenInAssignment(key) };
+      const { entries } = await data.client.run(call(Emails, readPage, { start: "a", end: "b" }));
+      const [key, { value }] = entries.at(-1) ?? expect.unreachable();
+      const mail = decodeMail(value);
+      const [run = expect.unreachable()] = mail.kind === "delivery" ? mail.assignments : [];
       const state = {
         slots: 0,
         stuck: 0,
@@ -259,7 +260,7 @@ describe("a queue", () => {
         receivedToken: 0,
       };
       const reports = [{ kind: "completed", ...run, output: null }] as const;
-      const report = { worker: readCounter(key, 1), state, started: [], reports };
+      const report = { worker: readCounter(key, 1), state, started: [], reports, steps: [] };
       const change = { name: encodeKey("send"), kind: "step", state: "completed" } as const;
       for (const stolen of [
         call(Emails, reportRuns, report),
@@ -283,17 +284,18 @@ describe("a queue", () => {
 describe("a schedule", () => {
   test("cannot make the data nodes write where its author may not", () =>
     withDataNode(async ({ client }) => {
-      const { data } = await client("manage:queue:*", "hold:schedule:*");
-      const { name, kind, codec } = Prices;
-      const input = { key: "key", value: Uint8Array.of(1) };
-      const update = {
-        terms: { name: "sneak", cron: "* * * * *", timeZone: "UTC", missed: "once" },
-        action: { collection: { name, kind, codec }, operation: "put", input },
-        pending: null,
-        known: null,
-      } as const;
-      const storing = data.client.run(call(schedulesCollection, storeSchedule, update));
-      expect(await missing(storing)).toBe("write:collection:prices");
+      const { data } = await client("manage:queue:prices", "hold:schedule:*");
+      const storeFor = (queue: CollectionRef) =>
+        data.client.run(
+          call(schedulesCollection, storeSchedule, {
+            terms: { name: "sneak", cron: "* * * * *", timeZone: "UTC", missed: "once" },
+            job: { queue, value: Uint8Array.of(1), priority: 0 },
+            pending: null,
+            known: null,
+          }),
+        );
+      expect(await missing(storeFor(Emails))).toBe("manage:queue:emails");
+      await expect(storeFor(Prices)).rejects.toMatchObject({ code: "INVALID_VALUE" });
     }));
 
   test("is hidden from the nodes that may run other schedules", () =>

@@ -1,5 +1,5 @@
 import { defineMetric } from "@mosaik/primitives";
-import type { JobState } from "../jobs/queue/operations/layout.ts";
+import type { JobState } from "../jobs/queue/operations/job-record.ts";
 
 const gauge = (name: string, unit: string, help: string) =>
   defineMetric(`mosaik_keyspace_${name}`, { kind: "gauge", unit, help });

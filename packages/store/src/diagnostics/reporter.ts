@@ -15,7 +15,7 @@ import {
   signalCall,
   troubledQueues,
 } from "../jobs/queue/diagnostics.ts";
-import { jobStates } from "../jobs/queue/operations/layout.ts";
+import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { describeSteps } from "../jobs/workflow/diagnostics.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { DataNodeStatus } from "../wire.ts";

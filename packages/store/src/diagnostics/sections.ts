@@ -1,7 +1,7 @@
 import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { ttlMsMax } from "../config.ts";
-import { jobStates } from "../jobs/queue/operations/layout.ts";
+import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import { stepKinds } from "../jobs/workflow/operations/step-layout.ts";
 import { browseLimits } from "./limits.ts";

@@ -1,4 +1,4 @@
-import { queueKind } from "../jobs/queue/operations/queue-operations.ts";
+import { queueKind } from "../jobs/queue/operations/queue-kind.ts";
 import { scheduleKind } from "../jobs/schedule/operations.ts";
 import { listKind } from "../list/operations.ts";
 import { leaseKind } from "../lock/lease-operations.ts";

@@ -1,22 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
-import * as v from "valibot";
 import type { Needs, Requirement } from "./rights.ts";
-import {
-  type Entry,
-  isKey,
-  type Key,
-  type Range,
-  type ReadonlyTable,
-  type Table,
-} from "./table.ts";
-
-/** A call as it travels or is stored: its operation is still a name, and its input is not checked yet. */
-export interface NamedCall {
-  readonly collection: CollectionRef;
-  readonly operation: string;
-  readonly input: unknown;
-}
+import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
 
 /** Names a collection, and says what its user expects to find there. */
 export interface CollectionRef {
@@ -106,10 +91,6 @@ export interface WriteContext extends ReadContext {
   leaseEnded(lease: EndedLease): void;
   /** Carries out another call as a part of this write, and returns its output. */
   call<Output>(call: Call<Output>): Output;
-  /** Finds the operation that a stored call names, and checks its input as it would for a client's request. */
-  resolve(named: NamedCall): Call;
-  /** The context of the same write, as if another peer had sent it. */
-  actingAs(peer: string): WriteContext;
 }
 
 /** A lease that has just ended. */
@@ -278,45 +259,4 @@ export const collectionLayout: Layout<CollectionRef> = layout.struct({
   name: layout.text(),
   kind: layout.text(),
   codec: layout.text(),
-});
-
-/** An input that has a schema instead of a layout. */
-export function bySchema<Input>(schema: v.GenericSchema<unknown, Input>): Layout<Input> {
-  const { write, read } = layout.cbor<Input>();
-  return {
-    write,
-    read(reader) {
-      const parsed = v.safeParse(schema, read(reader), { abortEarly: true });
-      if (parsed.success) return parsed.output;
-      const error = new LayoutError();
-      error.path.push(v.getDotPath(parsed.issues[0]) ?? "input");
-      throw error;
-    },
-  };
-}
-
-/** An output that has no layout of its own. */
-export function anyOutput(): Layout<never> {
-  return layout.optional(layout.cbor()) as Layout<never>;
-}
-
-/** The schema of a key in the input of an operation. */
-export const keySchema: v.GenericSchema<unknown, Key> = v.custom<Key>(
-  (input) => typeof input === "string" && isKey(input),
-);
-/** The schema of bytes in the input of an operation. */
-export const bytesSchema: v.GenericSchema<unknown, Uint8Array> = v.instance(Uint8Array);
-/** The schema of a version, a time or a count in the input of an operation. */
-export const counterSchema: v.GenericSchema<unknown, number> = v.custom<number>(isCounter);
-
-/** Whether a value is a version, a time or a count. */
-export function isCounter(input: unknown): input is number {
-  return typeof input === "number" && Number.isSafeInteger(input) && input >= 0;
-}
-
-/** The schema of a {@link CollectionRef} in the input of an operation. */
-export const collectionSchema: v.GenericSchema<unknown, CollectionRef> = v.object({
-  name: v.string(),
-  kind: v.string(),
-  codec: v.string(),
 });

@@ -6,13 +6,10 @@ import {
   type AnyOperation,
   type Call,
   type CollectionRef,
-  checkInput,
   invalidInput,
   type Kind,
-  type NamedCall,
 } from "./operation.ts";
 import type { CallTarget } from "./requests.ts";
-import { needsOfCall, type Requirement } from "./rights.ts";
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
 export class Registry {
@@ -47,15 +44,6 @@ export class Registry {
     return kind;
   }
 
-  /**
-   * @throws the errors of `kindOf`, `UNSUPPORTED` for an unknown operation, and `INVALID_VALUE` for
-   * invalid input.
-   */
-  resolve(named: NamedCall): Call {
-    const operation = this.operationOf(named);
-    return { collection: named.collection, operation, input: checkInput(operation, named.input) };
-  }
-
   /** @throws the errors of `kindOf`, and `UNSUPPORTED` for an unknown operation. */
   operationOf({ collection, operation: name }: CallTarget): AnyOperation {
     const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
@@ -71,13 +59,6 @@ export class Registry {
     } catch (error) {
       throw invalidInput(operation, error);
     }
-  }
-
-  /**
-   * Returns the requirements that the client of a call must meet. @throws the errors of `resolve`.
-   */
-  needsOf(named: NamedCall): readonly Requirement[] {
-    return needsOfCall(this.resolve(named), this);
   }
 }
 

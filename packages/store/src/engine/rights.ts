@@ -1,7 +1,7 @@
 import { decodeUtf8, MosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
-import type { Call, CollectionRef, Kind, NamedCall } from "./operation.ts";
+import type { Call, CollectionRef, Kind } from "./operation.ts";
 import type { Key, Range } from "./table.ts";
 
 /** What a lock in the key space is used for. */
@@ -28,8 +28,6 @@ export interface NeedScope {
   readonly collection: CollectionRef;
   /** @throws for a collection that cannot exist. */
   kindOf(collection: CollectionRef): Kind;
-  /** Returns the requirements of another call. @throws if that call is invalid. */
-  needsOf(call: NamedCall): readonly Requirement[];
 }
 
 /**
@@ -106,11 +104,7 @@ export function needsOfCall(
   const own =
     typeof needs === "string"
       ? [need(collection, needs)]
-      : needs(input, {
-          collection,
-          kindOf: (other) => registry.kindOf(other),
-          needsOf: (other) => registry.needsOf(other),
-        });
+      : needs(input, { collection, kindOf: (other) => registry.kindOf(other) });
   // Any call may store a limit with its collection, and a limit evicts entries or keeps others from writing.
   return collection.limit === undefined ? own : [...own, need(collection, "write")];
 }

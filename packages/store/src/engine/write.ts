@@ -1,12 +1,5 @@
 import type { Head } from "./head.ts";
-import type {
-  Call,
-  CollectionInfo,
-  CollectionRef,
-  EndedLease,
-  NamedCall,
-  WriteContext,
-} from "./operation.ts";
+import type { Call, CollectionInfo, CollectionRef, EndedLease, WriteContext } from "./operation.ts";
 import type { Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import type { Store } from "./store.ts";
@@ -99,13 +92,5 @@ export class Write implements WriteContext {
 
   call<Output>({ collection, operation, input }: Call<Output>): Output {
     return operation.run(this.table(collection), input, this, collection);
-  }
-
-  resolve(named: NamedCall): Call {
-    return this.#target.registry.resolve(named);
-  }
-
-  actingAs(peer: string): WriteContext {
-    return new Write(this.#target, this.version, this.wallMs, peer, this.mayRead);
   }
 }

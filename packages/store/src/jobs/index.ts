@@ -20,15 +20,10 @@ export {
   type TransactionQueue,
 } from "./queue/define-queue.ts";
 export type { AddedJob, Job, JobOptions, JobRetry, JobStatus } from "./queue/job.ts";
-export {
-  type JobCounts,
-  type JobError,
-  type JobState,
-  jobStates,
-  type QueueMode,
-  type QueueStatus,
-} from "./queue/operations/layout.ts";
+export type { JobError } from "./queue/operations/job-errors.ts";
+export { type JobState, jobStates } from "./queue/operations/job-record.ts";
 export { queueLimits } from "./queue/operations/limits.ts";
+export type { JobCounts, QueueMode, QueueStatus } from "./queue/operations/queue-head.ts";
 export type { JobScheduleOptions, ListJobsOptions, Queue } from "./queue/queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
 export type {

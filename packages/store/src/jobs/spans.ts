@@ -1,5 +1,5 @@
 import { messagingSpan, type Span, type SpanDescription } from "@mosaik/primitives";
-import type { NewJob } from "./queue/operations/queue-write.ts";
+import type { NewJob } from "./queue/operations/adding.ts";
 
 /** The spans of a queue. */
 export interface QueueSpans {

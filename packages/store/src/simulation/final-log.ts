@@ -7,7 +7,7 @@ import {
   type Key,
   showValue,
 } from "../index.ts";
-import { queueKeys } from "../jobs/queue/operations/layout.ts";
+import { queueKeys } from "../jobs/queue/operations/queue-keys.ts";
 import type { Values } from "./events.ts";
 import { Book, Cache, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";
@@ -128,12 +128,13 @@ export class FinalLog implements Disposable {
     }
   }
 
-  /** Notes the jobs that a command has added to the scheduled queue. The value of a job is written only once. */
+  /** Notes the jobs that a command has added to the scheduled queue. */
   addScheduledJobs(machine: KeyspaceMachine, after: number, proposedMs: number): void {
-    for (const { change } of machine.store.log.after(after, Ticks.name, queueKeys.value)) {
+    for (const { change, before } of machine.store.log.after(after, Ticks.name, queueKeys.job)) {
       const { version } = change;
-      if (change.kind !== "put" || this.#scheduledJobs.has(version)) continue;
-      const id = String(decodeKey(change.key.slice(queueKeys.value.length)));
+      if (change.kind !== "put" || before !== undefined || this.#scheduledJobs.has(version))
+        continue;
+      const id = String(decodeKey(change.key.slice(queueKeys.job.length)));
       const { epoch } = machine.head;
       this.#scheduledJobs.set(version, { id, version, epoch, at: this.#now(), proposedMs });
     }

@@ -18,8 +18,6 @@ export class DraftContext implements WriteContext {
   readonly create: () => never = unsupported;
   readonly drop: () => never = unsupported;
   readonly leaseEnded: () => never = unsupported;
-  readonly resolve: () => never = unsupported;
-  readonly actingAs: () => never = unsupported;
   readonly #snapshot: Snapshot;
 
   constructor(peer: string, snapshot: Snapshot, table: WriteContext["table"]) {

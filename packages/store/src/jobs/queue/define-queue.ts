@@ -16,8 +16,8 @@ import { call } from "../../engine/operation.ts";
 import { jobIdAttribute, tracedJob } from "../spans.ts";
 import type { JobOptions, JobRetry } from "./job.ts";
 import { decodeJobId, JobFormat, jobOptions, queueFormats } from "./job-format.ts";
+import { addJobs } from "./operations/adding.ts";
 import { defaultQueueRules, queueLimits } from "./operations/limits.ts";
-import { addJobs } from "./operations/queue-operations.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
 import { orEndless, readSettings } from "./settings.ts";
 

@@ -18,29 +18,19 @@ import { prefixRange, type ReadonlyTable, take } from "../../engine/table.ts";
 import { isCompensating } from "../workflow/operations/compensation.ts";
 import { readParent } from "../workflow/operations/family-layout.ts";
 import { signalJob } from "../workflow/operations/step-operations.ts";
+import { addJobs } from "./operations/adding.ts";
+import { readErrors } from "./operations/job-errors.ts";
+import { idInIndex, indexPrefixes, readIndex } from "./operations/job-index.ts";
 import {
-  decodeJob,
-  idInIndex,
-  indexPrefixes,
-  nothing,
-  type QueueStatus,
-  queueKeys,
-  readErrors,
-  readQueueHead,
-  readQueueStatus,
-} from "./operations/layout.ts";
-import {
-  addJobs,
   cancelJobs,
-  type JobPage,
   promoteJobs,
-  readJob,
-  readJobPage,
   removeJobs,
   retryJobs,
-  type StoredJob,
   setQueueMode,
-} from "./operations/queue-operations.ts";
+} from "./operations/managing.ts";
+import { type QueueStatus, readQueueHead, readQueueStatus } from "./operations/queue-head.ts";
+import { nothing, queueKeys } from "./operations/queue-keys.ts";
+import { type JobPage, readJob, readJobPage, type StoredJob } from "./operations/reading.ts";
 
 /** A job has a shortened value and an error of up to 4,096 characters each, so this many always fit into a message. */
 const jobsPerPage = 32;
@@ -86,8 +76,7 @@ function searchJobs(table: ReadonlyTable, prefix: string, start: string, limit: 
   return { jobs, ...(next !== undefined && { next }) };
 }
 
-function reportOf(queue: CollectionRef, { id, record, value }: StoredJob): JobReport {
-  const job = decodeJob(record);
+function reportOf(queue: CollectionRef, { id, record: job, value }: StoredJob): JobReport {
   const { state, priority, attempt, failures, losses, atMs, error, key } = job;
   const endingAs = isCompensating(job) ? job.flow?.ending : undefined;
   const facts = { state, priority, attempt, failures, losses, atMs, error };
@@ -101,7 +90,7 @@ function reportOf(queue: CollectionRef, { id, record, value }: StoredJob): JobRe
 }
 
 function detailOf(queue: CollectionRef, table: ReadonlyTable, stored: StoredJob): JobReport {
-  const job = decodeJob(stored.record);
+  const job = stored.record;
   // Progress is encoded with superjson, whatever the codec of the queue is.
   const codec = job.state === "completed" ? queue.codec : superjsonCodec.id;
   const output = job.output === null ? undefined : valueText({ ...queue, codec }, job.output).value;
@@ -164,8 +153,8 @@ export function queueCall(
     return call(queue, jobChanges[change], { ids: ids.map((id) => encodeKey(id)) });
   if (change !== "retry") throw new RangeError(`the ids of the jobs to ${change} are missing`);
   const range = prefixRange(indexPrefixes.failed);
-  const failed = take(machine.view(queue), range, Math.min(limit, browseLimits.rows));
-  return call(queue, retryJobs, { ids: failed.map(([key]) => idInIndex(key)) });
+  const failed = readIndex(machine.view(queue), range, Math.min(limit, browseLimits.rows));
+  return call(queue, retryJobs, { ids: failed.map(idInIndex) });
 }
 
 /** The call that adds a job. @throws `RangeError` if there is no such queue, or the value cannot be encoded. */

@@ -2,7 +2,8 @@ import { abortable, type MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import { decodeJob, hasEnded, type JobRecord, queueKeys } from "./operations/layout.ts";
+import { decodeJob, hasEnded, type JobRecord } from "./operations/job-record.ts";
+import { queueKeys } from "./operations/queue-keys.ts";
 
 /** The record with which a job has ended, or `gone` if it was removed. */
 export type End = JobRecord | "gone";

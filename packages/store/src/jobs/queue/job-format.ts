@@ -14,11 +14,10 @@ import { Values } from "../../encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
 import { isCompensating } from "../workflow/operations/compensation.ts";
-import type { Job, JobOptions, JobStatus } from "./job.ts";
-import { decodeJob } from "./operations/layout.ts";
+import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
+import type { AddReceipt, NewJob } from "./operations/adding.ts";
 import { queueLimits } from "./operations/limits.ts";
-import type { StoredJob } from "./operations/queue-operations.ts";
-import type { NewJob } from "./operations/queue-write.ts";
+import type { StoredJob } from "./operations/reading.ts";
 import { checkDueTime, readSettings } from "./settings.ts";
 
 /** The names of {@link JobOptions}. */
@@ -79,19 +78,17 @@ export class JobFormat<Value, Result> {
     if (replace === true && id === undefined)
       throw new TypeError("replace needs the id of the job to replace");
     const settings = options && readSettings(options);
-    const { capacity } = this;
-    // Unset fields are omitted, because every data node would have to decode and check them.
     return {
       id: encodedId,
       value: this.encodeValue(value, id),
-      ...(key !== undefined && { key: encodeJobKey(key) }),
-      ...(priority !== undefined && { priority }),
+      key: key === undefined ? undefined : encodeJobKey(key),
+      priority,
       // A delay that was computed from a point in time may be negative or fractional.
-      ...(delayMs !== undefined && { delayMs: Math.max(0, Math.ceil(delayMs)) }),
-      ...(at !== undefined && { atMs: at.getTime() }),
-      ...(settings !== undefined && { settings }),
-      ...(replace === true && { replace }),
-      ...(capacity !== undefined && { capacity }),
+      delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
+      atMs: at?.getTime(),
+      settings,
+      replace,
+      capacity: this.capacity,
     };
   }
 
@@ -120,9 +117,8 @@ export class JobFormat<Value, Result> {
   }
 
   /** Never fails for a result that cannot be read. */
-  status({ id: encodedId, record, version }: Omit<StoredJob, "value">): JobStatus<Result> {
+  status({ id: encodedId, record: job, version }: Omit<StoredJob, "value">): JobStatus<Result> {
     const id = decodeJobId(encodedId);
-    const job = decodeJob(record);
     const { state, key, priority, attempt, failures, losses, error, output, atMs } = job;
     const status = {
       id,
@@ -153,6 +149,30 @@ export class JobFormat<Value, Result> {
   job(stored: StoredJob): Job<Value, Result> {
     const status = this.status(stored);
     return { ...status, value: this.decodeValue(stored.value, status.id) };
+  }
+
+  /** The snapshot of a job that has just been added. */
+  added(job: NewJob, { state, atMs, version }: AddReceipt): AddedJob<Value, Result> {
+    const id = decodeJobId(job.id);
+    const added = {
+      id,
+      state,
+      compensating: false,
+      priority: job.priority ?? 0,
+      attempt: state === "running" ? 1 : 0,
+      failures: 0,
+      losses: 0,
+      error: undefined,
+      progress: undefined,
+      result: undefined,
+      atMs,
+      version,
+      value: this.decodeValue(job.value, id),
+      isNew: true,
+    };
+    return job.key === undefined
+      ? added
+      : Object.assign(added, { key: String(decodeKey(job.key)) });
   }
 
   /** Never fails for a value that cannot be read, so that one job cannot hide the others in a listing. */

@@ -38,32 +38,26 @@ import {
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
-import {
-  type JobCounts,
-  type JobError,
-  type JobState,
-  jobStates,
-  type QueueMode,
-  type QueueStatus,
-} from "./operations/layout.ts";
+import { addJob, addJobs, type NewJob } from "./operations/adding.ts";
+import type { JobError } from "./operations/job-errors.ts";
+import { type JobState, jobStates } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
 import {
-  addJob,
-  addJobs,
-  addScheduledJob,
   cancelJobs,
+  type JobSelection,
+  promoteJobs,
+  removeJobs,
+  retryJobs,
+  setQueueMode,
+} from "./operations/managing.ts";
+import type { JobCounts, QueueMode, QueueStatus } from "./operations/queue-head.ts";
+import {
   getJob,
   getJobErrors,
   getQueueStatus,
   type JobPage,
-  type JobSelection,
-  promoteJobs,
   readJobPage,
-  removeJobs,
-  retryJobs,
-  setQueueMode,
-} from "./operations/queue-operations.ts";
-import type { NewJob } from "./operations/queue-write.ts";
+} from "./operations/reading.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 
@@ -145,9 +139,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       const shared = canShare
         ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
         : null;
-      const { record, version, existingValue } = shared ?? (await this.#run(addJob, sent, options));
-      const stored = { id: job.id, record, version, value: existingValue ?? job.value };
-      return { ...this.#format.job(stored), isNew: existingValue === undefined };
+      const output = shared ?? (await this.#run(addJob, sent, options));
+      if ("record" in output) return { ...this.#format.job(output), isNew: false };
+      return this.#format.added(job, output);
     } catch (error) {
       span?.fail(error);
       throw error;
@@ -292,7 +286,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    */
   async errors(id: string, options?: WaitOptions): Promise<JobError[]> {
     checkOptions("errors()", options, waitOptions);
-    return this.#run(getJobErrors, encodeJobId(id), options);
+    return [...(await this.#run(getJobErrors, encodeJobId(id), options))];
   }
 
   /**
@@ -353,10 +347,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    */
   async counts(options?: WaitOptions): Promise<JobCounts> {
     checkOptions("counts()", options, waitOptions);
-    const { waiting, delayed, running, sleeping, completed, failed, cancelled } = (
-      await this.status(options)
-    ).counts;
-    return { waiting, delayed, running, sleeping, completed, failed, cancelled };
+    return (await this.status(options)).counts;
   }
 
   /**
@@ -579,9 +570,13 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     checkInteger("the length of a schedule's name", name.length, 1, queueLimits.scheduleNameLength);
     checkPriority(priority);
     const { capacity } = this.#format;
-    const job = { name, atMs: 0, value: this.#format.encodeValue(value, name), priority, capacity };
-    const action = call(this.#queue, addScheduledJob, job);
-    await putSchedule(this.#client, { name, cron, timeZone, action }, { signal });
+    const job = {
+      queue: this.#queue,
+      value: this.#format.encodeValue(value, name),
+      priority,
+      capacity,
+    };
+    await putSchedule(this.#client, { name, cron, timeZone, job }, { signal });
   }
 
   /**

@@ -1,7 +1,7 @@
 import { backoffMs, checkInteger, checkOptions, checkType, type Random } from "@mosaik/primitives";
 import { retryDefaults, retryJitter } from "../config.ts";
 import type { JobOptions } from "./job.ts";
-import type { JobSettings } from "./operations/layout.ts";
+import type { JobSettings } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
 
 /**

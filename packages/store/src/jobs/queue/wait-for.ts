@@ -4,8 +4,8 @@ import { type CollectionRef, call } from "../../engine/operation.ts";
 import { workerBackoff } from "../config.ts";
 import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
-import { decodeJob, hasEnded } from "./operations/layout.ts";
-import { getJob } from "./operations/queue-operations.ts";
+import { hasEnded } from "./operations/job-record.ts";
+import { getJob } from "./operations/reading.ts";
 
 /** The job to wait for. `version` is any version at which the job existed. */
 export interface AwaitedJob {
@@ -46,7 +46,7 @@ export async function waitForOutput(
       // removed the job, and the data node may have forgotten how it ended.
       using live = new JobEnds(client, queue, key, undefined);
       const { output, point } = await read();
-      const job = output && decodeJob(output.record);
+      const job = output?.record;
       if (job !== undefined && (version === undefined || job.addedIn <= version)) {
         if (hasEnded(job.state)) return job;
         await live.until(() => live.firstAfter(point.version) !== undefined, signal);

@@ -5,7 +5,9 @@ import type { Change } from "../../wire.ts";
 import { queueWatchBytesMax, watchedChangeBytes } from "../config.ts";
 import type { JobStatus } from "./job.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
-import { decodeMode, type QueueMode, queueKeys } from "./operations/layout.ts";
+import { decodeJob } from "./operations/job-record.ts";
+import { decodeMode, type QueueMode } from "./operations/queue-head.ts";
+import { queueKeys } from "./operations/queue-keys.ts";
 
 /** One change in a {@link QueueEvent}. */
 export type QueueChange<Result = unknown> =
@@ -146,7 +148,7 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
     if (key === queueKeys.mode) return { kind: "mode", mode: decodeMode(record) };
     const id = key.slice(queueKeys.job.length);
     if (record === undefined) return { kind: "removed", id: decodeJobId(id) };
-    return { kind: "set", job: this.#format.status({ id, record, version }) };
+    return { kind: "set", job: this.#format.status({ id, record: decodeJob(record), version }) };
   }
 }
 

@@ -1,17 +1,14 @@
-import { encodeUtf8, invariant, MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/binary";
-import * as v from "valibot";
-import { cronLengthMax, lockNameBytesMax, reservedPrefix } from "../../config.ts";
+import { encodeUtf8, formatIsoTime, invariant, MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { cronLengthMax, lockNameBytesMax } from "../../config.ts";
+import { encodeKey } from "../../encoding/key-format.ts";
 import {
-  anyOutput,
-  bySchema,
   type CollectionRef,
-  collectionSchema,
-  counterSchema,
+  call,
+  collectionLayout,
   defineWrite,
   type Kind,
-  keySchema,
-  type NamedCall,
+  keyLayout,
   type WriteContext,
   type WriteOperation,
 } from "../../engine/operation.ts";
@@ -25,7 +22,9 @@ import {
   type Table,
   take,
 } from "../../engine/table.ts";
-import { decodeData, encodeData } from "../../wire.ts";
+import { addJobs } from "../queue/operations/adding.ts";
+import { counterLayout, jobValueLayout, priorityLayout } from "../queue/operations/fields.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
 
 /**
  * The records of all schedules, those of `node.schedule` and those of queues.
@@ -61,7 +60,7 @@ export interface ScheduleProgress {
 
 /** The record of a schedule. */
 export interface ScheduleRecord extends ScheduleTerms, ScheduleProgress {
-  /** The collection on which the data nodes run its action. It is empty if an elected node runs a function. */
+  /** The queue to which the data nodes add its jobs. It is empty if an elected node runs a function. */
   readonly queue: string;
 }
 
@@ -70,12 +69,42 @@ export interface StoredSchedule extends ScheduleRecord {
   readonly version: number;
 }
 
-/** The call that the data nodes make at each time, in the name of the peer that stored it. */
-interface Action extends NamedCall {
-  readonly input: Readonly<Record<string, unknown>>;
+/** The job that the data nodes add at each time of a schedule. */
+export interface ScheduledJob {
+  readonly queue: CollectionRef;
+  readonly value: Uint8Array;
+  readonly priority: number;
+  readonly capacity?: number | undefined;
 }
 
-/** All keys of records begin with this. An action has a key of its own, so that a step does not rewrite its input. */
+const nameLayout = layout.text(lockNameBytesMax);
+/** A time that a `Date` can hold. */
+const timeLayout = layout.uint(0, 8.64e15);
+const termsFields = {
+  name: nameLayout,
+  cron: layout.text(cronLengthMax),
+  timeZone: layout.text(cronLengthMax),
+  missed: layout.oneOf(["once", "skip"]),
+};
+const progressFields = {
+  doneMs: timeLayout,
+  lastMs: layout.nullable(timeLayout),
+  attempts: counterLayout,
+};
+const recordFields = { ...termsFields, ...progressFields, queue: layout.text() };
+const recordLayout: Layout<ScheduleRecord> = layout.struct(recordFields);
+const storedLayout: Layout<StoredSchedule> = layout.struct({
+  ...recordFields,
+  version: counterLayout,
+});
+const scheduledJobLayout: Layout<ScheduledJob> = layout.struct({
+  queue: layout.checked(collectionLayout, ({ kind }) => kind === "queue"),
+  value: jobValueLayout,
+  priority: priorityLayout,
+  capacity: layout.optional(counterLayout),
+});
+
+/** All keys of records begin with this. A job has a key of its own, so that a step does not rewrite its value. */
 export const recordPrefix: Key = "r";
 
 /** The key of a schedule's record. Without a name, it is the prefix of the keys of all schedules of that queue. */
@@ -84,7 +113,7 @@ export function scheduleKey(queue: string, name = ""): Key {
   return `${recordPrefix}${bytes(queue)}\xff${bytes(name)}`; // UTF-8 never contains 0xff
 }
 
-function actionKey(record: Key): Key {
+function jobKey(record: Key): Key {
   return `a${record.slice(recordPrefix.length)}`;
 }
 
@@ -107,13 +136,13 @@ function needToRun(key: Key): Requirement | undefined {
 
 /** Decodes the entry under a {@link scheduleKey}. */
 export function readSchedule({ value, version }: Entry): StoredSchedule {
-  return { ...decodeData<ScheduleRecord>(value), version };
+  return { ...layout.decode(recordLayout, value), version };
 }
 
 /** The input of {@link storeSchedule}. */
 export interface ScheduleUpdate {
   readonly terms: ScheduleTerms;
-  readonly action: Action | null;
+  readonly job: ScheduledJob | null;
   /**
    * The next time according to the currently stored expression, as computed for the record with
    * this version.
@@ -123,56 +152,35 @@ export interface ScheduleUpdate {
   readonly known: { readonly doneMs: number; readonly finishedMs: number } | null;
 }
 
-const nameSchema = v.pipe(v.string(), v.maxLength(lockNameBytesMax));
-const textSchema = v.pipe(v.string(), v.maxLength(cronLengthMax));
-/** A time that a `Date` can hold. */
-const timeSchema = v.pipe(counterSchema, v.maxValue(8.64e15));
-
 /** Creates a schedule, or changes its terms and keeps its progress. */
 export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = defineWrite({
   name: "schedule.store",
-  // The action runs later, when its author may be gone, so the rights for it are checked now.
-  needs: ({ terms, action }, { needsOf }) =>
-    action === null
+  // The jobs are added later, when the author may be gone, so the right to add them is checked now.
+  needs: ({ terms, job }) =>
+    job === null
       ? [needToChange("", terms.name)]
-      : [needToChange(action.collection.name, terms.name), ...needsOf(action)],
+      : [needToChange(job.queue.name, terms.name), need(job.queue, "add")],
   allowance: "reserve",
-  input: bySchema(
-    v.object({
-      terms: v.object({
-        name: nameSchema,
-        cron: textSchema,
-        timeZone: textSchema,
-        missed: v.picklist(["once", "skip"]),
-      }),
-      action: v.nullable(
-        v.object({
-          collection: collectionSchema,
-          operation: v.string(),
-          input: v.record(v.string(), v.unknown()),
-        }),
-      ),
-      pending: v.nullable(v.object({ version: counterSchema, atMs: timeSchema })),
-      known: v.nullable(v.object({ doneMs: timeSchema, finishedMs: timeSchema })),
+  input: layout.checked<ScheduleUpdate>(
+    layout.struct({
+      terms: layout.struct(termsFields),
+      job: layout.nullable(scheduledJobLayout),
+      pending: layout.nullable(layout.struct({ version: counterLayout, atMs: timeLayout })),
+      known: layout.nullable(layout.struct({ doneMs: timeLayout, finishedMs: timeLayout })),
     }),
+    // The name becomes a part of the id of each job.
+    ({ terms, job }) => job === null || terms.name.length <= queueLimits.scheduleNameLength,
   ),
-  output: anyOutput(),
+  output: storedLayout,
   run: (table, update, context) => {
-    const { terms, action } = update;
-    const queue = action?.collection.name ?? "";
+    const { terms, job } = update;
+    const queue = job?.queue.name ?? "";
     const key = scheduleKey(queue, terms.name);
-    if (action !== null) {
-      if (
-        queue.startsWith(reservedPrefix) ||
-        context.resolve(action).operation.access !== "write"
-      ) {
-        const message =
-          "the action of a schedule must be a write to a collection of the application";
-        throw new MosaikError("NOT_ALLOWED", message);
-      }
+    if (job !== null) {
+      context.table(job.queue); // refuses a name that no queue can have
       // Only a collection in the catalog can be dropped, which is what ends its schedules.
-      context.create(action.collection);
-      table.put(actionKey(key), encodeData({ ...action, peer: context.peer }));
+      context.create(job.queue);
+      table.put(jobKey(key), layout.encode(scheduledJobLayout, job));
     }
     const entry = table.get(key);
     const progress = continuedProgress(entry && readSchedule(entry), update, context.wallMs);
@@ -211,18 +219,12 @@ export const advanceSchedule: WriteOperation<
   name: "schedule.advance",
   needs: ({ key }) => [needToRun(key) ?? needToKeep],
   allowance: "always",
-  input: bySchema(
-    v.object({
-      key: keySchema,
-      version: counterSchema,
-      progress: v.object({
-        doneMs: timeSchema,
-        lastMs: v.nullable(timeSchema),
-        attempts: counterSchema,
-      }),
-    }),
-  ),
-  output: anyOutput(),
+  input: layout.struct({
+    key: keyLayout,
+    version: counterLayout,
+    progress: layout.struct(progressFields),
+  }),
+  output: layout.nullable(storedLayout),
   run: (table, { key, version, progress }, context) => {
     const stored = findRecord(table, key);
     if (stored?.version !== version) return null;
@@ -239,8 +241,8 @@ export const finishRun: WriteOperation<
   name: "schedule.finish",
   needs: ({ name }) => [needToChange("", name)],
   allowance: "always",
-  input: bySchema(v.object({ name: nameSchema, atMs: timeSchema })),
-  output: anyOutput(),
+  input: layout.struct({ name: nameLayout, atMs: timeLayout }),
+  output: layout.nullable(storedLayout),
   run: (table, { name, atMs }, context) => {
     const key = scheduleKey("", name);
     const stored = findRecord(table, key);
@@ -249,7 +251,7 @@ export const finishRun: WriteOperation<
 });
 
 /**
- * Runs the action of a schedule for a scheduled time and records the run, if the record still has
+ * Adds the job of a schedule for a scheduled time and records the run, if the record still has
  * the given version.
  */
 export const fireSchedule: WriteOperation<
@@ -259,19 +261,18 @@ export const fireSchedule: WriteOperation<
   name: "schedule.fire",
   needs: () => [needToKeep],
   allowance: "reserve",
-  input: bySchema(v.object({ key: keySchema, version: counterSchema, atMs: timeSchema })),
+  input: layout.struct({ key: keyLayout, version: counterLayout, atMs: timeLayout }),
   output: layout.nothing,
   run: (table, { key, version, atMs }, context) => {
     checkDataNode(context);
     const stored = findRecord(table, key);
     if (stored?.version !== version) return;
     put(table, key, { ...stored, doneMs: atMs, lastMs: atMs }, context);
-    const entry = table.get(actionKey(key));
-    invariant(entry !== undefined, "a schedule of a queue has an action");
-    const { peer, ...action } = decodeData<Action & { readonly peer: string }>(entry.value);
-    // The action runs in the name of the peer that stored it, so it can do nothing that this peer
-    // could not do itself.
-    context.actingAs(peer).call(context.resolve({ ...action, input: { ...action.input, atMs } }));
+    const entry = table.get(jobKey(key));
+    invariant(entry !== undefined, "a schedule of a queue has a job");
+    const { queue, ...job } = layout.decode(scheduledJobLayout, entry.value);
+    const id = encodeKey(`${stored.name}@${formatIsoTime(atMs)}`);
+    context.call(call(queue, addJobs, [{ id, ...job }]));
   },
 });
 
@@ -282,12 +283,12 @@ export const deleteSchedule: WriteOperation<
 > = defineWrite({
   name: "schedule.delete",
   needs: ({ queue, name }) => [needToChange(queue, name)],
-  input: bySchema(v.object({ queue: nameSchema, name: nameSchema })),
-  output: anyOutput(),
+  input: layout.struct({ queue: nameLayout, name: nameLayout }),
+  output: layout.flag,
   run: (table, { queue, name }) => remove(table, scheduleKey(queue, name)),
 });
 
-/** Removes the schedules whose actions write to a collection that is being dropped. */
+/** Removes the schedules of a queue that is being dropped. */
 export function deleteSchedulesOf({ name }: CollectionRef, context: WriteContext): void {
   const table = context.table(schedulesCollection);
   const records = take(table, prefixRange(scheduleKey(name)), Number.POSITIVE_INFINITY);
@@ -314,15 +315,18 @@ function findRecord(table: Table, key: Key): StoredSchedule | undefined {
   return entry && readSchedule(entry);
 }
 
-function put(table: Table, key: Key, from: ScheduleRecord, context: WriteContext): StoredSchedule {
-  const { name, queue, cron, timeZone, missed, doneMs, lastMs, attempts } = from;
-  const record = { name, queue, cron, timeZone, missed, doneMs, lastMs, attempts };
-  table.put(key, encodeData(record));
+function put(
+  table: Table,
+  key: Key,
+  record: ScheduleRecord,
+  context: WriteContext,
+): StoredSchedule {
+  table.put(key, layout.encode(recordLayout, record));
   return { ...record, version: context.version };
 }
 
 function remove(table: Table, key: Key): boolean {
-  table.delete(actionKey(key));
+  table.delete(jobKey(key));
   return table.delete(key);
 }
 

@@ -12,6 +12,7 @@ import {
   needToChange,
   readSchedule,
   recordPrefix,
+  type ScheduledJob,
   type ScheduleRecord,
   type ScheduleTerms,
   type ScheduleUpdate,
@@ -58,11 +59,10 @@ export interface ScheduleInfo {
 }
 
 /** A schedule that the data nodes run by themselves. */
-export interface ActionSchedule extends CronOptions {
+interface QueueSchedule extends CronOptions {
   readonly name: string;
   readonly cron: string;
-  /** A write to a collection of the application. Its input is an object, whose `atMs` is set to the scheduled time. */
-  readonly action: Call;
+  readonly job: ScheduledJob;
 }
 
 /**
@@ -98,7 +98,7 @@ export async function prepareUpdate(
   update: Omit<ScheduleUpdate, "pending">,
   options: WaitOptions | undefined,
 ): Promise<Call<StoredSchedule>> {
-  const queue = update.action?.collection.name ?? "";
+  const queue = update.job?.queue.name ?? "";
   const { name } = update.terms;
   let entry: Entry | undefined;
   try {
@@ -118,8 +118,8 @@ export async function prepareUpdate(
 }
 
 /**
- * Stores a schedule whose action the data nodes carry out exactly once at each scheduled time, even
- * while no client runs. It replaces any schedule with the same name and collection, without running
+ * Stores a schedule whose job the data nodes add exactly once at each scheduled time, even
+ * while no client runs. It replaces any schedule with the same name and queue, without running
  * a scheduled time twice.
  *
  * @throws `RangeError` if the name, the expression or the time zone is invalid, and the errors of
@@ -127,17 +127,12 @@ export async function prepareUpdate(
  */
 export async function putSchedule(
   client: KeyspaceClient,
-  schedule: ActionSchedule,
+  schedule: QueueSchedule,
   options?: WaitOptions,
 ): Promise<void> {
   const terms = checkTerms(client, schedule.name, schedule.cron, schedule);
-  const { collection, operation, input } = schedule.action;
-  const action = {
-    collection: { name: collection.name, kind: collection.kind, codec: collection.codec },
-    operation: operation.name,
-    input: input as Record<string, unknown>, // the data nodes check it
-  };
-  await client.run(await prepareUpdate(client, { terms, action, known: null }, options), options);
+  const { job } = schedule;
+  await client.run(await prepareUpdate(client, { terms, job, known: null }, options), options);
 }
 
 /**

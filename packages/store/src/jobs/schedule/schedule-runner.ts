@@ -69,7 +69,7 @@ export class ScheduleRunner {
       // The expression and options of the elected node apply, whichever release it runs. They are
       // stored again if another node has changed the record.
       if (record === null) {
-        const update = { terms: this.#terms, action: null, known: this.#known };
+        const update = { terms: this.#terms, job: null, known: this.#known };
         const store = await prepareUpdate(this.#client, update, { signal });
         record = await this.#write(store, leadership);
       }

@@ -1,33 +1,25 @@
-import { sleep } from "@mosaik/primitives";
+import { invariant, sleep } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { Lease } from "../../client/leases.ts";
 import { readPage } from "../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { type Entry, type Key, keyAfter, prefixRange } from "../../engine/table.ts";
+import { type Entry, keyAfter, prefixRange } from "../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
-import {
-  assignmentPrefix,
-  decodeAssignment,
-  idInIndex,
-  type JobAssignment,
-  tokenInAssignment,
-} from "../queue/operations/layout.ts";
+import { decodeMail, type JobDelivery, mailboxPrefix } from "../queue/operations/mailbox.ts";
 
 /** What a {@link Registration} tells its worker. */
 export interface RegistrationListener {
-  /** A run was assigned. It is called once for each token. `assignment` is missing if it was revoked meanwhile. */
-  assigned(token: number, id: Key, assignment: JobAssignment | undefined): void;
+  /** Jobs were assigned. It is called once for each delivery. */
+  delivered(delivery: JobDelivery): void;
   /** The job of an earlier assignment was cancelled, replaced or removed. */
   revoked(token: number): void;
-  /** An earlier assignment was stored again, because the journal of its job has a new outcome. */
+  /** The journal of the job of an earlier assignment has a new outcome. */
   touched(token: number): void;
-  /** An assignment is gone, because its run was reported or the lease has ended. */
-  deleted(token: number): void;
   /** Changes were missed, and they may include the end of the registration. */
   missed(): void;
 }
 
-/** A worker's place in its queue under one lease. It follows the worker's assignments until the lease ends. */
+/** A worker's place in its queue under one lease. It follows the worker's mailbox until the lease ends. */
 export class Registration {
   /** The number of the worker in the queue. */
   readonly number: number;
@@ -62,13 +54,14 @@ export class Registration {
     try {
       this.#subscription = this.#client.subscribe(
         this.#queue,
-        { prefix: assignmentPrefix(this.number), after },
+        { prefix: mailboxPrefix(this.number), after },
         {
           changes: (changes) => {
             for (const change of changes) {
               if (change.kind === "cleared") this.lease.lose("the queue was dropped");
-              else if (change.kind === "put") this.#see(change.key, change.entry);
-              else this.#listener.deleted(tokenInAssignment(change.key));
+              else if (change.kind === "put") this.#see(change.entry);
+              else if (change.key === mailboxPrefix(this.number))
+                this.lease.lose("the data nodes have ended it");
             }
           },
           resync: () => void this.#resync(),
@@ -80,11 +73,11 @@ export class Registration {
     }
   }
 
-  /** Reads the assignments as they are, and then follows the changes since the first page. */
+  /** Reads the mailbox as it is, and then follows the changes since the first page. */
   async #resync(): Promise<void> {
     this.#subscription?.[Symbol.dispose]();
     const { signal } = this.lease;
-    let range = prefixRange(assignmentPrefix(this.number));
+    let range = prefixRange(mailboxPrefix(this.number));
     let after: number | undefined;
     while (!signal.aborted) {
       try {
@@ -92,7 +85,7 @@ export class Registration {
         const { output, point } = await this.#client.read(reading, { signal });
         after ??= point.version;
         for (const [key, entry] of output.entries) {
-          this.#see(key, entry);
+          this.#see(entry);
           range = { ...range, start: keyAfter(key) };
         }
         if (!output.isLast) continue;
@@ -105,14 +98,23 @@ export class Registration {
     }
   }
 
-  #see(key: Key, { value }: Entry): void {
+  #see({ value }: Entry): void {
     if (this.lease.signal.aborted) return;
-    const token = tokenInAssignment(key);
-    const assignment = decodeAssignment(value);
-    if (token > this.#lastToken) {
-      this.#lastToken = token;
-      this.#listener.assigned(token, idInIndex(key), assignment);
-    } else if (assignment === undefined) this.#listener.revoked(token);
-    else this.#listener.touched(token);
+    const mail = decodeMail(value);
+    switch (mail.kind) {
+      case "registered":
+        return;
+      case "revoked":
+        return this.#listener.revoked(mail.token);
+      case "touched":
+        return this.#listener.touched(mail.token);
+      case "delivery": {
+        const last = mail.assignments.at(-1);
+        invariant(last !== undefined, "a delivery has an assignment");
+        if (last.token <= this.#lastToken) return;
+        this.#lastToken = last.token;
+        return this.#listener.delivered(mail);
+      }
+    }
   }
 }

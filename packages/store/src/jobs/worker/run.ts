@@ -15,15 +15,15 @@ import { runTransaction } from "../../transaction/transaction.ts";
 import { retryDefaults, stepsGraceMs } from "../config.ts";
 import { describeFailure, isPermanent, requestedDelayMs } from "../failure.ts";
 import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
-import type { JobAssignment, JobSettings } from "../queue/operations/layout.ts";
-import { checkRun } from "../queue/operations/queue-operations.ts";
-import type { Report } from "../queue/operations/queue-write.ts";
+import { checkRun, type Report } from "../queue/operations/completing.ts";
+import type { JobSettings } from "../queue/operations/job-record.ts";
+import type { JobAssignment } from "../queue/operations/mailbox.ts";
 import { mergeSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute } from "../spans.ts";
 import { Children } from "../workflow/children.ts";
 import { Compensations } from "../workflow/compensations.ts";
 import { Journal } from "../workflow/journal.ts";
-import type { StepReceipt, StepReport } from "../workflow/operations/journals.ts";
+import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { Steps } from "../workflow/steps.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
@@ -58,10 +58,12 @@ export interface JobRunListener {
   /** The run has made progress, or has ended by itself. */
   report(report: Report): void;
   /** Sends a report about a step with the next write. */
-  step(report: StepReport): Promise<StepReceipt>;
+  step(report: StepReport, confirmed: (receipt: StepReceipt) => void): void;
   emit(event: WorkerEvent): void;
   /** The run has ended, although its handler has not returned. */
-  outlived(): void;
+  outlived(token: number): void;
+  /** The handler has returned, thrown or been suspended, which may be long after the run has ended. */
+  returned(token: number, tookMs: number): void;
 }
 
 /** One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is suspended or aborted. */
@@ -82,32 +84,21 @@ export class Run<Value> {
   #failure: { readonly error: unknown } | undefined;
   /** It is created when it is first needed, because most jobs have no steps. */
   #workflow: Workflow | undefined;
-  /** Frees the slot of the handler. Only its first call counts. */
-  #release: (() => void) | undefined;
+  /** When the handler took its slot; `undefined` once the slot is free again. */
+  #startedMs: number | undefined;
 
-  constructor(
-    init: RunInit<Value>,
-    listener: JobRunListener,
-    key: Key,
-    token: number,
-    assignment: JobAssignment,
-  ) {
+  constructor(init: RunInit<Value>, listener: JobRunListener, assignment: JobAssignment) {
     this.#init = init;
     this.#listener = listener;
-    this.#key = key;
-    this.#id = decodeJobId(key);
-    this.#token = token;
+    this.#key = assignment.id;
+    this.#id = decodeJobId(assignment.id);
+    this.#token = assignment.token;
     this.#assignment = assignment;
     this.#settings = mergeSettings(init.settings, assignment.settings);
   }
 
-  /**
-   * Calls the handler. It never rejects.
-   *
-   * @param returned - called with its duration when the handler has returned, thrown or been suspended, which may be
-   * long after the run has ended.
-   */
-  async execute(returned: (tookMs: number) => void): Promise<void> {
+  /** Calls the handler. It never rejects. */
+  async execute(): Promise<void> {
     const { client, queue, format, handler } = this.#init;
     const { clock, meter, tracer } = client.context;
     const { attempt, waitedMs, value, trace } = this.#assignment;
@@ -123,13 +114,7 @@ export class Run<Value> {
     this.#span = span;
     const handleWith = (run: JobRun) => handler(format.decodeValue(value, this.#id), run);
     const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
-    const startedMs = clock.monotonic();
-    this.#release = () => {
-      this.#release = undefined;
-      const tookMs = clock.monotonic() - startedMs;
-      returned(tookMs);
-      meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
-    };
+    this.#startedMs = clock.monotonic();
     try {
       if (this.#assignment.hasRecords) {
         const { journal } = this.#openWorkflow();
@@ -153,10 +138,20 @@ export class Run<Value> {
     // A step that has lost a race keeps the slot until its function returns, as a handler does.
     if (this.#workflow !== undefined) {
       const { steps } = this.#workflow;
-      if (steps.isInStep && !this.#controller.signal.aborted) this.#listener.outlived();
+      if (steps.isInStep && !this.#controller.signal.aborted) this.#listener.outlived(this.#token);
       await steps.finish();
     }
-    this.#release?.();
+    this.#release();
+  }
+
+  /** Frees the slot of the handler. Only the first call counts. */
+  #release(): void {
+    if (this.#startedMs === undefined) return;
+    const { client, queue } = this.#init;
+    const tookMs = client.context.clock.monotonic() - this.#startedMs;
+    this.#startedMs = undefined;
+    this.#listener.returned(this.#token, tookMs);
+    client.context.meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
   }
 
   /** Reads what has happened to the job's journal, because a signal has arrived or a child has ended. */
@@ -191,7 +186,7 @@ export class Run<Value> {
       queue,
       id,
       token,
-      send: (change) => this.#listener.step({ id, token, change }),
+      send: (change, confirmed) => this.#listener.step({ id, token, change }, confirmed),
       suspend: (sequence) => this.#suspend(sequence),
       fail: (error) => this.#failAndAbort(error, true),
     });
@@ -224,7 +219,7 @@ export class Run<Value> {
     if (!this.#end()) return;
     this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
     this.#listener.report({ kind: "suspended", id: this.#key, token: this.#token, sequence });
-    this.#release?.();
+    this.#release();
   }
 
   /** Takes the job from the run, unless the run has ended. Nothing is reported. */
@@ -240,7 +235,7 @@ export class Run<Value> {
   }
 
   #abortHandler(reason: unknown): void {
-    this.#listener.outlived();
+    this.#listener.outlived(this.#token);
     detached(() => this.#controller.abort(reason));
   }
 
@@ -248,12 +243,15 @@ export class Run<Value> {
     const { client, queue, format } = this.#init;
     const id = this.#key;
     const token = this.#token;
-    const { signal } = this.#controller;
+    const controller = this.#controller;
     return {
       id: this.#id,
       attempt: this.#assignment.attempt,
       token,
-      signal,
+      // A controller creates its signal when it is first read, which is slow, and which most handlers never do.
+      get signal() {
+        return controller.signal;
+      },
       progress: (value) => {
         const output = format.encodeProgress(value, this.#id);
         if (!this.#hasEnded) this.#listener.report({ kind: "progress", id, token, output });
@@ -281,10 +279,10 @@ export class Run<Value> {
         const committing = runTransaction(
           client,
           async (tx) => {
-            signal.throwIfAborted();
+            controller.signal.throwIfAborted();
             const value = await callback(tx);
             // After a timeout the fence still passes, until the data nodes have heard of the failure.
-            signal.throwIfAborted();
+            controller.signal.throwIfAborted();
             return value;
           },
           options,

@@ -1,6 +1,6 @@
 import type { Clock } from "@mosaik/primitives";
 import { startWithinMsDefault } from "../config.ts";
-import type { JobAssignment } from "../queue/operations/layout.ts";
+import type { JobDelivery } from "../queue/operations/mailbox.ts";
 
 /**
  * Decides whether an assignment is still recent enough to start its handler.
@@ -45,8 +45,8 @@ export class StartDeadline {
     };
   }
 
-  /** Whether the handler of an assignment may start now. */
-  allows({ assignedAt, startBy }: JobAssignment): boolean {
+  /** Whether the handlers of a delivery may start now. */
+  allows({ assignedAt, startBy }: JobDelivery): boolean {
     const now = this.#clock.monotonic() + this.#aheadMs;
     if (now <= assignedAt + startWithinMsDefault) this.#lateRounds = 0;
     else if (now > startBy && assignedAt > this.#countedUntil) {

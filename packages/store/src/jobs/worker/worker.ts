@@ -30,14 +30,17 @@ import {
   workerEventsMax,
 } from "../config.ts";
 import { oneWrite } from "../queue/batches.ts";
-import type { JobAssignment, QueueRules } from "../queue/operations/layout.ts";
+import { type Report, reportRuns } from "../queue/operations/completing.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import { registerWorker, reportRuns } from "../queue/operations/queue-operations.ts";
-import type { Report, StartedRun, WorkerState } from "../queue/operations/queue-write.ts";
+import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts";
+import type { QueueRules } from "../queue/operations/queue-head.ts";
+import type { StartedRun } from "../queue/operations/rate-limit.ts";
+import { registerWorker } from "../queue/operations/registering.ts";
+import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
-import type { StepReceipt, StepReport } from "../workflow/operations/journals.ts";
+import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { Registration } from "./registration.ts";
-import { Run, type RunInit } from "./run.ts";
+import { type JobRunListener, Run, type RunInit } from "./run.ts";
 import { StartDeadline } from "./start-deadline.ts";
 import type { CloseWorkerOptions, JobWorker, WorkerEvent } from "./worker-api.ts";
 
@@ -52,6 +55,8 @@ export interface WorkerInit<Value> extends RunInit<Value> {
 interface Held<Value> {
   readonly registration: Registration;
   readonly key: Key;
+  /** The latest time at which its handler may start. */
+  readonly startBy: number;
   /** Undefined until the handler starts. */
   run: Run<Value> | undefined;
 }
@@ -298,26 +303,15 @@ export class Worker<Value> implements JobWorker {
     answered(output.now);
     this.#hasJoined = true;
     if (this.#state === "closed") return lease.release();
+    const listener = this.#runListener(output.worker);
     const registration: Registration = new Registration(client, queue, lease, output.worker, {
-      assigned: (token, key, assignment) => {
-        this.#held.set(token, { registration, key, run: undefined });
-        if (assignment?.needsReceipt) {
-          this.#receivedToken = token;
-          this.#changed();
-        }
-        // A change in the same batch may revoke this assignment, so the handler starts after the
-        // whole batch.
-        microtasks.soon(() => this.#start(token, assignment));
-      },
+      delivered: (delivery) => this.#receive(registration, delivery, listener),
       revoked: (token) => {
         const run = this.#held.get(token)?.run;
         this.#decline(token);
         run?.abort(new MosaikError("JOB_CANCELLED", "the job was cancelled, replaced or removed"));
       },
       touched: (token) => this.#held.get(token)?.run?.refresh(),
-      deleted: (token) => {
-        if (this.#held.has(token)) lease.lose("the data nodes have ended it");
-      },
       missed: () => {
         this.#confirmed = undefined;
         this.#changed();
@@ -372,17 +366,15 @@ export class Worker<Value> implements JobWorker {
       else stepBatch = [];
     }
     const reports = batch.map(({ report }) => report);
-    const steps = stepBatch.length > 0 && { steps: stepBatch.map(({ step }) => step) };
+    const steps = stepBatch.map(({ step }) => step);
     // These are sent only once. If they get lost, the rate limit assumes the latest possible starts.
     const started = this.#started.splice(0, queueLimits.batchJobs);
     const answered = this.#startDeadline.beginRequest();
     const state = this.#ownState();
     this.#confirmed = undefined;
-    const {
-      isRegistered,
-      now,
-      receipts = [],
-    } = await client.run(call(queue, reportRuns, { worker, state, started, reports, ...steps }));
+    const { isRegistered, now, receipts } = await client.run(
+      call(queue, reportRuns, { worker, state, started, reports, steps }),
+    );
     answered(now);
     for (const [at, receipt] of receipts.entries()) {
       const pending = stepBatch[at];
@@ -397,37 +389,55 @@ export class Worker<Value> implements JobWorker {
     else this.#registration.lease.lose("the queue no longer knows this worker");
   }
 
-  #start(token: number, assignment: JobAssignment | undefined): void {
+  #receive(registration: Registration, delivery: JobDelivery, listener: JobRunListener): void {
+    const { assignments, startBy, awaitedToken } = delivery;
+    for (const { id, token } of assignments) {
+      this.#held.set(token, { registration, key: id, startBy, run: undefined });
+      if (token !== awaitedToken) continue;
+      this.#receivedToken = token;
+      this.#changed();
+    }
+    // A change in the same batch may revoke an assignment, so the handlers start after the whole batch.
+    microtasks.soon(() => {
+      for (const assignment of assignments) this.#start(assignment, delivery, listener);
+    });
+  }
+
+  #start(assignment: JobAssignment, delivery: JobDelivery, listener: JobRunListener): void {
+    const { token } = assignment;
     const held = this.#held.get(token);
+    // The lease and the deadline are checked for each job, because the handler before it may have blocked the process.
     if (held === undefined || !held.registration.lease.isHeld) return;
     const hasSlot = this.#state === "working" && this.#handlers.size < this.#init.concurrency;
-    if (!hasSlot || assignment === undefined || !this.#startDeadline.allows(assignment)) {
-      return this.#decline(token);
-    }
+    if (!hasSlot || !this.#startDeadline.allows(delivery)) return this.#decline(token);
     if (assignment.isRateLimited) {
-      this.#started.push([token, assignment.startBy]);
+      this.#started.push([token, held.startBy]);
       this.#changed();
     }
-    const listener = {
-      report: (report: Report) => this.#addReport(report),
-      step: (step: StepReport) =>
-        new Promise<StepReceipt>((confirmed) => {
-          this.#steps.add({ worker: held.registration.number, step, confirmed });
-          this.#changed();
-        }),
-      emit: (event: WorkerEvent) => this.#emit(event),
-      outlived: () => this.#watchStuck(token),
-    };
-    held.run = new Run(this.#init, listener, held.key, token, assignment);
+    held.run = new Run(this.#init, listener, assignment);
     this.#handlers.add(token);
-    void held.run.execute((tookMs) => {
-      this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
-      this.#handlers.delete(token);
-      this.#stuckTimers.get(token)?.cancel();
-      this.#stuckTimers.delete(token);
-      this.#longStuck.delete(token);
-      this.#changed();
-    });
+    void held.run.execute();
+  }
+
+  /** The listener of all runs under one registration. */
+  #runListener(worker: number): JobRunListener {
+    return {
+      report: (report) => this.#addReport(report),
+      step: (step, confirmed) => {
+        this.#steps.add({ worker, step, confirmed });
+        this.#changed();
+      },
+      emit: (event) => this.#emit(event),
+      outlived: (token) => this.#watchStuck(token),
+      returned: (token, tookMs) => {
+        this.#averageRunMs += latestRunWeight * (tookMs - this.#averageRunMs);
+        this.#handlers.delete(token);
+        this.#stuckTimers.get(token)?.cancel();
+        this.#stuckTimers.delete(token);
+        this.#longStuck.delete(token);
+        this.#changed();
+      },
+    };
   }
 
   /** Each handler has its own timer, because many handlers that are slow to stop may overlap without any being stuck for long. */
@@ -442,7 +452,8 @@ export class Worker<Value> implements JobWorker {
 
   #decline(token: number): void {
     const held = this.#held.get(token);
-    if (held !== undefined) this.#addReport({ kind: "declined", id: held.key, token });
+    if (held === undefined) return;
+    this.#addReport({ kind: "declined", id: held.key, token, startBy: held.startBy });
   }
 
   /** Queues a report about a job that the worker holds. Every report but progress gives the job up. */

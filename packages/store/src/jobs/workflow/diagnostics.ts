@@ -7,8 +7,8 @@ import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import { decodeJob, hasEnded } from "../queue/operations/layout.ts";
-import { readJob } from "../queue/operations/queue-operations.ts";
+import { hasEnded } from "../queue/operations/job-record.ts";
+import { readJob } from "../queue/operations/reading.ts";
 import { decodeChild } from "./operations/family-layout.ts";
 import { readStepRecords, type StepRecord } from "./operations/step-layout.ts";
 
@@ -24,7 +24,7 @@ export function describeSteps(
   const table = machine.view(queue);
   const stored = readJob(table, encodeKey(query.id));
   if (stored === undefined) return empty;
-  const job = decodeJob(stored.record);
+  const job = stored.record;
   const isOver = hasEnded(job.state);
 
   // Records are stored by name. Their numbers only grow, so a page keeps its steps while the job continues.

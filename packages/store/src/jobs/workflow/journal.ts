@@ -8,9 +8,9 @@ import { PermanentError } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { ObservedPromise, type WaitUse } from "./observed-promise.ts";
 import type { Ending } from "./operations/compensation.ts";
-import type { StepChange, StepReceipt } from "./operations/journals.ts";
-import { decodeStep, type StepKind, type StepRecord } from "./operations/step-layout.ts";
+import type { StepKind, StepRecord } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
+import type { StepChange, StepReceipt } from "./operations/step-report.ts";
 
 /** What a run needs to know of a record. */
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt" | "arrival">;
@@ -21,8 +21,8 @@ export interface JournalInit {
   readonly queue: CollectionRef;
   readonly id: Key;
   readonly token: number;
-  /** Sends a change with the worker's next write. The promise may never settle if the run loses its job. */
-  send(change: StepChange | undefined): Promise<StepReceipt>;
+  /** Sends a change with the worker's next write. It may never be confirmed if the run loses its job. */
+  send(change: StepChange | undefined, confirmed: (receipt: StepReceipt) => void): void;
   /** The handler only waits, and has seen the outcomes up to `sequence`. */
   suspend(sequence: number): void;
   /** Makes the job a dead letter. The handler cannot prevent that by catching the error. */
@@ -276,7 +276,7 @@ export class Journal {
       new Promise((resolve, reject) => {
         this.throwIfEnded();
         this.#sending.add(reject);
-        void this.#init.send(change).then((receipt) => {
+        this.#init.send(change, (receipt) => {
           this.#sending.delete(reject);
           resolve(receipt);
         });
@@ -397,8 +397,7 @@ export class Journal {
       sequence ??= page.sequence;
       this.#ending = page.ending;
       if (page.sequence > sequence) this.#needsRead = true;
-      for (const [name, bytes] of page.records) {
-        const record = decodeStep(bytes);
+      for (const [name, record] of page.records) {
         if (after === null || record.sequence > this.#sequence) this.#learn(name, record);
       }
       start = page.next;

@@ -1,5 +1,5 @@
+import type { CollectionDefinition } from "../../client/definition.ts";
 import type { Transaction, TransactionOptions } from "../../transaction/transaction.ts";
-import type { QueueDefinition } from "../queue/define-queue.ts";
 import type { JobOptions, JobRetry } from "../queue/job.ts";
 import type { SignalDefinition } from "./define-signal.ts";
 import type { StepKind } from "./operations/step-layout.ts";
@@ -194,9 +194,12 @@ export interface JobSteps {
    * });
    * ```
    */
-  startChild<Value, Result, Input, Returned>(
+  startChild<Input, Result>(
     name: string,
-    queue: QueueDefinition<Value, Result, Input, Returned>,
+    queue: CollectionDefinition<{
+      add(value: Input): unknown;
+      waitFor(id: string): Promise<Result>;
+    }>,
     value: NoInfer<Input>,
     options?: ChildOptions,
   ): Promise<ChildJob<Result>>;

@@ -24,14 +24,14 @@ import {
   type TransactionOptions,
 } from "../../transaction/transaction.ts";
 import { describeFailure, isPermanent, PermanentError, requestedDelayMs } from "../failure.ts";
-import type { JobSettings } from "../queue/operations/layout.ts";
+import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute, stepSpan } from "../spans.ts";
 import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
 import type { Journal, SeenRecord } from "./journal.ts";
-import type { StepChange } from "./operations/journals.ts";
 import { commitStep } from "./operations/step-operations.ts";
+import type { StepChange } from "./operations/step-report.ts";
 import type { SignalOutcome, SignalWaitOptions, Step, StepOptions } from "./step-api.ts";
 
 /** What {@link Steps} need to know of their run. */

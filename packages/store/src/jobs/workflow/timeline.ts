@@ -7,7 +7,7 @@ import { encodeJobId } from "../queue/job-format.ts";
 import { childJob } from "./children.ts";
 import { StepValues } from "./define-signal.ts";
 import { decodeChild } from "./operations/family-layout.ts";
-import { decodeStep, type StepRecord } from "./operations/step-layout.ts";
+import type { StepRecord } from "./operations/step-layout.ts";
 import { listSteps, type StepPage } from "./operations/step-operations.ts";
 import type { JobStep } from "./step-api.ts";
 
@@ -19,7 +19,7 @@ export async function readTimeline(
   signal: AbortSignal | undefined,
 ): Promise<JobStep[]> {
   const key = encodeJobId(id);
-  const records: [Key, StepRecord][] = [];
+  const records: (readonly [Key, StepRecord])[] = [];
   let last: StepPage | undefined;
   for (let start: Key | undefined = ""; start !== undefined; start = last.next) {
     const page: StepPage | null = await client.run(call(queue, listSteps, { id: key, start }), {
@@ -30,7 +30,7 @@ export async function readTimeline(
     if (last !== undefined && page.journal !== last.journal) {
       return readTimeline(client, queue, id, signal);
     }
-    for (const [name, bytes] of page.records) records.push([name, decodeStep(bytes)]);
+    records.push(...page.records);
     last = page;
   }
   const results = new StepValues(queue.name, "result of a step");

@@ -1,5 +1,6 @@
 import { invariant } from "@mosaik/primitives";
-import type { WriteContext } from "../../../engine/operation.ts";
+import { layout } from "@mosaik/primitives/binary";
+import { keyLayout, type WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
   counterKeyBytes,
@@ -9,27 +10,19 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
+import { counterLayout } from "./fields.ts";
+import { idInIndex, indexPrefixes, rankOf } from "./job-index.ts";
+import { hasEnded, type JobRecord } from "./job-record.ts";
 import {
-  bytesOfKey,
-  decodeKeyRecord,
-  encodeKeyRecord,
-  hasEnded,
-  idInIndex,
-  indexPrefixes,
-  type JobRecord,
   type KeyRecord,
-  keyInBytes,
+  keyRecordLayout,
   lineKey,
   lineRange,
-  nothing,
   type PlaceInLine,
-  type QueueHead,
-  type QueueRules,
-  queueKeys,
-  rankOf,
-} from "./layout.ts";
-import { defaultQueueRules, queueLimits } from "./limits.ts";
-import { pack, Unpacker } from "./packing.ts";
+} from "./key-record.ts";
+import { queueLimits } from "./limits.ts";
+import type { QueueHead, QueueRules } from "./queue-head.ts";
+import { nothing, queueKeys } from "./queue-keys.ts";
 import type { WaitingAges } from "./waiting-ages.ts";
 
 /** A key that a write has used. */
@@ -48,6 +41,7 @@ interface LinesInit {
   readonly table: Table;
   readonly context: WriteContext;
   readonly head: QueueHead;
+  readonly rules: QueueRules;
   readonly ages: WaitingAges;
   /** Makes sure that the timer of the queue expires at a time or earlier. */
   wakeBy(atMs: number): void;
@@ -132,31 +126,31 @@ export class KeyLines {
 
   /** Uses up the turn of a job that is being assigned. Returns whether its run counts against the rate limit of a key. */
   takeTurn({ key }: JobRecord, token: number, startBy: number): boolean {
-    const { table, head, wakeBy } = this.#init;
+    const { table, head } = this.#init;
     if (key === null) {
       if (this.#isPlainTurn) head.keys.plainTurn = token;
       return false;
     }
     const line = this.#line(key);
     this.#dropTurn(line);
-    const { keyRateJobs, keyRateMs } = this.#rules();
+    const { keyRateJobs, keyRateMs } = this.#init.rules;
     if (keyRateJobs === 0) return false;
-    table.put(startKey(startBy, token), bytesOfKey(key));
+    table.put(startKey(startBy, token), layout.encode(keyLayout, key));
     line.recentStarts++;
     head.keys.recentStarts++;
-    wakeBy(startBy + keyRateMs);
+    this.#init.wakeBy(startBy + keyRateMs);
     return true;
   }
 
   /** Lets a run count from its real start instead of its latest possible one, as the rate limit of the queue does. */
   started(token: number, startBy: number, startedBy: number): void {
-    const { table, head, wakeBy } = this.#init;
+    const { table, head } = this.#init;
     if (head.keys.recentStarts === 0 || startedBy >= startBy) return;
     const entry = table.get(startKey(startBy, token));
     if (entry === undefined) return;
     table.delete(startKey(startBy, token));
     table.put(startKey(startedBy, token), entry.value);
-    wakeBy(startedBy + this.#rules().keyRateMs);
+    this.#init.wakeBy(startedBy + this.#init.rules.keyRateMs);
   }
 
   /** Stops counting a run that has never started. */
@@ -167,38 +161,38 @@ export class KeyLines {
 
   /** Call it before the rules change. Under higher limits, keys that have had to wait may be able to go on. */
   changeRules(next: QueueRules): void {
-    const { keyConcurrency, keyRateJobs } = this.#rules();
+    const { keyConcurrency, keyRateJobs } = this.#init.rules;
     const isSame = next.keyConcurrency === keyConcurrency && next.keyRateJobs === keyRateJobs;
     if (isSame || this.#init.head.keys.waiting === 0) return;
-    this.#init.table.put(queueKeys.review, nothing);
+    this.#init.table.put(queueKeys.review, layout.encode(keyLayout, ""));
     this.#init.wakeBy(this.#init.context.now);
   }
 
   /** Applies changed rules to the next batch of keys, if there are any left. */
   review(): void {
-    const { table, context, wakeBy } = this.#init;
+    const { table, context } = this.#init;
     const cursor = table.get(queueKeys.review);
     if (cursor === undefined) return;
     const range = prefixRange(queueKeys.keyRecord);
-    const start = queueKeys.keyRecord + keyInBytes(cursor.value);
+    const start = queueKeys.keyRecord + layout.decode(keyLayout, cursor.value);
     const keys = take(table, { ...range, start }, queueLimits.batchJobs + 1).map(([entry]) =>
       entry.slice(1),
     );
     for (const key of keys) this.#unsettled.add(this.#line(key));
     const next = keys[queueLimits.batchJobs];
     if (next === undefined) return void table.delete(queueKeys.review);
-    table.put(queueKeys.review, bytesOfKey(next));
-    wakeBy(context.now);
+    table.put(queueKeys.review, layout.encode(keyLayout, next));
+    this.#init.wakeBy(context.now);
   }
 
   /** Removes a batch of the starts that no longer count against a rate limit, and sets the timer for the next. */
   forgetStarts(): void {
-    const { table, head, context, wakeBy } = this.#init;
+    const { table, head, context } = this.#init;
     if (head.keys.recentStarts === 0) return;
     const over: (readonly [Key, Uint8Array])[] = [];
     let nextAt: number | undefined;
     for (const [entry, { value }] of table.scan(prefixRange(queueKeys.keyStarts))) {
-      const endsAt = readCounter(entry, 1) + this.#rules().keyRateMs;
+      const endsAt = readCounter(entry, 1) + this.#init.rules.keyRateMs;
       if (endsAt > context.now || over.length >= queueLimits.batchJobs) {
         nextAt = endsAt;
         break;
@@ -206,7 +200,7 @@ export class KeyLines {
       over.push([entry, value]);
     }
     for (const [entry, value] of over) this.#forgetStart(entry, value);
-    if (nextAt !== undefined) wakeBy(nextAt);
+    if (nextAt !== undefined) this.#init.wakeBy(nextAt);
   }
 
   /** Stores each changed record once. */
@@ -216,7 +210,7 @@ export class KeyLines {
     for (const line of this.#lines.values()) {
       line.firstStored = this.#firstPlace(line);
       for (const { entry, rank, sinceMs } of line.newPlaces) {
-        table.put(entry, pack([rank]));
+        table.put(entry, layout.encode(counterLayout, rank));
         ages.add(sinceMs);
       }
       if (line.turnEntry !== line.storedTurnEntry && line.turnEntry !== undefined) {
@@ -225,7 +219,7 @@ export class KeyLines {
       }
       const entry = queueKeys.keyRecord + line.key;
       if (line.waiting + line.holders + line.recentStarts > 0)
-        table.put(entry, encodeKeyRecord(line));
+        table.put(entry, layout.encode(keyRecordLayout, line));
       else if (line.wasStored) table.delete(entry);
     }
   }
@@ -248,7 +242,7 @@ export class KeyLines {
     const known = this.#lines.get(key);
     if (known !== undefined) return known;
     const stored = this.#init.table.get(queueKeys.keyRecord + key);
-    const record = stored && decodeKeyRecord(stored.value);
+    const record = stored && layout.decode(keyRecordLayout, stored.value);
     const turnEntry = record && record.turn > 0 ? turnKey(record, key) : undefined;
     const line: Line = {
       number: record?.number ?? this.#init.context.nextToken(),
@@ -274,7 +268,7 @@ export class KeyLines {
     if (line.firstStored === undefined) {
       const [first] = take(this.#init.table, lineRange(line).all, 1);
       invariant(first !== undefined, "the waiting jobs of a key are in its line");
-      line.firstStored = { entry: first[0], rank: new Unpacker(first[1].value).number() };
+      line.firstStored = { entry: first[0], rank: layout.decode(counterLayout, first[1].value) };
     }
     return firstNew !== undefined && firstNew.entry < line.firstStored.entry
       ? firstNew
@@ -283,7 +277,7 @@ export class KeyLines {
 
   /** The first job of a line, if the limits of its key let it start. */
   #startable(line: Line): PlaceInLine | undefined {
-    const { keyConcurrency, keyRateJobs } = this.#rules();
+    const { keyConcurrency, keyRateJobs } = this.#init.rules;
     if (keyRateJobs > 0 && line.recentStarts >= keyRateJobs) return undefined;
     const first = this.#firstPlace(line);
     if (first === undefined || line.holders < keyConcurrency) return first;
@@ -325,7 +319,7 @@ export class KeyLines {
 
   /** The key whose turn is the first from an entry on. Up to `expected` turns are read from the table at a time. */
   #nextLine(from: Key, expected: number): Line | undefined {
-    const { table, head, context, wakeBy } = this.#init;
+    const { table, head, context } = this.#init;
     this.#settleAll();
     while (this.#withdrawnTurns < queueLimits.batchJobs) {
       let stored = this.#firstUnused(this.#storedTurns, from);
@@ -344,7 +338,7 @@ export class KeyLines {
       this.#dropTurn(line);
       this.#withdrawnTurns++;
     }
-    wakeBy(context.now);
+    this.#init.wakeBy(context.now);
     return undefined;
   }
 
@@ -359,15 +353,11 @@ export class KeyLines {
   }
 
   #forgetStart(entry: Key, key: Uint8Array): void {
-    const line = this.#line(keyInBytes(key));
+    const line = this.#line(layout.decode(keyLayout, key));
     this.#init.table.delete(entry);
     line.recentStarts--;
     this.#init.head.keys.recentStarts--;
     this.#unsettled.add(line);
-  }
-
-  #rules(): QueueRules {
-    return this.#init.head.rules ?? defaultQueueRules;
   }
 }
 

@@ -10,6 +10,8 @@ export const queueLimits: {
   readonly scheduleNameLength: number;
   /** The largest encoded value of a job, in bytes. It leaves room for the rest of the write that adds the job. */
   readonly valueBytes: number;
+  /** A value of up to this many bytes lies in the record of its job. A larger one would make each change of the job costly. */
+  readonly inlineValueBytes: number;
   /** The largest encoded result or progress, in bytes. */
   readonly outputBytes: number;
   /** The longest stored error, in characters. */
@@ -61,6 +63,7 @@ export const queueLimits: {
   keyLength: 256,
   scheduleNameLength: 200,
   valueBytes: 500 * KiB,
+  inlineValueBytes: 384,
   outputBytes: 256 * KiB,
   errorLength: 4_096,
   errorsKept: 20,

@@ -1,9 +1,27 @@
 import { invariant } from "@mosaik/primitives";
-import { counterKey, type Key, type Table } from "../../../engine/table.ts";
-import { type AgeRecord, decodeAge, encodeAge, queueKeys } from "./layout.ts";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import {
+  counterKey,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  type Table,
+  take,
+} from "../../../engine/table.ts";
+import { counterLayout } from "./fields.ts";
+import { queueKeys } from "./queue-keys.ts";
 
 /** The jobs that have begun to wait within one period of this length share a record, in milliseconds. */
 const periodMs = 1_000;
+
+/** The waiting jobs that have begun to wait in the same second. */
+interface AgeRecord {
+  jobs: number;
+  /** When the first of them began to wait. That job may have started since. */
+  sinceMs: number;
+}
+
+const ageLayout: Layout<AgeRecord> = layout.struct({ jobs: counterLayout, sinceMs: counterLayout });
 
 /**
  * The changes of one write to the ages of the waiting jobs.
@@ -37,7 +55,7 @@ export class WaitingAges {
   store(): void {
     for (const [period, record] of this.#changed) {
       if (record.jobs === 0) this.#table.delete(keyOf(period));
-      else this.#table.put(keyOf(period), encodeAge(record));
+      else this.#table.put(keyOf(period), layout.encode(ageLayout, record));
     }
   }
 
@@ -46,11 +64,17 @@ export class WaitingAges {
     let record = this.#changed.get(period);
     if (record === undefined) {
       const entry = this.#table.get(keyOf(period));
-      record = entry === undefined ? { jobs: 0, sinceMs } : decodeAge(entry.value);
+      record = entry === undefined ? { jobs: 0, sinceMs } : layout.decode(ageLayout, entry.value);
       this.#changed.set(period, record);
     }
     return record;
   }
+}
+
+/** How long the oldest waiting job has been waiting at a time, in milliseconds; 0 if no job is waiting. */
+export function readOldestAge(table: ReadonlyTable, now: number): number {
+  const [oldest] = take(table, prefixRange(queueKeys.age), 1);
+  return oldest ? Math.max(0, now - layout.decode(ageLayout, oldest[1].value).sinceMs) : 0;
 }
 
 function keyOf(period: number): Key {

@@ -4,7 +4,7 @@ import { readPage } from "../../../engine/common-operations.ts";
 import { call } from "../../../engine/operation.ts";
 import { type JobOptions, PermanentError, type Queue } from "../../index.ts";
 import { collect, hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
-import { queueKeys } from "../operations/layout.ts";
+import { queueKeys } from "../operations/queue-keys.ts";
 
 const range = (count: number, first = 0): number[] =>
   Array.from({ length: count }, (_, at) => first + at);

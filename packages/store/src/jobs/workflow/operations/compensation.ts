@@ -5,9 +5,10 @@
  * @module
  */
 import { invariant } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
 import type { ReadonlyTable, Table } from "../../../engine/table.ts";
-import { decodeData, encodeData } from "../../../wire.ts";
-import { hasEnded, type JobRecord } from "../../queue/operations/layout.ts";
+import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
+import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
 import { sectionPrefix } from "./step-layout.ts";
 
 /** What the runs that compensate overwrite in the record of a job, and what it gets back at its end. */
@@ -27,6 +28,20 @@ export interface Ending {
   readonly losses: number;
 }
 
+const causeFields = {
+  error: errorTextLayout,
+  sequence: counterLayout,
+  failures: counterLayout,
+  losses: counterLayout,
+};
+const causeLayout: Layout<Cause> = layout.struct(causeFields);
+
+/** The layout of an {@link Ending}. */
+export const endingLayout: Layout<Ending> = layout.struct({
+  state: layout.oneOf(["failed", "cancelled"]),
+  ...causeFields,
+});
+
 /** Why a job is undoing its steps, or `undefined` if it is not. */
 export function readEnding(
   table: ReadonlyTable,
@@ -40,7 +55,7 @@ export function readEnding(
 function readCause(table: ReadonlyTable, journal: number): Cause {
   const entry = table.get(sectionPrefix(journal, "cause"));
   invariant(entry !== undefined, "a job that compensates has stored why");
-  return decodeData<Cause>(entry.value);
+  return layout.decode(causeLayout, entry.value);
 }
 
 /** True if a job has failed for good or was cancelled, and has not finished undoing its steps. */
@@ -57,7 +72,7 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
     PLANTED: if (globalThis.plantedBug === "cancel-undoes-nothing" && state === "cancelled")
       return job;
     const cause: Cause = { error, failures, losses, sequence: flow.sequence };
-    table.put(sectionPrefix(flow.journal, "cause"), encodeData(cause));
+    table.put(sectionPrefix(flow.journal, "cause"), layout.encode(causeLayout, cause));
     // The job has used up its attempts or its losses, and the compensations need their own.
     const fresh = { state: "waiting", atMs: now, failures: 0, losses: 0 } as const;
     return { ...job, ...fresh, flow: { ...flow, ending: state, isResuming: true } };

@@ -9,10 +9,13 @@
  *
  * @module
  */
-import type { CollectionRef } from "../../../engine/operation.ts";
+
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { type CollectionRef, collectionLayout, keyLayout } from "../../../engine/operation.ts";
 import { counterKey, type Key, type ReadonlyTable } from "../../../engine/table.ts";
-import { decodeData, encodeData } from "../../../wire.ts";
-import { type JobRecord, queueKeys } from "../../queue/operations/layout.ts";
+import { counterLayout } from "../../queue/operations/fields.ts";
+import type { JobRecord } from "../../queue/operations/job-record.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
 
 /** A job of any queue. Its order tells it apart from other jobs that have had its id. */
 export interface JobRef {
@@ -54,6 +57,27 @@ export type Cascade =
       readonly start: Key;
     };
 
+const jobRefFields = { queue: collectionLayout, id: keyLayout, order: counterLayout };
+
+const childLayout: Layout<ChildTarget> = layout.struct({
+  ...jobRefFields,
+  failure: layout.optional(layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large"])),
+});
+
+/** The layout of a {@link FamilyLink}. */
+export const familyLinkLayout: Layout<FamilyLink> = layout.struct({
+  parent: layout.struct(jobRefFields),
+  child: layout.struct(jobRefFields),
+  journal: counterLayout,
+  name: keyLayout,
+});
+
+/** The layout of a {@link Cascade}. */
+export const cascadeLayout: Layout<Cascade> = layout.variant("kind", {
+  cancel: { journal: counterLayout },
+  dropped: { queue: layout.text(), before: counterLayout, prefix: keyLayout, start: keyLayout },
+});
+
 /** The prefix of the links to the children of a journal. */
 export function childrenPrefix(journal: number): Key {
   return queueKeys.children + counterKey(journal);
@@ -71,18 +95,18 @@ export function parentKey(childOrder: number): Key {
 
 /** Encodes the `target` of a record of the kind `child`. */
 export function encodeChild(child: ChildTarget): Uint8Array {
-  return encodeData(child);
+  return layout.encode(childLayout, child);
 }
 
 /** Decodes the `target` of a record of the kind `child`. */
 export function decodeChild(bytes: Uint8Array): ChildTarget {
-  return decodeData<ChildTarget>(bytes);
+  return layout.decode(childLayout, bytes);
 }
 
 /** The link from a job to its parent, if it is a child. */
 export function readLink(table: ReadonlyTable, job: JobRecord): FamilyLink | undefined {
   const entry = job.flow?.hasParent ? table.get(parentKey(job.order)) : undefined;
-  return entry && decodeData<FamilyLink>(entry.value);
+  return entry && layout.decode(familyLinkLayout, entry.value);
 }
 
 /** The job that has started this one, if it is a child. That job may be gone by now. */

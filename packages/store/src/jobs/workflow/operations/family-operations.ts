@@ -1,10 +1,9 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
+import { layout } from "@mosaik/primitives/binary";
 import {
-  anyOutput,
-  bySchema,
   type CollectionRef,
   defineWrite,
+  keyLayout,
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
@@ -16,15 +15,15 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import {
-  hasEnded,
-  heldJob,
-  type JobRecord,
-  queueKeys,
-  readQueueHead,
-} from "../../queue/operations/layout.ts";
-import { change, type NewJob, type QueueWrite } from "../../queue/operations/queue-write.ts";
-import { newJobSchema, runEntries, stepNameSchema } from "../../queue/operations/schemas.ts";
+import { enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
+import { change } from "../../queue/operations/change.ts";
+import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
+import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
+import { retryJob } from "../../queue/operations/managing.ts";
+import { readQueueHead } from "../../queue/operations/queue-head.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import type { QueueWrite } from "../../queue/operations/queue-write.ts";
+import { heldJob } from "../../queue/operations/workers.ts";
 import { isCompensating } from "./compensation.ts";
 import { decodeChild, type FamilyLink, type JobRef, readLink } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
@@ -53,15 +52,13 @@ function queueOf({ name, codec }: ChildStart["queue"]): CollectionRef {
 export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
   name: "queue.start-child",
   needs: ({ queue }, { collection }) => [need(collection, "work"), need(queueOf(queue), "add")],
-  input: bySchema(
-    v.object({
-      ...runEntries,
-      name: stepNameSchema,
-      queue: v.object({ name: v.string(), codec: v.string() }),
-      job: newJobSchema,
-    }),
-  ),
-  output: anyOutput(),
+  input: layout.struct({
+    ...runFields,
+    name: stepNameLayout,
+    queue: layout.struct({ name: layout.text(), codec: layout.text() }),
+    job: newJobLayout,
+  }),
+  output: keyLayout,
   run: (table, start: ChildStart, context, collection) => {
     const { id, name, job } = start;
     const held = heldJob(table, start, context.peer);
@@ -111,7 +108,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
 /** A parent that is retried goes on with the child that it had, so that the child keeps its own steps. */
 function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): JobRecord {
   refuseIfCompensating(storedJob(children, id));
-  children.retry(id, capacity);
+  retryJob(children, id, capacity);
   return storedJob(children, id);
 }
 
@@ -130,7 +127,7 @@ function add(
     link.parent.id === parent.id &&
     link.journal !== journal;
   if (existing !== undefined && isLeftOver) refuseIfUnfinished(existing);
-  if (children.add({ ...job, replace: isLeftOver })) return storedJob(children, job.id);
+  if (enqueue(children, { ...job, replace: isLeftOver })) return storedJob(children, job.id);
   const message =
     "the queue of the child has another job with its id, which this parent has not started or has started under " +
     "another name; remove that job, leave the id out, or make it from run.id and the name of the child";

@@ -1,4 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
@@ -8,16 +9,18 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import { decodeData, encodeData } from "../../../wire.ts";
-import { decodeJob, hasEnded, type JobRecord, queueKeys } from "../../queue/operations/layout.ts";
+import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import {
   type Cascade,
   type ChildFailure,
+  cascadeLayout,
   childKey,
   childrenPrefix,
   encodeChild,
   type FamilyLink,
+  familyLinkLayout,
   type JobRef,
   parentKey,
   readLink,
@@ -72,7 +75,7 @@ export class Family {
 
   /** Makes a job of this queue the child of a parent. */
   becomeChild(link: FamilyLink, job: JobRecord): void {
-    this.#table.put(parentKey(job.order), encodeData(link));
+    this.#table.put(parentKey(job.order), layout.encode(familyLinkLayout, link));
     this.#host.change(link.child.id, { ...job, flow: { ...flowOf(job), hasParent: true } });
     if (hasEnded(job.state)) this.#tellParent(link, endOf(job));
   }
@@ -86,7 +89,7 @@ export class Family {
         "bytes in all; let each of several children start a part of the others";
       throw new MosaikError("TOO_LARGE", message, { data: { field: "steps" } });
     }
-    this.#table.put(childKey(link), encodeData(link));
+    this.#table.put(childKey(link), layout.encode(familyLinkLayout, link));
   }
 
   /** Called when a job has reached an end state. */
@@ -121,8 +124,7 @@ export class Family {
       const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
       if (above?.get(childKey(link)) === undefined) return isBeingCut(table, link);
       if (above.get(cascadeKey(journal)) !== undefined) return true;
-      const entry = above.get(queueKeys.job + parent.id);
-      const ancestor = entry && decodeJob(entry.value);
+      const ancestor = readJobRecord(above, parent.id);
       if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) return false;
       table = above;
       link = readLink(table, ancestor);
@@ -145,7 +147,7 @@ export class Family {
   resume(): void {
     const found = take(this.#table, prefixRange(queueKeys.cascade), queueLimits.batchJobs);
     for (const [key, { value }] of found) {
-      if (!this.#advance(key, decodeData<Cascade>(value))) return;
+      if (!this.#advance(key, layout.decode(cascadeLayout, value))) return;
     }
     if (found.length === queueLimits.batchJobs) this.#host.wakeBy(this.#context.now);
   }
@@ -160,7 +162,7 @@ export class Family {
     const entries = take(this.#table, range, limit);
     this.#relay.linksLeft -= entries.length;
     for (const [, { value }] of entries) {
-      const link = decodeData<FamilyLink>(value);
+      const link = layout.decode(familyLinkLayout, value);
       if (cascade.kind === "cancel") this.#abandon(link);
       else if (link.child.order < cascade.before) this.#cut(link, cascade);
     }
@@ -175,7 +177,7 @@ export class Family {
   }
 
   #postpone(key: Key, cascade: Cascade): void {
-    this.#table.put(key, encodeData(cascade));
+    this.#table.put(key, layout.encode(cascadeLayout, cascade));
     this.#host.wakeBy(this.#context.now);
   }
 
@@ -244,7 +246,7 @@ const tooLarge: ChildEnd = {
 function isBeingCut(table: Table, { parent, child }: FamilyLink): boolean {
   return take(table, prefixRange(queueKeys.cascade), queueLimits.batchJobs).some(
     ([, { value }]) => {
-      const cascade = decodeData<Cascade>(value);
+      const cascade = layout.decode(cascadeLayout, value);
       return (
         cascade.kind === "dropped" &&
         cascade.prefix === queueKeys.parent &&

@@ -1,5 +1,6 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
-import type { WriteContext } from "../../../engine/operation.ts";
+import { layout } from "@mosaik/primitives/binary";
+import { keyLayout, type WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
   counterKeyBytes,
@@ -9,64 +10,21 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import { decodeData, encodeData } from "../../../wire.ts";
-import {
-  type Flow,
-  hasEnded,
-  indexKey,
-  type JobRecord,
-  nothing,
-  queueKeys,
-} from "../../queue/operations/layout.ts";
+import { type Flow, hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
+import { postNotice } from "../../queue/operations/mailbox.ts";
+import { nothing, queueKeys } from "../../queue/operations/queue-keys.ts";
 import { startsOver } from "./compensation.ts";
 import {
-  encodeStep,
   journalPrefix,
   readStepRecord,
   type StepKind,
   type StepRecord,
   sectionPrefix,
   signalPrefix,
+  stepLayout,
 } from "./step-layout.ts";
-
-/** What a run says about one of its steps or waits. What does not apply is left out. */
-export interface StepChange {
-  readonly name: Key;
-  readonly kind: StepKind;
-  /**
-   * `waiting` begins a wait, the pause after a failed attempt, or an attempt of a step with a compensation. For a
-   * signal, `completed` accepts its value, and `abandoned` gives it back.
-   */
-  readonly state: "waiting" | "completed" | "failed" | "abandoned";
-  /** The number of the attempt that has ended, and how long it took. */
-  readonly attempts?: number | undefined;
-  readonly tookMs?: number | undefined;
-  readonly dueInMs?: number | undefined;
-  readonly output?: Uint8Array | undefined;
-  readonly error?: string | undefined;
-  readonly target?: Uint8Array | undefined;
-  readonly hasCompensation?: boolean | undefined;
-  readonly isInDoubt?: boolean | undefined;
-  /** The sequence of a signal whose value the run cannot read. The value is dropped, and the wait goes on. */
-  readonly rejects?: number | undefined;
-}
-
-/** A change with the run that makes it. Without a change, the run only asks to end the waits that are due. */
-export interface StepReport {
-  readonly id: Key;
-  readonly token: number;
-  readonly change?: StepChange | undefined;
-}
-
-/**
- * What has become of a {@link StepReport}. If it was stored as it was sent, and nothing else has happened to the journal,
- * the run need not read anything.
- */
-export type StepReceipt =
-  | readonly [outcome: "stored" | "ignored", sequence: number]
-  /** `stale`: the run no longer holds its job. `full`: the journal has reached a limit. */
-  | readonly [outcome: "stale" | "full"];
+import type { StepChange, StepReceipt, StepReport } from "./step-report.ts";
 
 /** How a wait has ended. */
 export type WaitOutcome = Pick<StepRecord, "state"> &
@@ -429,7 +387,7 @@ export class Journals {
   #newestWaiter(id: Key, signal: Uint8Array): Key | undefined {
     const range = prefixRange(signalPrefix(this.#flow(id).journal, "waiter", signal));
     const [waiter] = take(this.#table, { ...range, reverse: true }, 1);
-    return waiter && decodeData<Key>(waiter[1].value);
+    return waiter && layout.decode(keyLayout, waiter[1].value);
   }
 
   /** Notes a wait for {@link #takeEarlySignals}. */
@@ -462,7 +420,7 @@ export class Journals {
     const start = unaccepted + counterKey(Math.min(...taken.map(({ arrival }) => arrival)));
     const later = { ...prefixRange(unaccepted), start };
     for (const [, { value }] of take(this.#table, later, queueLimits.overtakenWaits)) {
-      const name = decodeData<Key>(value);
+      const name = layout.decode(keyLayout, value);
       const step = this.#indexed(id, name);
       taken.push({ name, step, output: step.output, arrival: step.arrival });
     }
@@ -497,10 +455,7 @@ export class Journals {
     if (job.state === "sleeping") {
       this.#host.move(id, job, { ...job, state: "waiting", atMs: this.#context.now });
     } else if (job.state === "running") {
-      // A worker follows only its assignments, and takes one that is stored again as the sign to read the journal.
-      const key = indexKey(id, job);
-      const assignment = this.#table.get(key);
-      if (assignment !== undefined) this.#table.put(key, assignment.value);
+      postNotice(this.#table, job, "touched");
     }
   }
 
@@ -513,7 +468,7 @@ export class Journals {
   #store(journal: number, name: Key, before: StepRecord | undefined, after: StepRecord): number {
     for (const [key] of indexEntries(journal, name, before)) this.#table.delete(key);
     for (const [key, value] of indexEntries(journal, name, after)) this.#table.put(key, value);
-    this.#table.put(sectionPrefix(journal, "step") + name, encodeStep(after));
+    this.#table.put(sectionPrefix(journal, "step") + name, layout.encode(stepLayout, after));
     return sizeOf(name, after) - sizeOf(name, before);
   }
 
@@ -581,7 +536,7 @@ function indexEntries(journal: number, name: Key, step: StepRecord | undefined) 
   if (step === undefined) return entries;
   if (step.arrival > 0 && step.attempts === 0) {
     const key = sectionPrefix(journal, "unaccepted") + counterKey(step.arrival);
-    entries.push([key, encodeData(name)]);
+    entries.push([key, layout.encode(keyLayout, name)]);
   }
   if (step.sequence > 0) return entries;
   if (step.dueAt > 0) {
@@ -589,7 +544,7 @@ function indexEntries(journal: number, name: Key, step: StepRecord | undefined) 
   }
   if (step.kind === "signal" && step.target !== null) {
     const key = signalPrefix(journal, "waiter", step.target) + counterKey(step.number);
-    entries.push([key, encodeData(name)]);
+    entries.push([key, layout.encode(keyLayout, name)]);
   }
   return entries;
 }

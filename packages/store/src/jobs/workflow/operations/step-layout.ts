@@ -14,10 +14,12 @@
  *
  * @module
  */
+
+import { type Layout, layout } from "@mosaik/primitives/binary";
 import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../../engine/table.ts";
-import { decodeData, encodeData } from "../../../wire.ts";
-import { type JobRecord, queueKeys } from "../../queue/operations/layout.ts";
-import { pack, Unpacker } from "../../queue/operations/packing.ts";
+import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
+import type { JobRecord } from "../../queue/operations/job-record.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
 
 /** What a record of a journal stands for. */
 export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";
@@ -105,50 +107,23 @@ export function signalPrefix(
   );
 }
 
-/** Encodes a record of a journal. */
-export function encodeStep(step: StepRecord): Uint8Array {
-  return pack(
-    [
-      stepKinds.indexOf(step.kind),
-      recordStates.indexOf(step.state),
-      step.number,
-      step.sequence,
-      step.startedAt,
-      step.endedAt,
-      step.dueAt,
-      step.attempts,
-      Number(step.hasCompensation),
-      Number(step.isInDoubt),
-      step.arrival,
-    ],
-    [step.output, step.error === "" ? null : encodeData(step.error), step.target],
-  );
-}
-
-/** Decodes a record of a journal. */
-export function decodeStep(bytes: Uint8Array): StepRecord {
-  const next = new Unpacker(bytes);
-  return {
-    kind: stepKinds[next.number()] as StepKind, // indexes that `encodeStep` has written
-    state: recordStates[next.number()] as RecordState,
-    number: next.number(),
-    sequence: next.number(),
-    startedAt: next.number(),
-    endedAt: next.number(),
-    dueAt: next.number(),
-    attempts: next.number(),
-    hasCompensation: next.number() === 1,
-    isInDoubt: next.number() === 1,
-    arrival: next.number(),
-    output: next.bytes(),
-    error: decodeError(next.bytes()),
-    target: next.bytes(),
-  };
-}
-
-function decodeError(bytes: Uint8Array | null): string {
-  return bytes === null ? "" : decodeData<string>(bytes);
-}
+/** The layout of a {@link StepRecord}. */
+export const stepLayout: Layout<StepRecord> = layout.struct({
+  kind: layout.oneOf(stepKinds),
+  state: layout.oneOf(recordStates),
+  number: counterLayout,
+  sequence: counterLayout,
+  startedAt: counterLayout,
+  endedAt: counterLayout,
+  dueAt: counterLayout,
+  attempts: counterLayout,
+  hasCompensation: layout.flag,
+  isInDoubt: layout.flag,
+  arrival: counterLayout,
+  output: layout.nullable(layout.bytes()),
+  error: errorTextLayout,
+  target: layout.nullable(layout.bytes()),
+});
 
 /** The record of a job with an encoded name. */
 export function readStepRecord(
@@ -157,7 +132,7 @@ export function readStepRecord(
   name: Key,
 ): StepRecord | undefined {
   const entry = flow && table.get(sectionPrefix(flow.journal, "step") + name);
-  return entry ? decodeStep(entry.value) : undefined;
+  return entry ? layout.decode(stepLayout, entry.value) : undefined;
 }
 
 /** The records of a job with their encoded names, sorted by name, from the name `start` on. */
@@ -169,6 +144,6 @@ export function* readStepRecords(
   if (flow === null) return;
   const prefix = sectionPrefix(flow.journal, "step");
   for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start })) {
-    yield [key.slice(prefix.length), decodeStep(entry.value)];
+    yield [key.slice(prefix.length), layout.decode(stepLayout, entry.value)];
   }
 }

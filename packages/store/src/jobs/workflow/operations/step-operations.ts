@@ -1,34 +1,31 @@
 import { encodeUtf8, MosaikError } from "@mosaik/primitives";
-import * as v from "valibot";
+import { type Layout, layout } from "@mosaik/primitives/binary";
 import { pageBytesMax, pageEntriesMax } from "../../../config.ts";
 import {
-  anyOutput,
-  bySchema,
-  counterSchema,
   defineRead,
   defineWrite,
-  keySchema,
+  keyLayout,
   type ReadOperation,
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import { type Key, keyAfter, type ReadonlyTable } from "../../../engine/table.ts";
-import {
-  decodeJob,
-  hasEnded,
-  heldJob,
-  type JobRecord,
-  queueKeys,
-} from "../../queue/operations/layout.ts";
+import { change } from "../../queue/operations/change.ts";
+import { counterLayout, outputLayout, runFields } from "../../queue/operations/fields.ts";
+import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
-import { change } from "../../queue/operations/queue-write.ts";
-import { outputSchema, runEntries, stepChangeSchema } from "../../queue/operations/schemas.ts";
-import { type Ending, readEnding } from "./compensation.ts";
-import type { StepChange, StepReceipt } from "./journals.ts";
-import { encodeStep, readStepRecords } from "./step-layout.ts";
+import { heldJob } from "../../queue/operations/workers.ts";
+import { type Ending, endingLayout, readEnding } from "./compensation.ts";
+import { readStepRecords, type StepRecord, stepLayout } from "./step-layout.ts";
+import {
+  type StepChange,
+  type StepReceipt,
+  stepChangeLayout,
+  stepReceiptLayout,
+} from "./step-report.ts";
 
 /** Some records of a journal, sorted by name. If more may follow, `next` is the `start` of the next page. */
 export interface StepPage {
-  readonly records: readonly (readonly [name: Key, record: Uint8Array])[];
+  readonly records: readonly (readonly [name: Key, record: StepRecord])[];
   /** The number of the journal, and the sequence of its latest outcome. */
   readonly journal: number;
   readonly sequence: number;
@@ -36,9 +33,19 @@ export interface StepPage {
   readonly hasEnded: boolean;
   readonly now: number;
   /** Present if the job is undoing its steps. */
-  readonly ending?: Ending;
-  readonly next?: Key;
+  readonly ending?: Ending | undefined;
+  readonly next?: Key | undefined;
 }
+
+const stepPageLayout: Layout<StepPage> = layout.struct({
+  records: layout.list(layout.tuple(keyLayout, stepLayout)),
+  journal: counterLayout,
+  sequence: counterLayout,
+  hasEnded: layout.flag,
+  now: counterLayout,
+  ending: layout.optional(endingLayout),
+  next: layout.optional(keyLayout),
+});
 
 /**
  * Records a step as a part of a transaction's commit, which it refuses unless the run holds its job and the step has
@@ -51,8 +58,8 @@ export const commitStep: WriteOperation<
   name: "queue.commit-step",
   needs: "work",
   allowance: "always",
-  input: bySchema(v.object({ ...runEntries, change: stepChangeSchema })),
-  output: anyOutput(),
+  input: layout.struct({ ...runFields, change: stepChangeLayout }),
+  output: stepReceiptLayout,
   run: (table, input, context) => {
     heldJob(table, input, context.peer);
     const receipt = change(table, context, (queue) =>
@@ -75,14 +82,12 @@ export const signalJob: WriteOperation<
   name: "queue.signal",
   needs: "manage",
   allowance: "reserve",
-  input: bySchema(
-    v.object({
-      id: keySchema,
-      signal: v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.stepNameLength)),
-      value: outputSchema,
-    }),
-  ),
-  output: anyOutput(),
+  input: layout.struct({
+    id: keyLayout,
+    signal: layout.checked(layout.text(queueLimits.stepNameLength), (name) => name !== ""),
+    value: outputLayout,
+  }),
+  output: layout.flag,
   run: (table, { id, signal, value }, context) =>
     change(table, context, (queue) => queue.journals.signal(id, encodeUtf8(signal), value)),
 });
@@ -94,8 +99,8 @@ export const readSteps: ReadOperation<
 > = defineRead({
   name: "queue.read-steps",
   needs: "work",
-  input: bySchema(v.object({ ...runEntries, start: keySchema, after: v.nullable(counterSchema) })),
-  output: anyOutput(),
+  input: layout.struct({ ...runFields, start: keyLayout, after: layout.nullable(counterLayout) }),
+  output: stepPageLayout,
   run: (table, input, { peer, now }) =>
     readStepPage(table, heldJob(table, input, peer), input.start, input.after ?? -1, now),
 });
@@ -105,11 +110,11 @@ export const listSteps: ReadOperation<{ readonly id: Key; readonly start: Key },
   defineRead({
     name: "queue.steps",
     needs: "read",
-    input: bySchema(v.object({ id: keySchema, start: keySchema })),
-    output: anyOutput(),
+    input: layout.struct({ id: keyLayout, start: keyLayout }),
+    output: layout.nullable(stepPageLayout),
     run: (table, { id, start }, { now }) => {
-      const entry = table.get(queueKeys.job + id);
-      return entry ? readStepPage(table, decodeJob(entry.value), start, -1, now) : null;
+      const job = readJobRecord(table, id);
+      return job ? readStepPage(table, job, start, -1, now) : null;
     },
   });
 
@@ -120,7 +125,7 @@ function readStepPage(
   after: number,
   now: number,
 ): StepPage {
-  const records: [Key, Uint8Array][] = [];
+  const records: [Key, StepRecord][] = [];
   const { journal = job.order, sequence = 0 } = job.flow ?? {};
   const ending = readEnding(table, job);
   const page = {
@@ -129,13 +134,13 @@ function readStepPage(
     sequence,
     hasEnded: hasEnded(job.state),
     now,
-    ...(ending && { ending }),
+    ending,
   };
   if (sequence <= after) return page;
   let bytes = 0;
   let left = pageEntriesMax;
   for (const [name, step] of readStepRecords(table, job, start)) {
-    if (step.sequence > after) records.push([name, encodeStep(step)]);
+    if (step.sequence > after) records.push([name, step]);
     bytes += name.length + (step.output?.byteLength ?? 0) + 3 * step.error.length;
     if (--left <= 0 || bytes >= pageBytesMax) return { ...page, next: keyAfter(name) };
   }

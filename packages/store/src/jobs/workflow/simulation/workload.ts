@@ -10,7 +10,7 @@ import type {
 } from "@mosaik/simulator";
 import type { KeyspaceMachine } from "../../../engine/machine.ts";
 import type { Queue } from "../../index.ts";
-import { queueKeys } from "../../queue/operations/layout.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import { affects, expectedCodes, mayResync } from "../../simulation/faults.ts";
 import { collect } from "../../test/setup.ts";
 import {

@@ -1,22 +1,28 @@
 import { createLogger } from "@mosaik/primitives";
 import { describe, expect, test } from "vitest";
 import { type Client, inCluster, leaderOf } from "../../../../test/cluster.ts";
-import { putEntry } from "../../../engine/entry-operations.ts";
-import { type Call, call, getEntry, putSchedule, removeSchedule } from "../../../index.ts";
-import { expireLease, leasesCollection } from "../../../lock/lease-operations.ts";
-import { fireSchedule, scheduleKey, schedulesCollection } from "../operations.ts";
+import { call, getEntry, removeSchedule } from "../../../index.ts";
+import { leasesCollection } from "../../../lock/lease-operations.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import {
+  fireSchedule,
+  type ScheduledJob,
+  scheduleKey,
+  schedulesCollection,
+} from "../operations.ts";
+import { putSchedule } from "../schedule-records.ts";
 
-const ticks = { name: "ticks", kind: "map", codec: "raw" };
-const tick = (key = "tick") => call(ticks, putEntry, { key, value: Uint8Array.of(1) });
-const everySecond = ({ data }: Client, action: Call = tick()) =>
-  putSchedule(data.client, { name: "tick", cron: "* * * * * *", action });
+const ticks = { name: "ticks", kind: "queue", codec: "raw" };
+const tick: ScheduledJob = { queue: ticks, value: Uint8Array.of(1), priority: 0 };
+const everySecond = ({ data }: Client, job = tick) =>
+  putSchedule(data.client, { name: "tick", cron: "* * * * * *", job });
 
-/** Counts the writes to the collection that the action writes to. */
+/** Counts the writes that add a job. Each of them stores the head, even if the id of its job is taken. */
 function countTicks({ data }: Client): { count: number } {
   const counter = { count: 0 };
   data.client.subscribe(
     ticks,
-    {},
+    { prefix: queueKeys.head },
     {
       changes: (changes) => {
         counter.count += changes.filter(({ kind }) => kind === "put").length;
@@ -28,7 +34,7 @@ function countTicks({ data }: Client): { count: number } {
   return counter;
 }
 
-describe("a schedule with an action", () => {
+describe("a schedule of a queue", () => {
   test("fires each time once without its client, while clocks jump and the leader is killed", () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();
@@ -66,47 +72,46 @@ describe("a schedule with an action", () => {
 
   test.each([
     ["is removed", ({ data }: Client) => removeSchedule(data.client, ticks, "tick")],
-    ["loses its collection", ({ data }: Client) => data.drop("ticks")],
+    ["loses its queue", ({ data }: Client) => data.drop("ticks")],
   ])("ends when it %s", (_how, end) =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node" });
       await everySecond(node);
       expect(await end(node)).toBe(true);
       await cluster.sleep(3_000);
-      expect(await node.data.client.run(call(ticks, getEntry, "tick"))).toBeUndefined();
+      expect(await node.data.client.run(call(ticks, getEntry, queueKeys.head))).toBeUndefined();
       expect(await node.schedule.list()).toEqual([]);
     }),
   );
 
-  test("skips a time at which its action is refused, with a warning", () =>
+  test("skips a time at which its job is refused, with a warning", () =>
     inCluster(async (cluster) => {
       const warnings: string[] = [];
       const log = createLogger(
         (level, _name, text) => void (level === "warn" && warnings.push(text)),
       );
       const node = await cluster.dataNode({ founders: "this-node" }, { log });
-      await everySecond(node, tick("k".repeat(2_000)));
+      await everySecond(node, { ...tick, capacity: 0 });
       await cluster.sleep(2_500);
       const warning = expect.stringMatching(
-        /"tick" of the queue "ticks" skips .* the key has 2000 bytes/,
+        /"tick" of the queue "ticks" skips .* the queue is full/,
       );
       expect(warnings).toEqual([warning, warning]);
       expect(await node.schedule.list()).toMatchObject([{ last: undefined }]);
     }));
 
-  test("gives a client no powers of a data node, and checks the action at once", () =>
+  test("gives a client no powers of a data node, and checks the job at once", () =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node" });
       const notAllowed = { code: "NOT_ALLOWED" };
-      const expire = call(leasesCollection, expireLease, { id: "other", renewedAt: 1 });
-      await expect(everySecond(node, expire)).rejects.toMatchObject(notAllowed);
+      const invalid = { code: "INVALID_VALUE" };
+      for (const queue of [leasesCollection, { ...leasesCollection, kind: "queue" }])
+        await expect(everySecond(node, { ...tick, queue })).rejects.toMatchObject(invalid);
       const fire = { key: scheduleKey("ticks", "tick"), version: 1, atMs: 1 };
       await expect(
         node.data.client.run(call(schedulesCollection, fireSchedule, fire)),
       ).rejects.toMatchObject(notAllowed);
-      await expect(everySecond(node, { ...tick(), input: { key: 7 } })).rejects.toMatchObject({
-        code: "INVALID_VALUE",
-      });
+      await expect(everySecond(node, { ...tick, priority: 0.5 })).rejects.toMatchObject(invalid);
       expect(await node.schedule.list()).toEqual([]);
     }));
 });

@@ -1,0 +1,125 @@
+import { reserveRetryMs } from "../../../config.ts";
+import { counterKey, type Key, keyAfter, readCounter } from "../../../engine/table.ts";
+import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
+import { type JobRecord, readJobValue } from "./job-record.ts";
+import { queueLimits } from "./limits.ts";
+import { type JobAssignment, postDelivery } from "./mailbox.ts";
+import type { QueueWrite } from "./queue-write.ts";
+import { countStart, forgetStarts, rateLimitedUntil } from "./rate-limit.ts";
+import { workerForSuspect } from "./rescuing.ts";
+
+/** What one write has given to the workers so far. */
+interface HandedOut {
+  jobs: number;
+  bytes: number;
+  readonly byWorker: Map<number, JobAssignment[]>;
+}
+
+/** Gives waiting jobs to the workers with free slots, and sends each worker its jobs together. */
+export function assignJobs(queue: QueueWrite): void {
+  const { table, head, workers } = queue;
+  if (queue.mode === "paused" || head.counts.waiting === 0 || head.workers === 0) return;
+  forgetStarts(queue);
+  const handedOut: HandedOut = { jobs: 0, bytes: 0, byWorker: new Map() };
+  dealInTurns(queue, handedOut);
+  const assignedAt = queue.context.now;
+  for (const [number, assignments] of handedOut.byWorker) {
+    const { startWithinMs, awaitedToken } = workers.get(number);
+    const startBy = assignedAt + startWithinMs;
+    postDelivery(table, number, { assignedAt, startBy, awaitedToken, assignments });
+  }
+}
+
+function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
+  const { head, workers } = queue;
+  const readBacklog = queue.backlog.reader(head.counts.waiting - head.keys.waiting);
+  // The first rank that may still start, and the first job without a key that may.
+  let start = indexPrefixes.waiting;
+  let plainStart = start;
+  while (head.counts.waiting > 0) {
+    const free = workers.nextFree();
+    if (free === undefined) return;
+    const { slots, assigned, turnJobs } = workers.get(free);
+    const limit = Math.min(turnJobs, slots - assigned);
+    if (plainStart < start) plainStart = start;
+    const plain = readBacklog(plainStart, limit);
+    let hasFound = false;
+    for (const key of head.keys.waiting === 0 ? plain : queue.keys.inTurns(plain, start, limit)) {
+      hasFound = true;
+      if (!mayStartAnother(queue, handedOut)) return;
+      const id = idInIndex(key);
+      const job = queue.indexedJob(id);
+      // The timer cancels 256 more jobs every millisecond, so the jobs behind this one do not wait for long.
+      if (job.flow?.hasParent && queue.family.isDoomed(job)) return queue.wakeBy(queue.context.now);
+      const rank = readCounter(key, 1);
+      const isSuspect = rank < ranks.firstPriority;
+      const number = isSuspect ? workerForSuspect(queue, job) : free;
+      // Suspects that no worker can take must not hold up the other jobs.
+      if (number === undefined) start = indexPrefixes.waiting + counterKey(rank + 1);
+      else handOut(handedOut, number, startRun(queue, id, job, number));
+      if (job.key === null) plainStart = keyAfter(key);
+      // A suspect may have taken a slot of the worker whose turn it is, or reserved all of them.
+      if (isSuspect) break;
+      if (workers.get(free).awaitedToken !== 0) break;
+    }
+    if (!hasFound) return;
+  }
+}
+
+function handOut(handedOut: HandedOut, worker: number, assignment: JobAssignment): void {
+  handedOut.jobs++;
+  handedOut.bytes += assignment.value.length;
+  const earlier = handedOut.byWorker.get(worker);
+  if (earlier === undefined) handedOut.byWorker.set(worker, [assignment]);
+  else earlier.push(assignment);
+}
+
+/** Whether the limits allow another run. If only time stands in its way, the timer is set. */
+function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
+  const { head } = queue;
+  const { now } = queue.context;
+  const { concurrency } = queue.rules;
+  if (concurrency > 0 && head.counts.running >= concurrency) return false;
+  const limitedUntil = rateLimitedUntil(queue);
+  if (limitedUntil !== undefined) {
+    queue.wakeBy(limitedUntil);
+    return false;
+  }
+  if (handedOut.jobs >= queueLimits.batchJobs || handedOut.bytes >= queueLimits.startedBytes) {
+    queue.wakeBy(now);
+    return false;
+  }
+  // The result of a run is never refused. So this is what keeps results from growing a full key space without end.
+  if (queue.context.isReserveSpent()) {
+    queue.wakeBy(now + reserveRetryMs);
+    return false;
+  }
+  return true;
+}
+
+function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): JobAssignment {
+  const token = queue.context.nextToken();
+  const attempt = job.flow?.isResuming ? job.attempt : job.attempt + 1;
+  const flow = job.flow && { ...job.flow, isResuming: false };
+  const atMs = queue.context.now;
+  const holdsKey = job.key !== null;
+  queue.move(id, job, { ...job, state: "running", atMs, attempt, worker, token, holdsKey, flow });
+  const startBy = atMs + queue.workers.get(worker).startWithinMs;
+  const hasKeyRate = queue.keys.takeTurn(job, token, startBy);
+  const hasQueueRate = countStart(queue, token, startBy);
+  const assignment: JobAssignment = {
+    id,
+    token,
+    attempt,
+    failures: job.failures,
+    settings: job.settings,
+    waitedMs: atMs - job.atMs,
+    isRateLimited: hasKeyRate || hasQueueRate,
+    journal: flow?.journal ?? job.order,
+    hasRecords: flow !== null && flow.records > 0,
+    value: readJobValue(queue.table, id, job),
+    trace: job.trace,
+  };
+  queue.workers.takeSlot(worker, assignment, rankOf(job));
+  return assignment;
+}

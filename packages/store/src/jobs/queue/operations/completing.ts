@@ -1,0 +1,168 @@
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import {
+  defineRead,
+  defineWrite,
+  type ReadOperation,
+  type WriteOperation,
+} from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import {
+  type StepReceipt,
+  type StepReport,
+  stepChangeLayout,
+  stepReceiptLayout,
+} from "../../workflow/operations/step-report.ts";
+import { change } from "./change.ts";
+import {
+  batchOf,
+  counterLayout,
+  durationLayout,
+  errorTextLayout,
+  outputLayout,
+  runFields,
+  stepNameLayout,
+} from "./fields.ts";
+import { storeError } from "./job-errors.ts";
+import { type JobRecord, withoutRun } from "./job-record.ts";
+import { queueLimits } from "./limits.ts";
+import { deleteNotice, isRunRevoked } from "./mailbox.ts";
+import type { QueueWrite } from "./queue-write.ts";
+import { confirmStart, type StartedRun, withdrawStart } from "./rate-limit.ts";
+import { checkWorker, heldJob, type WorkerState, workerStateLayout } from "./workers.ts";
+
+/** What a worker says about one of its runs. Every kind but `progress` ends the run and frees its slot. */
+export type Report = { readonly id: Key; readonly token: number } & (
+  | { readonly kind: "progress"; readonly output: Uint8Array }
+  | { readonly kind: "completed"; readonly output: Uint8Array | null }
+  /** Without `retryInMs`, the job becomes a dead letter. */
+  | {
+      readonly kind: "failed";
+      readonly error: string;
+      readonly retryInMs: number | null;
+      /** The failed steps that have caused it, which a retry of the dead letter runs again. */
+      readonly blamed?: readonly Key[] | undefined;
+    }
+  /** The handler only waits, and has seen the outcomes of its journal up to `sequence`. */
+  | { readonly kind: "suspended"; readonly sequence: number }
+  /** The handler was never called, or its job was taken away. It does not count as an attempt. */
+  | { readonly kind: "declined"; readonly startBy: number }
+);
+
+const reportLayout: Layout<Report> = layout.variant("kind", {
+  progress: { ...runFields, output: outputLayout },
+  completed: { ...runFields, output: layout.nullable(outputLayout) },
+  failed: {
+    ...runFields,
+    error: errorTextLayout,
+    retryInMs: layout.nullable(durationLayout),
+    blamed: layout.optional(layout.list(stepNameLayout, queueLimits.blamedSteps)),
+  },
+  suspended: { ...runFields, sequence: counterLayout },
+  declined: { ...runFields, startBy: counterLayout },
+});
+
+/** Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step. */
+export const reportRuns: WriteOperation<
+  {
+    readonly worker: number;
+    readonly state: WorkerState;
+    readonly started: readonly StartedRun[];
+    readonly reports: readonly Report[];
+    readonly steps: readonly StepReport[];
+  },
+  {
+    readonly isRegistered: boolean;
+    readonly now: number;
+    readonly receipts: readonly StepReceipt[];
+  }
+> = defineWrite({
+  name: "queue.report",
+  needs: "work",
+  allowance: "always",
+  input: layout.struct({
+    worker: counterLayout,
+    state: workerStateLayout,
+    started: batchOf(layout.tuple(counterLayout, counterLayout)),
+    reports: batchOf(reportLayout),
+    steps: batchOf(layout.struct({ ...runFields, change: layout.optional(stepChangeLayout) })),
+  }),
+  output: layout.struct({
+    isRegistered: layout.flag,
+    now: counterLayout,
+    receipts: batchOf(stepReceiptLayout),
+  }),
+  run: (table, { worker, state, started, reports, steps }, context) =>
+    change(table, context, (queue) => {
+      checkWorker(table, worker, context.peer);
+      for (const run of started) confirmStart(queue, run);
+      const receipts = queue.journals.report(worker, steps);
+      const freed: number[] = [];
+      for (const report of reports)
+        if (applyReport(queue, worker, report)) freed.push(report.token);
+      queue.workers.freeSlots(worker, freed);
+      return { isRegistered: queue.workers.update(worker, state), now: context.now, receipts };
+    }),
+});
+
+/** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
+export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =
+  defineRead({
+    name: "queue.check-run",
+    needs: "work",
+    input: layout.struct(runFields),
+    output: layout.nothing,
+    run: (table, run, { peer }) => {
+      PLANTED: if (globalThis.plantedBug === "unfenced-transaction") return;
+      heldJob(table, run, peer);
+    },
+  });
+
+/** Applies a report, and returns whether it frees a slot. Repeating it has no further effect. */
+function applyReport(queue: QueueWrite, worker: number, report: Report): boolean {
+  const { id, token, kind } = report;
+  const job = queue.job(id);
+  if (job === undefined || job.token !== token || job.worker !== worker) {
+    // A revoked run may have started, so it still counts against the rate limits.
+    if (kind === "progress" || !isRunRevoked(queue.table, worker, token)) return false;
+    deleteNotice(queue.table, worker, token);
+    return true;
+  }
+  if (job.state !== "running") {
+    // A run whose lease has ended has done the work all the same. That counts until another run has started.
+    if (kind === "completed") changeJob(queue, job, report);
+    return false;
+  }
+  changeJob(queue, job, report);
+  if (kind === "progress") return false;
+  // Only a job with a journal can have been touched.
+  if (job.flow !== null) deleteNotice(queue.table, worker, token);
+  return true;
+}
+
+function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
+  const { id } = report;
+  const atMs = queue.context.now;
+  switch (report.kind) {
+    case "progress":
+      return queue.change(id, { ...job, output: report.output });
+    case "completed": {
+      const { output } = report;
+      return queue.move(id, job, { ...job, state: "completed", atMs, worker: 0, token: 0, output });
+    }
+    case "declined": {
+      withdrawStart(queue, report.token, report.startBy);
+      const attempt = job.attempt - 1;
+      return queue.move(id, job, { ...job, ...withoutRun, ...queue.dueIn(0), attempt });
+    }
+    case "suspended":
+      return queue.journals.suspend(id, report.sequence);
+    case "failed": {
+      const { error, retryInMs, blamed } = report;
+      if (blamed !== undefined) queue.journals.blame(job, blamed);
+      const next =
+        retryInMs === null ? ({ state: "failed", atMs } as const) : queue.dueIn(retryInMs);
+      const failed = { ...storeError(queue.table, job, error, atMs), failures: job.failures + 1 };
+      return queue.move(id, job, { ...failed, ...withoutRun, ...next });
+    }
+  }
+}

@@ -1,0 +1,56 @@
+// The layouts of the fields that several records and operations of a queue share.
+
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { decodeKey } from "../../../encoding/key-format.ts";
+import { keyLayout } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import { queueLimits } from "./limits.ts";
+
+/** A count, a token or a time. */
+export const counterLayout: Layout<number> = layout.uint();
+/** A time span in milliseconds. */
+export const durationLayout: Layout<number> = layout.uint(0, queueLimits.durationMs);
+/** The encoded value of a job. */
+export const jobValueLayout: Layout<Uint8Array> = layout.bytes(queueLimits.valueBytes);
+/** An encoded result. */
+export const outputLayout: Layout<Uint8Array> = layout.bytes(queueLimits.outputBytes);
+/** The description of an error. */
+export const errorTextLayout: Layout<string> = layout.text(queueLimits.errorLength);
+/** The priority of a job. */
+export const priorityLayout: Layout<number> = signedUpTo(queueLimits.priority);
+/** The encoded name of a step, with room for a prefix such as `undo:`. */
+export const stepNameLayout: Layout<Key> = encodedText(queueLimits.stepNameLength);
+
+/** The fields that name a run. */
+export const runFields: { readonly id: Layout<Key>; readonly token: Layout<number> } = {
+  id: keyLayout,
+  token: layout.uint(1),
+};
+
+/** As many items as one operation handles. */
+export function batchOf<Item>(item: Layout<Item>): Layout<readonly Item[]> {
+  return layout.list(item, queueLimits.batchJobs);
+}
+
+/** A whole number from `-max` to `max`. */
+export function signedUpTo(max: number): Layout<number> {
+  const negative = layout.checked(
+    layout.float,
+    (value) => Number.isInteger(value) && value < 0 && value >= -max,
+  );
+  return layout.either(layout.uint(0, max), negative, (value) => value >= 0);
+}
+
+/** A text of a number of characters, encoded as a key. A character takes up to three bytes. */
+export function encodedText(lengthMax: number): Layout<Key> {
+  return layout.checked(layout.latin1(4 * lengthMax), isEncodedText);
+}
+
+/** An id or a name that no client could decode would break every worker and every listing that meets it. */
+function isEncodedText(key: Key): boolean {
+  try {
+    return typeof decodeKey(key) === "string";
+  } catch {
+    return false;
+  }
+}

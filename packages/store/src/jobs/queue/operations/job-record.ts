@@ -1,0 +1,194 @@
+import { invariant } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { keyLayout } from "../../../engine/operation.ts";
+import type { Key, ReadonlyTable } from "../../../engine/table.ts";
+import { counterLayout, durationLayout, errorTextLayout, priorityLayout } from "./fields.ts";
+import { queueLimits } from "./limits.ts";
+import { queueKeys } from "./queue-keys.ts";
+
+/**
+ * The state of a job.
+ *
+ * - `waiting`: it starts as soon as a worker has a free slot.
+ * - `delayed`: it waits for its start time, or for its next attempt.
+ * - `running`: a worker has it.
+ * - `sleeping`: its handler waits for a time, a signal or a child. It holds no worker.
+ * - `completed`: its handler has returned.
+ * - `failed`: it is a dead letter, and runs again only if it is retried.
+ * - `cancelled`: it was cancelled, and runs again only if it is retried.
+ */
+export type JobState =
+  | "waiting"
+  | "delayed"
+  | "running"
+  | "sleeping"
+  | "completed"
+  | "failed"
+  | "cancelled";
+
+/** All states of a job. */
+export const jobStates: readonly [
+  "waiting",
+  "delayed",
+  "running",
+  "sleeping",
+  "completed",
+  "failed",
+  "cancelled",
+] = ["waiting", "delayed", "running", "sleeping", "completed", "failed", "cancelled"];
+
+/** The states of jobs that have ended, to which the retention applies. */
+export const endStates: readonly ["completed", "failed", "cancelled"] = [
+  "completed",
+  "failed",
+  "cancelled",
+];
+
+/** The state of a job that has ended. */
+export type EndState = (typeof endStates)[number];
+
+/** Whether a job has ended, and will not run unless it is retried. */
+export function hasEnded(state: JobState): state is EndState {
+  return state === "completed" || state === "failed" || state === "cancelled";
+}
+
+/** The settings that one job has in place of those of its worker's definition. */
+export interface JobSettings {
+  readonly attempts?: number | undefined;
+  readonly backoffMs?: number | undefined;
+  readonly backoffMaxMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** A job as it is stored. */
+export interface JobRecord {
+  readonly state: JobState;
+  readonly priority: number;
+  /** Its place among all jobs that were ever added. */
+  readonly order: number;
+  /**
+   * The version of the write that added it, or the unfinished job that it has replaced. It tells apart jobs that have
+   * used the same id.
+   */
+  readonly addedIn: number;
+  /** When it entered its state; for a delayed job, when it is due. */
+  readonly atMs: number;
+  readonly attempt: number;
+  readonly failures: number;
+  readonly losses: number;
+  /** The worker and the token of its latest run; 0 if there was none, or if that run has reported its end. */
+  readonly worker: number;
+  readonly token: number;
+  /** The last error, and the number of errors so far. */
+  readonly error: string;
+  readonly errors: number;
+  readonly settings: JobSettings | null;
+  /** The result of a completed job, or the progress of a running one. */
+  readonly output: Uint8Array | null;
+  /** The trace context of the code that added it. */
+  readonly trace: Uint8Array | null;
+  /** Its key, encoded like an id. */
+  readonly key: Key | null;
+  /** Whether it has a key, and has started since it was added or retried. It then holds the key until it ends. */
+  readonly holdsKey: boolean;
+  /** It is missing until the job has a step, a wait or a signal. */
+  readonly flow: Flow | null;
+  /** Its value; `null` if that is large, and has an entry of its own. */
+  readonly value: Uint8Array | null;
+}
+
+/** What a job with steps knows about its journal. */
+export interface Flow {
+  /** The number under which its entries are stored. At first it is the order of the job. */
+  readonly journal: number;
+  /** The number of its records, and the bytes that count against its limit. */
+  readonly records: number;
+  readonly bytes: number;
+  /** The sequence of its latest outcome. */
+  readonly sequence: number;
+  /** The number of signals that have arrived early. */
+  readonly signals: number;
+  /** While the job is sleeping, the time at which it wakes; 0 if only an event can wake it. */
+  readonly wakeAt: number;
+  /** Whether its last run was suspended, so that the next run continues the same attempt. */
+  readonly isResuming: boolean;
+  /** Whether it is the child of another job, and whether it has started children. */
+  readonly hasParent: boolean;
+  readonly hasChildren: boolean;
+  /** The number of its steps that have a compensation and have not failed. */
+  readonly compensations: number;
+  /** The state that it gets once its steps are undone; `null` unless that has begun and has not succeeded yet. */
+  readonly ending: "failed" | "cancelled" | null;
+  /** Whether a compensation has been recorded. */
+  readonly hasUndone: boolean;
+}
+
+/** The fields of a job that no run may report on. */
+export const withoutRun = { worker: 0, token: 0, output: null } as const;
+
+/** The layout of a {@link JobState}. */
+export const jobStateLayout: Layout<JobState> = layout.oneOf(jobStates);
+
+/** The layout of {@link JobSettings}. */
+export const jobSettingsLayout: Layout<JobSettings> = layout.struct({
+  attempts: layout.optional(layout.uint(1)),
+  backoffMs: layout.optional(durationLayout),
+  backoffMaxMs: layout.optional(durationLayout),
+  timeoutMs: layout.optional(layout.uint(1, queueLimits.timeoutMs)),
+});
+
+const flowLayout: Layout<Flow> = layout.struct({
+  journal: counterLayout,
+  records: counterLayout,
+  bytes: counterLayout,
+  sequence: counterLayout,
+  signals: counterLayout,
+  wakeAt: counterLayout,
+  isResuming: layout.flag,
+  hasParent: layout.flag,
+  hasChildren: layout.flag,
+  compensations: counterLayout,
+  ending: layout.oneOf([null, "failed", "cancelled"]),
+  hasUndone: layout.flag,
+});
+
+/** The layout of a {@link JobRecord}. */
+export const jobLayout: Layout<JobRecord> = layout.struct({
+  state: jobStateLayout,
+  priority: priorityLayout,
+  order: counterLayout,
+  addedIn: counterLayout,
+  atMs: counterLayout,
+  attempt: counterLayout,
+  failures: counterLayout,
+  losses: counterLayout,
+  worker: counterLayout,
+  token: counterLayout,
+  error: errorTextLayout,
+  errors: counterLayout,
+  settings: layout.nullable(jobSettingsLayout),
+  output: layout.nullable(layout.bytes()),
+  trace: layout.nullable(layout.bytes()),
+  key: layout.nullable(keyLayout),
+  holdsKey: layout.flag,
+  flow: layout.nullable(flowLayout),
+  value: layout.nullable(layout.bytes()),
+});
+
+/** Decodes the record of a job. */
+export function decodeJob(bytes: Uint8Array): JobRecord {
+  return layout.decode(jobLayout, bytes);
+}
+
+/** Reads the record of a job, if there is such a job. */
+export function readJobRecord(table: ReadonlyTable, id: Key): JobRecord | undefined {
+  const entry = table.get(queueKeys.job + id);
+  return entry && decodeJob(entry.value);
+}
+
+/** Reads the value of a job, wherever it is stored. */
+export function readJobValue(table: ReadonlyTable, id: Key, job: JobRecord): Uint8Array {
+  const value = job.value ?? table.get(queueKeys.value + id)?.value;
+  invariant(value !== undefined, "every job has a value");
+  return value;
+}

@@ -1,0 +1,143 @@
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { defineWrite, keyLayout, type WriteOperation } from "../../../engine/operation.ts";
+import type { Key } from "../../../engine/table.ts";
+import { checkRoom } from "./adding.ts";
+import { change } from "./change.ts";
+import { batchOf, counterLayout } from "./fields.ts";
+import { hasEnded, withoutRun } from "./job-record.ts";
+import { type QueueMode, queueModeLayout } from "./queue-head.ts";
+import { queueKeys } from "./queue-keys.ts";
+import type { QueueWrite } from "./queue-write.ts";
+
+/** The jobs to change. A change that adds to the unfinished jobs is refused if there would be more than `capacity`. */
+export interface JobSelection {
+  readonly ids: readonly Key[];
+  readonly capacity?: number | undefined;
+  /** Whether cancelling or removing leaves out the jobs whose end would let other jobs start. */
+  readonly sparesBlocking?: boolean | undefined;
+}
+
+const selectionLayout: Layout<JobSelection> = layout.struct({
+  ids: batchOf(keyLayout),
+  capacity: layout.optional(counterLayout),
+  sparesBlocking: layout.optional(layout.flag),
+});
+
+/** Lets dead letters and cancelled jobs wait again, and returns their number. */
+export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.retry",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, { ids, capacity }: JobSelection, context) =>
+    change(table, context, (queue) => ids.filter((id) => retryJob(queue, id, capacity)).length),
+});
+
+/** Ends the delay of jobs, and returns the number of those that were delayed. */
+export const promoteJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.promote",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, { ids }: JobSelection, context) =>
+    change(table, context, (queue) => ids.filter((id) => promote(queue, id)).length),
+});
+
+/** Cancels jobs, and returns the number of those that had not ended. */
+export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.cancel",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, jobs: JobSelection, context) =>
+    change(
+      table,
+      context,
+      (queue) => idsToEnd(queue, jobs).filter((id) => queue.cancel(id)).length,
+    ),
+});
+
+/** Removes jobs, and returns the number of those that existed. */
+export const removeJobs: WriteOperation<JobSelection, number> = defineWrite({
+  name: "queue.remove",
+  needs: "manage",
+  allowance: "always",
+  input: selectionLayout,
+  output: counterLayout,
+  run: (table, jobs: JobSelection, context) =>
+    change(
+      table,
+      context,
+      (queue) => idsToEnd(queue, jobs).filter((id) => queue.remove(id)).length,
+    ),
+});
+
+/** Changes the mode, and returns false if the queue was in it already. */
+export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite({
+  name: "queue.set-mode",
+  needs: "manage",
+  allowance: "always",
+  input: queueModeLayout,
+  output: layout.flag,
+  run: (table, mode, context) => change(table, context, (queue) => setMode(queue, mode)),
+});
+
+/**
+ * Lets a dead letter or a cancelled job wait again, and returns false for any other job.
+ *
+ * @throws `REJECTED` if the queue is full.
+ */
+export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefined): boolean {
+  const job = queue.job(id);
+  if (job?.state !== "failed" && job?.state !== "cancelled") return false;
+  checkRoom(queue, capacity);
+  const flow = queue.journals.forRetry(job);
+  if (flow !== null && flow.ending === null && flow.journal === job.flow?.journal)
+    queue.family.keepChildren(job);
+  queue.move(id, job, {
+    ...job,
+    ...withoutRun,
+    ...queue.dueIn(0),
+    failures: 0,
+    losses: 0,
+    holdsKey: false,
+    flow,
+  });
+  return true;
+}
+
+/** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps. Returns false if none applies. */
+function promote(queue: QueueWrite, id: Key): boolean {
+  const job = queue.job(id);
+  if (job === undefined || hasEnded(job.state)) return false;
+  if (job.state === "sleeping") {
+    // A new release may no longer have the wait in which the job sleeps, and only a run can find that out.
+    if (!queue.journals.endBackoffs(id)) queue.journals.wake(id);
+    return true;
+  }
+  if (job.state !== "delayed") return queue.journals.endBackoffs(id);
+  queue.move(id, job, { ...job, ...queue.dueIn(0) });
+  return true;
+}
+
+function idsToEnd(queue: QueueWrite, { ids, sparesBlocking }: JobSelection): readonly Key[] {
+  return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
+}
+
+/** Whether a job has a slot or a key, so that its end may let another job start. */
+function blocksOthers(queue: QueueWrite, id: Key): boolean {
+  const job = queue.job(id);
+  return job !== undefined && !hasEnded(job.state) && (job.state === "running" || job.holdsKey);
+}
+
+/** Changes the mode, and returns false if the queue was in it already. */
+function setMode(queue: QueueWrite, mode: QueueMode): boolean {
+  if (mode === queue.mode) return false;
+  queue.mode = mode;
+  if (mode === "running") queue.table.delete(queueKeys.mode);
+  else queue.table.put(queueKeys.mode, layout.encode(queueModeLayout, mode));
+  return true;
+}

@@ -1,0 +1,61 @@
+/**
+ * How a queue is stored in its table. Numbers in keys are counter keys, and ids are encoded keys.
+ *
+ * A job with a small value and no key has one entry of its own: its record. It shares all other entries with the jobs
+ * that were added, assigned or completed in the same write.
+ *
+ * | key | value |
+ * |---|---|
+ * | `h` | the `QueueHead` |
+ * | `sm` | the mode, unless it is `running` |
+ * | `sj` id | the `JobRecord`; watchers follow the prefix `s` |
+ * | `v` id | a value that is too large for the record of its job |
+ * | `e` order, number | a `JobError` of the job with that order |
+ * | `w`, `d`, `b`, `Z`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
+ * | `w` line, order, id | the rank of a waiting job with a key; the lines sort after all pages |
+ * | `K` key | the `KeyRecord` of a key that is in use |
+ * | `T` rank, turn, key | nothing: the index of the keys whose first job may start |
+ * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
+ * | `L` | the next key to which changed limits have to be applied |
+ * | `g` second | the `AgeRecord` of the jobs that have been waiting since that second |
+ * | `J` journal, … | the steps, waits and signals of a job; see step-layout.ts |
+ * | `P`, `C` or `U`, … | the links between parents and children; see family-layout.ts |
+ * | `G` journal | nothing: a journal whose job is gone, and whose entries are still being deleted |
+ * | `a` worker, … | what the queue has to tell a worker; see mailbox.ts |
+ * | `k` worker | the `WorkerRecord` |
+ * | `o` worker | nothing: the index of workers with a free slot |
+ * | `l` lease id | the number of the worker that holds the lease |
+ * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
+ * | `t` | nothing: it expires when the queue next has something to do |
+ *
+ * @module
+ */
+
+/** The keys and key prefixes of a queue. */
+export const queueKeys = {
+  head: "h",
+  watched: "s",
+  mode: "sm",
+  job: "sj",
+  value: "v",
+  error: "e",
+  age: "g",
+  mailbox: "a",
+  worker: "k",
+  freeWorker: "o",
+  lease: "l",
+  starts: "r",
+  keyRecord: "K",
+  turn: "T",
+  keyStarts: "R",
+  review: "L",
+  timer: "t",
+  journal: "J",
+  discarded: "G",
+  parent: "P",
+  children: "C",
+  cascade: "U",
+} as const;
+
+/** The value of the entries that consist of their key alone. */
+export const nothing: Uint8Array = new Uint8Array(0);

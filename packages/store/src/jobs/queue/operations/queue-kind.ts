@@ -1,0 +1,68 @@
+import type { Kind } from "../../../engine/operation.ts";
+import { need } from "../../../engine/rights.ts";
+import { isWithin, prefixRange } from "../../../engine/table.ts";
+import { startChild, tellRelatives } from "../../workflow/operations/family-operations.ts";
+import {
+  commitStep,
+  listSteps,
+  readSteps,
+  signalJob,
+} from "../../workflow/operations/step-operations.ts";
+import { addJob, addJobs } from "./adding.ts";
+import { change } from "./change.ts";
+import { checkRun, reportRuns } from "./completing.ts";
+import { cancelJobs, promoteJobs, removeJobs, retryJobs, setQueueMode } from "./managing.ts";
+import { queueKeys } from "./queue-keys.ts";
+import type { QueueWrite } from "./queue-write.ts";
+import { getJob, getJobErrors, getQueueStatus, readJobPage } from "./reading.ts";
+import { registerWorker } from "./registering.ts";
+import { rescueJobs } from "./rescuing.ts";
+import { expireEndedJobs } from "./retention.ts";
+
+/** A job queue. It has no plain writes, because its entries only make sense together. */
+export const queueKind: Kind = {
+  name: "queue",
+  operations: [
+    addJob,
+    addJobs,
+    retryJobs,
+    promoteJobs,
+    cancelJobs,
+    removeJobs,
+    setQueueMode,
+    registerWorker,
+    reportRuns,
+    checkRun,
+    getJob,
+    getJobErrors,
+    getQueueStatus,
+    readJobPage,
+    commitStep,
+    signalJob,
+    readSteps,
+    listSteps,
+    startChild,
+  ],
+  // A worker follows its mailbox. It may see those of other workers too, whose jobs it could have been given.
+  needToRead: (range, queue) =>
+    isWithin(range, prefixRange(queueKeys.mailbox)) ? need(queue, "work") : undefined,
+  // The timer is the only entry that expires.
+  expired: (table, _key, _entry, context) => change(table, context, wake),
+  dropping: tellRelatives,
+  leaseEnded: (table, { id, reason }, context) =>
+    change(table, context, (queue) => rescueJobs(queue, id, reason === "lost")),
+};
+
+/** Does what has become due, now that the timer has expired, and sets the timer anew. */
+function wake(queue: QueueWrite): void {
+  queue.head.wakeAt = 0;
+  queue.keys.review();
+  for (const id of queue.dueJobs("delayed", 0)) {
+    const job = queue.indexedJob(id);
+    queue.move(id, job, { ...job, state: "waiting" });
+  }
+  for (const id of queue.dueJobs("sleeping", 0)) queue.journals.wake(id);
+  queue.journals.sweep();
+  queue.family.resume();
+  expireEndedJobs(queue);
+}

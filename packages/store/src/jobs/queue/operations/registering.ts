@@ -1,0 +1,57 @@
+import { MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
+import { findOwnLease, leasesCollection } from "../../../lock/lease-operations.ts";
+import { change } from "./change.ts";
+import { counterLayout } from "./fields.ts";
+import { type QueueRules, queueRulesLayout } from "./queue-head.ts";
+import type { QueueWrite } from "./queue-write.ts";
+import { expireEndedJobs } from "./retention.ts";
+import { type WorkerState, workerStateLayout } from "./workers.ts";
+
+/**
+ * Registers a worker under its lease, and returns the time and its number, which is the version of this write. Its
+ * rules replace the stored ones only if it `isNew`: a worker of an old release that renews its registration must not undo a rollout.
+ */
+export const registerWorker: WriteOperation<
+  {
+    readonly lease: string;
+    readonly state: WorkerState;
+    readonly rules: QueueRules;
+    readonly isNew: boolean;
+  },
+  { readonly worker: number; readonly now: number }
+> = defineWrite({
+  name: "queue.register",
+  needs: "work",
+  allowance: "always",
+  input: layout.struct({
+    lease: layout.latin1(96),
+    state: workerStateLayout,
+    rules: queueRulesLayout,
+    isNew: layout.flag,
+  }),
+  output: layout.struct({ worker: counterLayout, now: counterLayout }),
+  run: (table, { lease, state, rules, isNew }, context, collection) => {
+    // Without a lease for this very queue, nothing would ever remove the worker.
+    const leases = context.table(leasesCollection);
+    if (findOwnLease(leases, { id: lease, collection, key: "" }, context) === undefined) {
+      throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
+    }
+    return change(table, context, (queue) => {
+      const { version: worker, peer, now } = context;
+      setRules(queue, rules, isNew);
+      queue.workers.add(worker, lease, peer);
+      queue.workers.update(worker, state);
+      return { worker, now };
+    });
+  },
+});
+
+/** Stores the rules of a worker. Unless `replaces` is set, rules that the queue has already stay. */
+function setRules(queue: QueueWrite, rules: QueueRules, replaces: boolean): void {
+  if (!replaces && queue.head.rules !== null) return;
+  queue.keys.changeRules(rules);
+  queue.head.rules = rules;
+  expireEndedJobs(queue);
+}

@@ -1,0 +1,84 @@
+import { type Key, prefixRange, take } from "../../../engine/table.ts";
+import { leasesCollection, readLease } from "../../../lock/lease-operations.ts";
+import { isCompensating } from "../../workflow/operations/compensation.ts";
+import { storeError } from "./job-errors.ts";
+import { idInIndex, rankOf, ranks, runningPrefix } from "./job-index.ts";
+import { type JobRecord, withoutRun } from "./job-record.ts";
+import { queueLimits } from "./limits.ts";
+import type { QueueWrite } from "./queue-write.ts";
+import { type WorkerRecord, workerOfLease } from "./workers.ts";
+
+/** Removes the worker whose lease has ended, and gives its jobs back. */
+export function rescueJobs(queue: QueueWrite, lease: string, isLost: boolean): void {
+  const number = workerOfLease(queue.table, lease);
+  if (number === undefined) return;
+  for (const key of queue.index.read(prefixRange(runningPrefix(number)), queueLimits.concurrency)) {
+    const id = idInIndex(key);
+    giveBack(queue, id, queue.indexedJob(id), isLost);
+  }
+  queue.workers.remove(number, lease);
+}
+
+/** A job that waits again keeps the token of its run, so that a result which is on its way still counts. */
+function giveBack(queue: QueueWrite, id: Key, job: JobRecord, isLost: boolean): void {
+  const returned = { ...job, ...queue.dueIn(0), output: null };
+  if (!isLost) return queue.move(id, job, returned);
+  const losses = job.losses + 1;
+  if (losses < queueLimits.losses) {
+    const error =
+      "the run was lost, because its worker crashed, was cut off, or was blocked for longer than its leaseMs";
+    return queue.move(id, job, {
+      ...storeError(queue.table, returned, error, returned.atMs),
+      losses,
+    });
+  }
+  const error =
+    `the job has lost its worker ${losses} times. It may be crashing the process, or blocking the event loop for ` +
+    `longer than the worker's leaseMs${isCompensating(job) ? ". Not all of its steps were undone" : ""}`;
+  queue.move(id, job, {
+    ...storeError(queue.table, returned, error, returned.atMs),
+    ...withoutRun,
+    state: "failed",
+    losses,
+  });
+}
+
+/**
+ * The worker for a job that may be killing its workers. Suspects run on different nodes. Before a loss would make it a
+ * dead letter, a job gets an idle node, so that it is not blamed for a neighbour that nobody suspects yet.
+ */
+export function workerForSuspect(queue: QueueWrite, job: JobRecord): number | undefined {
+  const { now } = queue.context;
+  const free = queue.workers.listFree(queueLimits.batchJobs);
+  // The workers of a busy queue are never idle, and the job must still end.
+  const isPatient = rankOf(job) === ranks.lastRun && now < job.atMs + queueLimits.idleWorkerWaitMs;
+  const first = (suits: (worker: WorkerRecord) => boolean) =>
+    free.find((number) => workersOnNodeOf(queue, number).every(suits));
+  const idle = rankOf(job) === ranks.lastRun ? first(({ assigned }) => assigned === 0) : undefined;
+  const found = idle ?? (isPatient ? undefined : first(({ suspectToken }) => suspectToken === 0));
+  // This queue is not told when a job of another queue ends.
+  if (found === undefined) queue.wakeBy(now + queueLimits.suspectRetryMs);
+  return found;
+}
+
+/** A free worker, and all others in its process, which die together with it. They are found by their leases. */
+function workersOnNodeOf(queue: QueueWrite, number: number): WorkerRecord[] {
+  const { context } = queue;
+  const own = queue.workers.get(number);
+  const workers = [own];
+  const range = prefixRange(own.holder);
+  for (const [lease, entry] of take(
+    context.table(leasesCollection),
+    range,
+    queueLimits.batchJobs,
+  )) {
+    const { collection } = readLease(entry);
+    if (collection.kind !== "queue" || !context.has(collection)) continue;
+    const table = context.table(collection);
+    const other = workerOfLease(table, lease);
+    if (other === undefined) continue;
+    const worker = queue.workers.find(other, table);
+    if (worker !== undefined) workers.push(worker);
+  }
+  return workers;
+}

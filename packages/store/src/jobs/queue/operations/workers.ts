@@ -1,0 +1,253 @@
+import { invariant, MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { keyLayout } from "../../../engine/operation.ts";
+import {
+  counterKey,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+  readCounter,
+  type Table,
+  take,
+} from "../../../engine/table.ts";
+import { leasePrefix } from "../../../lock/lease-operations.ts";
+import { counterLayout, durationLayout } from "./fields.ts";
+import { ranks } from "./job-index.ts";
+import { type JobRecord, readJobRecord } from "./job-record.ts";
+import { queueLimits } from "./limits.ts";
+import { deleteDeliveries, deleteMailbox, type JobAssignment, openMailbox } from "./mailbox.ts";
+import type { QueueHead } from "./queue-head.ts";
+import { nothing, queueKeys } from "./queue-keys.ts";
+
+/** What a worker says about itself in each of its requests. */
+export interface WorkerState {
+  /** The number of assignments that it wants at a time. */
+  readonly slots: number;
+  /** The number of its handlers that have not returned since their signal aborted. */
+  readonly stuck: number;
+  /** The number of those that have been stuck for a minute. */
+  readonly longStuck: number;
+  /** How long after an assignment it may still start the handler, in milliseconds. */
+  readonly startWithinMs: number;
+  /** The most jobs that it is given in a row before the next worker has its turn. */
+  readonly turnJobs: number;
+  /** The token of the latest assignment that has asked it for a receipt; 0 if there was none. */
+  readonly receivedToken: number;
+}
+
+/** A worker. Its number is the version of the write in which it joined. */
+export interface WorkerRecord {
+  /** Its node, as the prefix of the leases of that node. */
+  readonly holder: Key;
+  /** The number of assignments that it wants at a time. */
+  slots: number;
+  /** The number of its assignments, including revoked ones. */
+  assigned: number;
+  /** The token of the suspect job that it runs; 0 if there is none. */
+  suspectToken: number;
+  /** Whether that is the last run of its job, beside which the worker gets no other job. */
+  isReserved: boolean;
+  /** The bytes of the values that may still be on their way to it. */
+  unconfirmedBytes: number;
+  /** The token of the assignment whose arrival it has to confirm before it gets another; 0 if there is none. */
+  awaitedToken: number;
+  /** As the worker has reported them. */
+  stuck: number;
+  longStuck: number;
+  startWithinMs: number;
+  turnJobs: number;
+}
+
+/** The layout of a {@link WorkerState}. */
+export const workerStateLayout: Layout<WorkerState> = layout.struct({
+  slots: layout.uint(0, queueLimits.concurrency),
+  stuck: layout.uint(0, queueLimits.concurrency),
+  longStuck: layout.uint(0, queueLimits.concurrency),
+  startWithinMs: durationLayout,
+  turnJobs: layout.uint(1, queueLimits.concurrency),
+  receivedToken: counterLayout,
+});
+
+const workerLayout: Layout<WorkerRecord> = layout.struct({
+  holder: keyLayout,
+  slots: counterLayout,
+  assigned: counterLayout,
+  suspectToken: counterLayout,
+  isReserved: layout.flag,
+  unconfirmedBytes: counterLayout,
+  awaitedToken: counterLayout,
+  stuck: counterLayout,
+  longStuck: counterLayout,
+  startWithinMs: counterLayout,
+  turnJobs: counterLayout,
+});
+
+/** The changes of one write to the workers of a queue. Each record is changed in place, and stored once. */
+export class QueueWorkers {
+  readonly #table: Table;
+  readonly #head: QueueHead;
+  readonly #changed = new Map<number, WorkerRecord>();
+
+  constructor(table: Table, head: QueueHead) {
+    this.#table = table;
+    this.#head = head;
+  }
+
+  /** A worker as this write has left it so far. Numbers are unique among all queues, so `table` may be another queue's. */
+  find(number: number, table: ReadonlyTable = this.#table): Readonly<WorkerRecord> | undefined {
+    return this.#changed.get(number) ?? readWorker(table, number);
+  }
+
+  /** A worker that is known to be registered. */
+  get(number: number): Readonly<WorkerRecord> {
+    const worker = this.find(number);
+    invariant(worker !== undefined, "runs and free slots belong to registered workers");
+    return worker;
+  }
+
+  /** Registers the worker of a peer under its lease. It has no slots until {@link update} is called. */
+  add(number: number, lease: string, peer: string): void {
+    if (workerOfLease(this.#table, lease) !== undefined || this.find(number) !== undefined) {
+      throw new MosaikError("ALREADY_EXISTS", "a lease or a write can register only one worker");
+    }
+    this.#table.put(queueKeys.lease + lease, layout.encode(counterLayout, number));
+    openMailbox(this.#table, number);
+    this.#changed.set(number, {
+      holder: leasePrefix(peer),
+      slots: 0,
+      assigned: 0,
+      suspectToken: 0,
+      isReserved: false,
+      unconfirmedBytes: 0,
+      awaitedToken: 0,
+      stuck: 0,
+      longStuck: 0,
+      startWithinMs: 0,
+      turnJobs: 1,
+    });
+    this.#head.workers++;
+  }
+
+  remove(number: number, lease: string): void {
+    const { stuck, longStuck } = this.get(number);
+    this.#head.stuck -= stuck;
+    this.#head.longStuck -= longStuck;
+    this.#head.workers--;
+    this.#table.delete(queueKeys.lease + lease);
+    this.#table.delete(queueKeys.worker + counterKey(number));
+    this.#table.delete(queueKeys.freeWorker + counterKey(number));
+    deleteMailbox(this.#table, number);
+    this.#changed.delete(number);
+  }
+
+  /** Stores what a worker says about itself, and returns false if it is not registered. */
+  update(number: number, { receivedToken, ...state }: WorkerState): boolean {
+    if (this.find(number) === undefined) return false;
+    this.#change(number, (worker) => {
+      this.#head.stuck += state.stuck - worker.stuck;
+      this.#head.longStuck += state.longStuck - worker.longStuck;
+      Object.assign(worker, state);
+      if (receivedToken > 0 && receivedToken === worker.awaitedToken) confirmAll(worker);
+    });
+    return true;
+  }
+
+  /** Gives a slot to the run of a job that has waited with a rank. */
+  takeSlot(number: number, { token, value }: JobAssignment, rank: number): void {
+    this.#head.lastWorker = number;
+    this.#change(number, (worker) => {
+      worker.assigned++;
+      // Assignments that queue up on a slow link would all arrive too late to start, and be declined again and again.
+      worker.unconfirmedBytes += value.length;
+      if (worker.unconfirmedBytes >= queueLimits.unconfirmedBytes) worker.awaitedToken = token;
+      if (rank >= ranks.firstPriority) return;
+      worker.suspectToken = token;
+      worker.isReserved = rank === ranks.lastRun;
+    });
+  }
+
+  /** Frees the slots of the runs with these tokens. */
+  freeSlots(number: number, tokens: readonly number[]): void {
+    if (tokens.length === 0) return;
+    deleteDeliveries(this.#table, number, Math.max(...tokens));
+    this.#change(number, (worker) => {
+      worker.assigned -= tokens.length;
+      if (tokens.includes(worker.awaitedToken) || worker.assigned === 0) confirmAll(worker);
+      if (!tokens.includes(worker.suspectToken)) return;
+      worker.suspectToken = 0;
+      worker.isReserved = false;
+    });
+  }
+
+  /** The worker with a free slot whose turn it is. */
+  nextFree(): number | undefined {
+    return this.listFree(1, this.#head.lastWorker + 1)[0] ?? this.listFree(1)[0];
+  }
+
+  /** The first workers with a free slot, from a number on. */
+  listFree(limit: number, from = 0): number[] {
+    const { end } = prefixRange(queueKeys.freeWorker);
+    const start = queueKeys.freeWorker + counterKey(from);
+    return take(this.#table, { start, end }, limit).map(([key]) => readCounter(key, 1));
+  }
+
+  store(): void {
+    for (const [number, worker] of this.#changed) {
+      this.#table.put(queueKeys.worker + counterKey(number), layout.encode(workerLayout, worker));
+    }
+  }
+
+  /** Changes a record, and keeps the index of free workers in step. */
+  #change(number: number, edit: (worker: WorkerRecord) => void): void {
+    const worker = this.get(number);
+    const wasFree = hasFreeSlot(worker);
+    edit(worker);
+    this.#changed.set(number, worker);
+    if (hasFreeSlot(worker) === wasFree) return;
+    const key = queueKeys.freeWorker + counterKey(number);
+    if (wasFree) this.#table.delete(key);
+    else this.#table.put(key, nothing);
+  }
+}
+
+/** The number of the worker that holds a lease. */
+export function workerOfLease(table: ReadonlyTable, lease: string): number | undefined {
+  const entry = table.get(queueKeys.lease + lease);
+  return entry && layout.decode(counterLayout, entry.value);
+}
+
+/** @throws `NOT_ALLOWED` if a worker is registered, and runs on another node than `peer`. */
+export function checkWorker(table: ReadonlyTable, number: number, peer: string): void {
+  const worker = readWorker(table, number);
+  if (worker === undefined || worker.holder === leasePrefix(peer)) return;
+  throw new MosaikError("NOT_ALLOWED", `the worker ${number} belongs to another node`);
+}
+
+/** The job that a run holds. @throws `LEASE_LOST` if it no longer does, and `NOT_ALLOWED` for the run of another node. */
+export function heldJob(
+  table: ReadonlyTable,
+  { id, token }: { readonly id: Key; readonly token: number },
+  peer: string,
+): JobRecord {
+  const job = readJobRecord(table, id);
+  if (job?.state !== "running" || job.token !== token) {
+    throw new MosaikError("LEASE_LOST", "this run no longer holds its job, so nothing was written");
+  }
+  checkWorker(table, job.worker, peer);
+  return job;
+}
+
+function readWorker(table: ReadonlyTable, number: number): WorkerRecord | undefined {
+  const entry = table.get(queueKeys.worker + counterKey(number));
+  return entry && layout.decode(workerLayout, entry.value);
+}
+
+function hasFreeSlot({ assigned, slots, isReserved, awaitedToken }: WorkerRecord): boolean {
+  return assigned < slots && !isReserved && awaitedToken === 0;
+}
+
+/** Notes that a worker has received all its assignments. */
+function confirmAll(worker: WorkerRecord): void {
+  worker.unconfirmedBytes = 0;
+  worker.awaitedToken = 0;
+}
