@@ -121,10 +121,10 @@ export class Attempt implements TransactionExecutor {
     }
   }
 
-  #table({ name, kind, codec, limit }: CollectionRef): DraftTable {
+  #table(collection: CollectionRef): DraftTable {
+    const { name, kind, codec } = collection;
     const table =
-      this.#tables.get(name) ??
-      new DraftTable({ name, kind, codec, limit }, this.#snapshot, () => this.#journal);
+      this.#tables.get(name) ?? new DraftTable(collection, this.#snapshot, () => this.#journal);
     this.#tables.set(name, table);
     const used = table.collection;
     if (used.kind === kind && used.codec === codec) return table;

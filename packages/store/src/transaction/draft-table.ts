@@ -203,7 +203,8 @@ export class DraftTable implements Table {
     const hasRead = present.length + absent.length + ranges.length > 0 || count !== undefined;
     if (version === undefined || !hasRead) return [];
     // The limit is left out, because storing it takes the right to write.
-    const checked = { ...this.collection, limit: undefined };
+    const { name, kind, codec, limit } = this.collection;
+    const checked = limit === undefined ? this.collection : { name, kind, codec };
     return [call(checked, checkReads, { version, present, absent, ranges, count })];
   }
 
