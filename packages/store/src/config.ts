@@ -130,11 +130,13 @@ export const lookAheadCallsMax = 1_000;
 
 /**
  * How many recent changes each data node remembers. They let watchers resume and transactions read an earlier version.
- * A watcher that is further behind gets a `resync`, and a transaction starts again. The bytes are a power of two. The
- * number is limited too, because a read of an earlier version walks over all changes since then.
+ * A watcher that is further behind gets a `resync`, and a transaction starts again. The number of changes is
+ * limited beside their bytes, because a read of an earlier version walks over all changes since then.
  */
-export const changeLogLimits: { readonly bytes: number; readonly changes: number } = {
-  bytes: 16 * MiB,
+export const changeLogLimits = {
+  /** A segment has room for the largest change, which has a key and two values. */
+  segmentBytes: MiB as number,
+  segments: 16,
   changes: 32_768,
 };
 /**

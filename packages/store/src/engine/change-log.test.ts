@@ -32,12 +32,12 @@ function changeOf(version: number, bytes: number): LoggedChange {
   };
 }
 
-test("gives back exactly the changes that it covers, while its ring wraps around and grows", () => {
+test("gives back exactly the changes that it covers, while it reuses its segments", () => {
   const random = seededRandom(1);
-  const log = new ChangeLog({ bytes: 2_048, changes: 8 });
+  const log = new ChangeLog({ segmentBytes: 1_024, segments: 2, changes: 8 });
   const all: LoggedChange[] = [];
   for (let version = 1; version <= 400; version++) {
-    // The values get larger, so that the ring has wrapped around before it grows.
+    // The values get larger, so that first the number of changes is the limit, and then their size.
     const logged = changeOf(version, randomInteger(random, 0, version));
     all.push(logged);
     log.append(logged);

@@ -1,13 +1,14 @@
+import { invariant } from "@mosaik/primitives";
+import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { changeLogLimits } from "../config.ts";
 import type { Change } from "../wire.ts";
 import type { StoredCollection } from "./stored-collection.ts";
-import { type Entry, type Key, readKey, writeKey } from "./table.ts";
+import type { Entry, Key } from "./table.ts";
 
-// A record:   kind u8 | length of the key u16 | key | the new entry | the former entry
-// An entry:   length of the value i32 | version f64 | expiry f64 | value. A missing entry is only the length -1.
+// A record:   kind u8 | length of the key u16 | key | the new entry, if any | flag | the former entry, if any
+// An entry:   length of the value u32 | value | version u64 | expiry u64
 const recordHeaderBytes = 3;
 const entryHeaderBytes = 20;
-const missingEntryBytes = 4;
 const kinds = ["put", "deleted", "expired", "evicted", "cleared"] as const;
 
 /** A change with its collection, and with the entry that it replaced. */
@@ -17,27 +18,32 @@ export interface LoggedChange {
   readonly before: Entry | undefined;
 }
 
+/** A buffer with the records of successive changes. */
+interface Segment {
+  readonly bytes: Uint8Array;
+  readonly writer: ByteWriter;
+  /** The number that follows the number of its last change. */
+  next: number;
+}
+
 /**
  * The most recent changes of the key space, in the order of their versions. Watches resume from it, and transactions
  * use it to read an earlier version. It is not replicated: each data node remembers what it has applied itself.
  *
- * The changes are copied into one ring buffer. As objects, each would live just long enough to be moved to the old
+ * The changes are copied into reused buffers. As objects, each would live just long enough to be moved to the old
  * generation, and under steady writes their garbage would make the heap several hundred megabytes larger.
  */
 export class ChangeLog {
   readonly #limits: typeof changeLogLimits;
-  /** The ring of records. It doubles until it has reached its limit. A record never wraps around its end. */
-  #bytes = new Uint8Array();
-  #view = new DataView(this.#bytes.buffer);
-  /** The offset after the newest record. */
-  #end = 0;
+  /** The segments, oldest first. */
+  readonly #segments: Segment[] = [];
   /**
    * Changes are numbered from 0. The log holds the changes from `#first` up to, but not including,
    * `#next`.
    */
   #first = 0;
   #next = 0;
-  /** The offset, the version and the collection of each change, at its number modulo the limit of changes. */
+  /** The offset in its segment, the version and the collection of each change, at its number modulo the limit of changes. */
   readonly #offsets: number[] = [];
   readonly #versions: number[] = [];
   readonly #collections: StoredCollection[] = [];
@@ -68,23 +74,26 @@ export class ChangeLog {
   append({ collection, change, before }: LoggedChange): void {
     const key = change.kind === "cleared" ? "" : change.key;
     const entry = change.kind === "put" ? change.entry : undefined;
-    const at = this.#makeRoom(recordHeaderBytes + key.length + sizeOf(entry) + sizeOf(before));
-    this.#view.setUint8(at, kinds.indexOf(change.kind));
-    this.#view.setUint16(at + 1, key.length);
-    writeKey(key, this.#bytes, at + recordHeaderBytes);
-    const beforeAt = this.#writeEntry(at + recordHeaderBytes + key.length, entry);
-    this.#end = this.#writeEntry(beforeAt, before);
+    const segment = this.#makeRoom(
+      recordHeaderBytes + key.length + sizeOf(entry) + 1 + sizeOf(before),
+    );
+    const { writer } = segment;
     const slot = this.#next++ % this.#limits.changes;
-    this.#offsets[slot] = at;
+    segment.next = this.#next;
+    this.#offsets[slot] = writer.length;
     this.#versions[slot] = change.version;
     this.#collections[slot] = collection;
     this.#latest = change.version;
+    writer.u8(kinds.indexOf(change.kind)).u16(key.length).latin1(key);
+    if (entry !== undefined) writeEntry(writer, entry);
+    writer.u8(before === undefined ? 0 : 1);
+    if (before !== undefined) writeEntry(writer, before);
   }
 
   /**
    * Yields the changes after a version that the log {@link covers}, oldest first. `name` and
    * `prefix` limit them to one collection and to the keys with that prefix. The values are views of
-   * the ring, so they are valid only until the next change is appended.
+   * the log, so they are valid only until the next change is appended.
    */
   *after(version: number, name?: string, prefix: Key = ""): Generator<LoggedChange> {
     // Most reads are at the present version, and need no search.
@@ -96,104 +105,79 @@ export class ChangeLog {
       if (this.#versionOf(middle) <= version) low = middle + 1;
       else high = middle;
     }
-    for (let number = low; number < this.#next; number++) {
-      const collection = this.#collections[number % this.#limits.changes];
-      if (collection === undefined || (name !== undefined && collection.name !== name)) continue;
-      const at = this.#offsetOf(number);
-      if (this.#concerns(at, prefix)) yield this.#read(at, this.#versionOf(number), collection);
+    let number = low;
+    for (const { bytes, next } of this.#segments) {
+      for (; number < next; number++) {
+        const slot = number % this.#limits.changes;
+        const collection = this.#collections[slot];
+        if (collection === undefined || (name !== undefined && collection.name !== name)) continue;
+        const at = this.#offsets[slot] ?? 0;
+        if (!concerns(bytes, at, prefix)) continue;
+        yield readRecord(new ByteReader(bytes.subarray(at)), this.#versionOf(number), collection);
+      }
     }
-  }
-
-  /** It compares the bytes in the ring, because a watch of one key would otherwise decode every change of its collection. */
-  #concerns(at: number, prefix: Key): boolean {
-    if (this.#view.getUint16(at + 1) < prefix.length)
-      return kinds[this.#view.getUint8(at)] === "cleared";
-    for (let index = 0; index < prefix.length; index++) {
-      if (this.#bytes[at + recordHeaderBytes + index] !== prefix.charCodeAt(index)) return false;
-    }
-    return true;
-  }
-
-  #offsetOf(number: number): number {
-    return this.#offsets[number % this.#limits.changes] ?? 0;
   }
 
   #versionOf(number: number): number {
     return this.#versions[number % this.#limits.changes] ?? 0;
   }
 
-  /** Returns the offset for a record of this size. It lets the ring grow, or else forgets the oldest changes. */
-  #makeRoom(bytes: number): number {
-    if (this.#next - this.#first === this.#limits.changes) this.#forgetOldest();
-    for (;;) {
-      const capacity = this.#bytes.length;
-      const isEmpty = this.#first === this.#next;
-      if (isEmpty) this.#end = 0;
-      const start = isEmpty ? capacity : this.#offsetOf(this.#first);
-      const isWrapped = start >= this.#end;
-      if (this.#end + bytes <= (isWrapped ? start : capacity)) return this.#end;
-      if (!isWrapped && bytes <= start) return 0;
-      if (isEmpty || 2 * capacity <= this.#limits.bytes) this.#grow(isWrapped);
-      else this.#forgetOldest();
+  /** Returns the segment for a record of this size, and forgets the oldest changes if a limit is reached. */
+  #makeRoom(recordBytes: number): Segment {
+    const { changes, segments, segmentBytes } = this.#limits;
+    this.#forgetBefore(this.#next + 1 - changes);
+    const newest = this.#segments.at(-1);
+    if (newest !== undefined && newest.writer.length + recordBytes <= segmentBytes) return newest;
+    invariant(recordBytes <= segmentBytes, "a segment has room for the largest change");
+    const [oldest] = this.#segments;
+    const reusesOldest =
+      oldest !== undefined && (oldest.next <= this.#first || this.#segments.length === segments);
+    if (reusesOldest) {
+      this.#forgetBefore(oldest.next);
+      this.#segments.shift();
     }
+    const bytes = reusesOldest ? oldest.bytes : new Uint8Array(segmentBytes);
+    const segment = { bytes, writer: new ByteWriter(bytes), next: this.#next };
+    this.#segments.push(segment);
+    return segment;
   }
 
-  #forgetOldest(): void {
-    this.#completeAfter = this.#versionOf(this.#first++);
+  #forgetBefore(number: number): void {
+    if (number <= this.#first) return;
+    this.#first = number;
+    this.#completeAfter = this.#versionOf(number - 1);
   }
+}
 
-  /** Doubles the ring. The records that had wrapped around to its beginning move to the beginning of the new half. */
-  #grow(isWrapped: boolean): void {
-    const capacity = this.#bytes.length;
-    const bytes = new Uint8Array(Math.max(1, 2 * capacity));
-    bytes.set(this.#bytes);
-    if (isWrapped) {
-      bytes.copyWithin(capacity, 0, this.#end);
-      for (let number = this.#first; number < this.#next; number++) {
-        const at = this.#offsetOf(number);
-        if (at < this.#end) this.#offsets[number % this.#limits.changes] = capacity + at;
-      }
-      this.#end += capacity;
-    }
-    this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer);
+/** Compares the key of a record in place, because a watch of one key would otherwise decode every change of its collection. */
+function concerns(bytes: Uint8Array, at: number, prefix: Key): boolean {
+  const keyBytes = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
+  if (keyBytes < prefix.length) return bytes[at] === kinds.indexOf("cleared");
+  for (let index = 0; index < prefix.length; index++) {
+    if (bytes[at + recordHeaderBytes + index] !== prefix.charCodeAt(index)) return false;
   }
+  return true;
+}
 
-  /** Returns the offset after the entry. */
-  #writeEntry(at: number, entry: Entry | undefined): number {
-    this.#view.setInt32(at, entry?.value.length ?? -1);
-    if (entry !== undefined) {
-      this.#view.setFloat64(at + 4, entry.version);
-      this.#view.setFloat64(at + 12, entry.expiresAt);
-      this.#bytes.set(entry.value, at + entryHeaderBytes);
-    }
-    return at + sizeOf(entry);
-  }
+function readRecord(
+  reader: ByteReader,
+  version: number,
+  collection: StoredCollection,
+): LoggedChange {
+  const kind = reader.oneOf(kinds);
+  if (kind === "cleared") return { collection, change: { kind, version }, before: undefined };
+  const key = reader.latin1(reader.u16());
+  const change: Change =
+    kind === "put" ? { kind, version, key, entry: readEntry(reader) } : { kind, version, key };
+  return { collection, change, before: reader.flag() ? readEntry(reader) : undefined };
+}
 
-  #read(at: number, version: number, collection: StoredCollection): LoggedChange {
-    const kind = kinds[this.#view.getUint8(at)] ?? "cleared";
-    if (kind === "cleared") return { collection, change: { kind, version }, before: undefined };
-    const key = readKey(this.#bytes, at + recordHeaderBytes, this.#view.getUint16(at + 1));
-    const entryAt = at + recordHeaderBytes + key.length;
-    if (kind !== "put") {
-      const before = this.#readFormer(entryAt + missingEntryBytes);
-      return { collection, change: { kind, version, key }, before };
-    }
-    const entry = this.#readEntry(entryAt);
-    const before = this.#readFormer(entryAt + sizeOf(entry));
-    return { collection, change: { kind, version, key, entry }, before };
-  }
+function writeEntry(writer: ByteWriter, { value, version, expiresAt }: Entry): void {
+  writer.bytes(value).position(version).position(expiresAt);
+}
 
-  #readFormer(at: number): Entry | undefined {
-    return this.#view.getInt32(at) < 0 ? undefined : this.#readEntry(at);
-  }
-
-  #readEntry(at: number): Entry {
-    const view = this.#view;
-    const from = at + entryHeaderBytes;
-    const value = this.#bytes.subarray(from, from + view.getInt32(at));
-    return { value, version: view.getFloat64(at + 4), expiresAt: view.getFloat64(at + 12) };
-  }
+function readEntry(reader: ByteReader): Entry {
+  return { value: reader.bytes(), version: reader.position(), expiresAt: reader.position() };
 }
 
 /** The size of a change in a message. */
@@ -204,5 +188,5 @@ export function changeBytes(change: Change): number {
 
 /** The size of an entry in a record. */
 function sizeOf(entry: Entry | undefined): number {
-  return entry === undefined ? missingEntryBytes : entryHeaderBytes + entry.value.length;
+  return entry === undefined ? 0 : entryHeaderBytes + entry.value.length;
 }
