@@ -40,9 +40,9 @@ import {
   type Stamp,
 } from "../engine/commands.ts";
 import { isEngineFailure, memoryEngine, unlessEngineFails } from "../engine/engine.ts";
+import type { Capacity } from "../engine/head.ts";
 import { builtInKinds } from "../engine/kinds.ts";
 import { KeyspaceMachine, type MachineHost } from "../engine/machine.ts";
-import type { Capacity } from "../engine/quota.ts";
 import { Registry } from "../engine/registry.ts";
 import { keepData } from "../engine/rights.ts";
 import { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";

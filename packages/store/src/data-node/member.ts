@@ -1,7 +1,7 @@
 import type { Group } from "@mosaik/groups";
 import type { CommandResult, KeyspaceCommand, ReplacedState } from "../engine/commands.ts";
+import type { Capacity } from "../engine/head.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
-import type { Capacity } from "../engine/quota.ts";
 import type { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";
 import type { AgreedClock } from "./agreed-clock.ts";
 import type { LeaseTimers } from "./lease-timers.ts";

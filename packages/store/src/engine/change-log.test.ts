@@ -1,5 +1,6 @@
 import { randomInteger, seededRandom } from "@mosaik/primitives";
 import { expect, test } from "vitest";
+import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
 import type { Change } from "../wire.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import { memoryEngine } from "./engine.ts";
@@ -81,4 +82,12 @@ test("covers nothing before a reset, and goes on after it", () => {
   expect([log.covers(5), log.covers(6), log.latest]).toEqual([false, true, 6]);
   log.append(changeOf(7, 10));
   expect([...log.after(6)]).toEqual([changeOf(7, 10)]);
+});
+
+test("has room for the longest key with two of the largest values", () => {
+  const log = new ChangeLog();
+  const entry = entryOf(1, writeBytesMax);
+  const key = "k".repeat(encodedKeyBytesMax);
+  log.append({ collection: odd, change: { kind: "put", version: 1, key, entry }, before: entry });
+  expect(Array.from(log.after(0), ({ before }) => before?.value.length)).toEqual([writeBytesMax]);
 });

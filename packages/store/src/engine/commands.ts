@@ -1,6 +1,6 @@
 import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/binary";
 import { frameWritesMax } from "../config.ts";
-import type { Capacity } from "./quota.ts";
+import type { Capacity } from "./head.ts";
 
 /**
  * Joins encoded writes or outcomes, each after its length. They pass from the client through the
