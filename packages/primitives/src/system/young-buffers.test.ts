@@ -1,4 +1,5 @@
 import { memoryUsage } from "node:process";
+import { getHeapSpaceStatistics } from "node:v8";
 import { expect, it } from "vitest";
 import { countRead } from "./young-buffers.ts";
 
@@ -11,4 +12,17 @@ it("frees buffers that were read and dropped, without a full collection", async 
     countRead(pieceBytes);
   }
   await expect.poll(() => megabytes(memoryUsage().arrayBuffers - before)).toBeLessThan(12);
+});
+
+it("keeps the young generation small while reading leaves objects behind, but no buffers", () => {
+  // V8 enlarges the young generation only if some objects survive, so each round's stay until the next.
+  let objects: object[] = [];
+  let largestBytes = 0;
+  for (let round = 0; round < 300; round++) {
+    objects = Array.from({ length: 20_000 }, () => ({ round, before: objects.length }));
+    countRead(256 * 1024);
+    const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+    largestBytes = Math.max(largestBytes, young?.space_used_size ?? Number.NaN);
+  }
+  expect(largestBytes).toBeLessThan(7 * 1024 * 1024);
 });

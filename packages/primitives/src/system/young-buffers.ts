@@ -3,6 +3,11 @@
  * if the process was quiet before.
  */
 const growthBytesMax = 5 * 1024 * 1024;
+/**
+ * How much of the young generation may be in use, in bytes. Under any steady load, V8 lets it grow to two halves of
+ * 64 MB, but pages that are never reached take no memory.
+ */
+const youngBytesMax = 6 * 1024 * 1024;
 /** The bytes that are read between two looks at the size of all buffers. */
 const lookEveryBytes = 256 * 1024;
 
@@ -13,7 +18,8 @@ let collect: (() => void) | undefined;
 
 /**
  * Counts bytes that were read from a socket or a disk, and frees dropped buffers from time to time: whenever buffers
- * have grown by 5 MiB, it has V8 collect its young generation. It does nothing in browsers.
+ * have grown by 5 MiB, or young objects take 6 MiB, it has V8 collect its young generation.
+ * It does nothing in browsers.
  *
  * Such a collection takes about a millisecond. But buffers never start one, whatever their size: they start full
  * collections, of 5 to 20 ms each. At 300 MB/s these stopped a process for a fifth of the time.
@@ -25,10 +31,19 @@ export function countRead(bytes: number): void {
   // What was read says little about the garbage, since a data node copies a write several times.
   const bufferBytes = process.getBuiltinModule("node:v8").getHeapStatistics().external_memory;
   lowestBytes = Math.min(lowestBytes, bufferBytes);
-  if (bufferBytes - lowestBytes < growthBytesMax) return;
+  if (bufferBytes - lowestBytes < growthBytesMax && youngBytes() < youngBytesMax) return;
   lowestBytes = bufferBytes;
   collect ??= findCollect();
   collect();
+}
+
+function youngBytes(): number {
+  try {
+    const spaces = process.getBuiltinModule("node:v8").getHeapSpaceStatistics();
+    return spaces.find((space) => space.space_name === "new_space")?.space_used_size ?? 0;
+  } catch {
+    return 0; // another runtime
+  }
 }
 
 /** Finds V8's own function, which only contexts have that are created while a flag is set. */
