@@ -1,5 +1,6 @@
 import { randomInteger, seededRandom } from "@mosaik/primitives";
 import { expect, test } from "vitest";
+import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
 import type { Change } from "../wire.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import { memoryEngine } from "./engine.ts";
@@ -32,12 +33,12 @@ function changeOf(version: number, bytes: number): LoggedChange {
   };
 }
 
-test("gives back exactly the changes that it covers, while its ring wraps around and grows", () => {
+test("gives back exactly the changes that it covers, while it reuses its segments", () => {
   const random = seededRandom(1);
-  const log = new ChangeLog({ bytes: 2_048, changes: 8 });
+  const log = new ChangeLog({ segmentBytes: 1_024, segments: 2, changes: 8 });
   const all: LoggedChange[] = [];
   for (let version = 1; version <= 400; version++) {
-    // The values get larger, so that the ring has wrapped around before it grows.
+    // The values get larger, so that first the number of changes is the limit, and then their size.
     const logged = changeOf(version, randomInteger(random, 0, version));
     all.push(logged);
     log.append(logged);
@@ -81,4 +82,12 @@ test("covers nothing before a reset, and goes on after it", () => {
   expect([log.covers(5), log.covers(6), log.latest]).toEqual([false, true, 6]);
   log.append(changeOf(7, 10));
   expect([...log.after(6)]).toEqual([changeOf(7, 10)]);
+});
+
+test("has room for the longest key with two of the largest values", () => {
+  const log = new ChangeLog();
+  const entry = entryOf(1, writeBytesMax);
+  const key = "k".repeat(encodedKeyBytesMax);
+  log.append({ collection: odd, change: { kind: "put", version: 1, key, entry }, before: entry });
+  expect(Array.from(log.after(0), ({ before }) => before?.value.length)).toEqual([writeBytesMax]);
 });
