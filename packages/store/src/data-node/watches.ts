@@ -32,6 +32,58 @@ interface Feed {
   pending: Change[];
 }
 
+/** The feeds of one collection. */
+class Feeds {
+  /** The feeds by the length of their prefix, and then by the prefix, so that a change needs few lookups. */
+  readonly #byLength = new Map<number, Map<Key, Feed>>();
+  /** The number of feeds whose prefix begins with each byte. */
+  readonly #initials = new Map<Key, number>();
+
+  get isEmpty(): boolean {
+    return this.#byLength.size === 0;
+  }
+
+  /** The feed of a prefix, which is created if there is none. */
+  open(prefix: Key): Feed {
+    const byPrefix = this.#byLength.get(prefix.length) ?? new Map<Key, Feed>();
+    const known = byPrefix.get(prefix);
+    if (known !== undefined) return known;
+    const feed: Feed = { watches: new Set(), pending: [] };
+    this.#byLength.set(prefix.length, byPrefix.set(prefix, feed));
+    this.#count(prefix.charAt(0), 1);
+    return feed;
+  }
+
+  delete(prefix: Key): void {
+    const byPrefix = this.#byLength.get(prefix.length);
+    if (byPrefix?.delete(prefix)) this.#count(prefix.charAt(0), -1);
+    if (byPrefix?.size === 0) this.#byLength.delete(prefix.length);
+  }
+
+  /** False if no feed wants a change whose key begins with this byte. Clearing has no key, and concerns all feeds. */
+  mayWant(initial: Key): boolean {
+    return initial === "" || this.#initials.has(initial) || this.#initials.has("");
+  }
+
+  *of(change: Change): Generator<Feed> {
+    if (change.kind === "cleared") return yield* this.all();
+    for (const [length, byPrefix] of this.#byLength) {
+      const feed = byPrefix.get(change.key.slice(0, length));
+      if (feed !== undefined) yield feed;
+    }
+  }
+
+  *all(): Generator<Feed> {
+    for (const byPrefix of this.#byLength.values()) yield* byPrefix.values();
+  }
+
+  #count(initial: Key, change: 1 | -1): void {
+    const count = (this.#initials.get(initial) ?? 0) + change;
+    if (count === 0) this.#initials.delete(initial);
+    else this.#initials.set(initial, count);
+  }
+}
+
 /** Changes for one message, and the version up to which they are complete. */
 interface Part {
   readonly version: number;
@@ -48,8 +100,8 @@ interface Part {
  */
 export class Watches {
   readonly #machine: KeyspaceMachine;
-  /** Feeds by collection, then by the length of their prefix, then by the prefix: a change needs few lookups. */
-  readonly #feeds = new Map<string, Map<number, Map<Key, Feed>>>();
+  /** The feeds of each collection that has any. */
+  readonly #feeds = new Map<string, Feeds>();
   /** The version up to which the feeds have been sent all changes. */
   #sentVersion: number;
 
@@ -70,13 +122,20 @@ export class Watches {
     }
     const touched = new Set<Feed>();
     let last: CollectionRef | undefined;
-    let byLength: Map<number, Map<Key, Feed>> | undefined;
-    for (const { collection, change } of store.log.after(from)) {
+    let lastFeeds: Feeds | undefined;
+    const feedsOf = (collection: CollectionRef): Feeds | undefined => {
       // Changes come in long runs of one collection, and its key is costly to build and to hash.
-      if (collection !== last) byLength = this.#feeds.get(feedKey(collection));
+      if (collection !== last) lastFeeds = this.#feeds.get(feedKey(collection));
       last = collection;
-      if (byLength === undefined) continue;
-      for (const feed of feedsOf(byLength, change)) {
+      return lastFeeds;
+    };
+    // Most changes need not be decoded. Workers, for example, follow only a few of the entries of their queue.
+    const wanted = store.log.wantedAfter(
+      from,
+      (collection, initial) => feedsOf(collection)?.mayWant(initial) === true,
+    );
+    for (const { collection, change } of wanted) {
+      for (const feed of feedsOf(collection)?.of(change) ?? []) {
         feed.pending.push(change);
         touched.add(feed);
       }
@@ -131,23 +190,17 @@ export class Watches {
     watch.feed = undefined;
     feed?.watches.delete(watch);
     if (feed?.watches.size !== 0) return;
-    const byLength = this.#feeds.get(feedKey(collection));
-    const byPrefix = byLength?.get(prefix.length);
-    byPrefix?.delete(prefix);
-    if (byPrefix?.size === 0) byLength?.delete(prefix.length);
-    if (byLength?.size === 0) this.#feeds.delete(feedKey(collection));
+    const feeds = this.#feeds.get(feedKey(collection));
+    feeds?.delete(prefix);
+    if (feeds?.isEmpty) this.#feeds.delete(feedKey(collection));
   }
 
   #add(watch: ServedWatch): void {
     const { collection, prefix } = watch;
-    const byLength = this.#feeds.get(feedKey(collection)) ?? new Map<number, Map<Key, Feed>>();
-    const byPrefix = byLength.get(prefix.length) ?? new Map<Key, Feed>();
-    watch.feed = byPrefix.get(prefix) ?? { watches: new Set(), pending: [] };
+    const feeds = this.#feeds.get(feedKey(collection)) ?? new Feeds();
+    this.#feeds.set(feedKey(collection), feeds);
+    watch.feed = feeds.open(prefix);
     watch.feed.watches.add(watch);
-    this.#feeds.set(
-      feedKey(collection),
-      byLength.set(prefix.length, byPrefix.set(prefix, watch.feed)),
-    );
   }
 
   #resync({ link, id }: ServedWatch): void {
@@ -155,19 +208,8 @@ export class Watches {
   }
 
   *#watchesInFeeds(): Generator<ServedWatch> {
-    for (const byLength of this.#feeds.values()) {
-      for (const byPrefix of byLength.values())
-        for (const feed of byPrefix.values()) yield* feed.watches;
-    }
-  }
-}
-
-function* feedsOf(byLength: Map<number, Map<Key, Feed>>, change: Change): Generator<Feed> {
-  for (const [length, byPrefix] of byLength) {
-    if (change.kind === "cleared") yield* byPrefix.values();
-    else if (length <= change.key.length) {
-      const feed = byPrefix.get(change.key.slice(0, length));
-      if (feed !== undefined) yield feed;
+    for (const feeds of this.#feeds.values()) {
+      for (const feed of feeds.all()) yield* feed.watches;
     }
   }
 }

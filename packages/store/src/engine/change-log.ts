@@ -95,7 +95,28 @@ export class ChangeLog {
    * `prefix` limit them to one collection and to the keys with that prefix. The values are views of
    * the log, so they are valid only until the next change is appended.
    */
-  *after(version: number, name?: string, prefix: Key = ""): Generator<LoggedChange> {
+  after(version: number, name?: string, prefix: Key = ""): Generator<LoggedChange> {
+    return this.#select(
+      version,
+      (collection, bytes, at) =>
+        (name === undefined || collection.name === name) && concerns(bytes, at, prefix),
+    );
+  }
+
+  /** Like {@link after}, but `isWanted` chooses the changes by the first byte of their key, which is empty if there is none. */
+  wantedAfter(
+    version: number,
+    isWanted: (collection: StoredCollection, initial: Key) => boolean,
+  ): Generator<LoggedChange> {
+    return this.#select(version, (collection, bytes, at) =>
+      isWanted(collection, initialOf(bytes, at)),
+    );
+  }
+
+  *#select(
+    version: number,
+    isWanted: (collection: StoredCollection, bytes: Uint8Array, at: number) => boolean,
+  ): Generator<LoggedChange> {
     // Most reads are at the present version, and need no search.
     if (this.#latest <= version) return;
     let low = this.#first;
@@ -110,9 +131,8 @@ export class ChangeLog {
       for (; number < next; number++) {
         const slot = number % this.#limits.changes;
         const collection = this.#collections[slot];
-        if (collection === undefined || (name !== undefined && collection.name !== name)) continue;
         const at = this.#offsets[slot] ?? 0;
-        if (!concerns(bytes, at, prefix)) continue;
+        if (collection === undefined || !isWanted(collection, bytes, at)) continue;
         yield readRecord(new ByteReader(bytes.subarray(at)), this.#versionOf(number), collection);
       }
     }
@@ -151,12 +171,19 @@ export class ChangeLog {
 
 /** Compares the key of a record in place, because a watch of one key would otherwise decode every change of its collection. */
 function concerns(bytes: Uint8Array, at: number, prefix: Key): boolean {
-  const keyBytes = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
-  if (keyBytes < prefix.length) return bytes[at] === kinds.indexOf("cleared");
+  if (keyLength(bytes, at) < prefix.length) return bytes[at] === kinds.indexOf("cleared");
   for (let index = 0; index < prefix.length; index++) {
     if (bytes[at + recordHeaderBytes + index] !== prefix.charCodeAt(index)) return false;
   }
   return true;
+}
+
+function initialOf(bytes: Uint8Array, at: number): Key {
+  return keyLength(bytes, at) === 0 ? "" : String.fromCharCode(bytes[at + recordHeaderBytes] ?? 0);
+}
+
+function keyLength(bytes: Uint8Array, at: number): number {
+  return ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0);
 }
 
 function readRecord(

@@ -243,15 +243,12 @@ export class Run<Value> {
     const { client, queue, format } = this.#init;
     const id = this.#key;
     const token = this.#token;
-    const controller = this.#controller;
+    const { signal } = this.#controller;
     return {
       id: this.#id,
       attempt: this.#assignment.attempt,
       token,
-      // A controller creates its signal when it is first read, which is slow, and which most handlers never do.
-      get signal() {
-        return controller.signal;
-      },
+      signal,
       progress: (value) => {
         const output = format.encodeProgress(value, this.#id);
         if (!this.#hasEnded) this.#listener.report({ kind: "progress", id, token, output });
@@ -279,10 +276,10 @@ export class Run<Value> {
         const committing = runTransaction(
           client,
           async (tx) => {
-            controller.signal.throwIfAborted();
+            signal.throwIfAborted();
             const value = await callback(tx);
             // After a timeout the fence still passes, until the data nodes have heard of the failure.
-            controller.signal.throwIfAborted();
+            signal.throwIfAborted();
             return value;
           },
           options,

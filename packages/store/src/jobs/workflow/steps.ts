@@ -84,7 +84,7 @@ export class Steps {
   readonly #attempts = new Set<Promise<void>>();
   /** The number of step functions that have not returned. */
   #running = 0;
-  #controller: AbortController | undefined;
+  readonly #controller = new AbortController();
   /** The errors that this run has made for its failed steps, with their names. */
   readonly #failures = new Map<unknown, Key>();
   /**
@@ -238,8 +238,7 @@ export class Steps {
   /** Tells the functions of the steps that the run has ended. */
   abort(reason: unknown): void {
     if (this.#running === 0) return;
-    this.#controller ??= new AbortController();
-    detached(() => this.#controller?.abort(reason));
+    detached(() => this.#controller.abort(reason));
   }
 
   /** Decodes the recorded result of a step. */
@@ -507,17 +506,10 @@ export class Steps {
 
   #forFunction(plan: StepPlan<unknown>, attempt: Attempt): Step {
     const { queue, id, journalNumber } = this.#init;
-    // Most steps never ask for their signal, and creating one is slow.
-    const getSignal = (): AbortSignal => {
-      this.#controller ??= new AbortController();
-      return this.#controller.signal;
-    };
     return {
       attempt: attempt.number,
       idempotencyKey: `${queue.name}:${id}:${journalNumber}:${plan.name}`,
-      get signal() {
-        return getSignal();
-      },
+      signal: this.#controller.signal,
       transaction: (callback, options) => this.#transact(plan, attempt, callback, options),
     };
   }

@@ -156,9 +156,9 @@ const flowLayout: Layout<Flow> = layout.struct({
 export const jobLayout: Layout<JobRecord> = layout.struct({
   state: jobStateLayout,
   priority: priorityLayout,
-  order: counterLayout,
-  addedIn: counterLayout,
-  atMs: counterLayout,
+  order: layout.uint64,
+  addedIn: layout.uint64,
+  atMs: layout.uint64,
   attempt: counterLayout,
   failures: counterLayout,
   losses: counterLayout,
