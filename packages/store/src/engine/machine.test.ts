@@ -294,11 +294,14 @@ describe("the state machine of the key space", () => {
     const failing = (): Subject => {
       const subject = new Subject();
       subject.write(put("nail", 1, 500));
-      const { get } = subject.engine;
-      subject.engine.get = (key) => {
+      const { get, set, delete: remove } = subject.engine;
+      const unlessDamaged = (key: string): string => {
         if (key.endsWith("nail")) throw failure;
-        return get(key);
+        return key;
       };
+      subject.engine.get = (key) => get(unlessDamaged(key));
+      subject.engine.set = (key, entry) => set(unlessDamaged(key), entry);
+      subject.engine.delete = (key) => remove(unlessDamaged(key));
       return subject;
     };
     const writer = failing();
