@@ -196,9 +196,10 @@ export const reserveRetryMs = 1_000;
 /**
  * How much of its log a data node on disk keeps in memory, in bytes. The entries should die in the
  * young generation of the heap, because the buffers of older entries are freed only by a full
- * collection, and V8 waits for 64 MB of them.
+ * collection, and V8 waits for 64 MB of them. Under small writes, about 400 KiB of log arrive between
+ * two collections of the young generation. A follower that lags by more is served from the disk.
  */
-export const logMemoryBytes: number = 2 * MiB;
+export const logMemoryBytes: number = 256 * KiB;
 /** A chunk of a snapshot is complete once it holds this many bytes. */
 export const snapshotChunkBytes: number = 128 * KiB;
 
