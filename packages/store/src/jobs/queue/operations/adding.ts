@@ -96,7 +96,6 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
       output: null,
       trace: null,
       key: null,
-      value: null,
     };
     return { ...existing, record, value: job.value };
   },

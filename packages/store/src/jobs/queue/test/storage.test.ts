@@ -1,0 +1,102 @@
+import { expect, it, vi } from "vitest";
+import { z } from "zod";
+import type { Client } from "../../../../test/cluster.ts";
+import { readPage } from "../../../engine/common-operations.ts";
+import { call } from "../../../engine/operation.ts";
+import { prefixRange } from "../../../engine/table.ts";
+import { defineQueue, defineSignal, queueLimits } from "../../index.ts";
+import { collect, numbers, withQueue } from "../../test/setup.ts";
+import { reportRuns } from "../operations/completing.ts";
+import { decodeMail } from "../operations/mailbox.ts";
+import { queueKeys } from "../operations/queue-keys.ts";
+
+async function entriesOf({ data }: Client, name: string): Promise<number | undefined> {
+  return (await data.list()).find((collection) => collection.name === name)?.entries;
+}
+
+async function kindsOfMail({ data }: Client): Promise<string[]> {
+  const { entries } = await data.client.run(
+    call(numbers(), readPage, prefixRange(queueKeys.mailbox)),
+  );
+  return entries.map(([, { value }]) => decodeMail(value).kind);
+}
+
+it("jobs that are added, run and completed together take little more than one entry each", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    await queue.addMany(Array.from({ length: 500 }, (_, value) => ({ value })));
+    expect(await entriesOf(node, "jobs")).toBeLessThan(560);
+    const finish = Promise.withResolvers<void>();
+    const worker = queue.work(() => finish.promise, { concurrency: 500 });
+    await cluster.until(() => worker.running === 500);
+    expect(await entriesOf(node, "jobs")).toBeLessThan(560);
+    finish.resolve();
+    await worker.close();
+    expect(await queue.counts()).toMatchObject({ completed: 500 });
+    expect(await entriesOf(node, "jobs")).toBeLessThan(560);
+  }));
+
+it("small and large values replace each other, and leave nothing behind", () =>
+  withQueue({}, async (_, cluster) => {
+    const node = await cluster.client();
+    const texts = await node.open(defineQueue("texts", { schema: z.string() }));
+    const large = "x".repeat(queueLimits.inlineValueBytes);
+    for (const value of ["small", large, `${large}r`, "small again"]) {
+      await texts.add(value, { id: "a", replace: true });
+      expect(await texts.get("a")).toMatchObject({ value });
+    }
+    await texts.add(large, { id: "b" });
+    await texts.removeMany(["a", "b"]);
+    expect(await entriesOf(node, "texts")).toBe(1); // the head
+  }));
+
+it("a listing continues within a page of the index, and within the jobs with keys", () =>
+  withQueue({}, async (queue) => {
+    const values = Array.from({ length: 700 }, (_, value) => value);
+    await queue.add(-1);
+    await queue.addMany(values.map((value) => ({ value, key: value < 300 ? undefined : "ann" })));
+    const listed = await collect(queue.jobs("waiting"));
+    expect(listed.map(({ value }) => value)).toEqual([-1, ...values]);
+  }));
+
+it("a mailbox keeps neither deliveries nor notices once their runs have ended", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const Go = defineSignal("go", { schema: z.boolean() });
+    const finish = Promise.withResolvers<void>();
+    await queue.addMany(["cancelled", "signalled"].map((id) => ({ id, value: 0 })));
+    queue.work(
+      (_, run) => Promise.all([run.waitForSignal(Go), run.step("busy", () => finish.promise)]),
+      { concurrency: 2 },
+    );
+    while ((await queue.steps("signalled")).length === 0) await cluster.sleep(20);
+    await queue.signal("signalled", Go, true);
+    expect(await kindsOfMail(node)).toEqual(["registered", "delivery", "touched"]);
+    await queue.cancel("cancelled");
+    finish.resolve();
+    await queue.waitFor("signalled");
+    expect(await kindsOfMail(node)).toEqual(["registered"]);
+  }));
+
+it("a repeated report frees no second slot", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const { client } = node.data;
+    const run = vi.spyOn(client, "run");
+    await queue.addMany([0, 1, 2, 3, 4].map((value) => ({ id: `${value}`, value })));
+    const started: number[] = [];
+    (await node.open(numbers())).work((value, { signal }) => {
+      started.push(value);
+      if (value === 0) return;
+      return new Promise((resolve) => signal.addEventListener("abort", resolve));
+    });
+    await cluster.until(() => started.includes(1));
+    await queue.cancel("1");
+    await cluster.until(() => started.includes(2));
+    const waiting = await queue.get("3");
+    const reports = run.mock.calls.filter(([{ operation }]) => operation === reportRuns);
+    expect(reports).toHaveLength(2);
+    for (const [report] of reports) await client.run(report);
+    expect(await queue.get("3")).toEqual(waiting);
+    await queue.cancelMany(["2", "3", "4"]);
+  }));
