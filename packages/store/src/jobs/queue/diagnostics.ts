@@ -29,7 +29,7 @@ import {
   setQueueMode,
 } from "./operations/managing.ts";
 import { type QueueStatus, readQueueHead, readQueueStatus } from "./operations/queue-head.ts";
-import { nothing, queueKeys } from "./operations/queue-keys.ts";
+import { noValue, queueKeys } from "./operations/queue-keys.ts";
 import { type JobPage, readJob, readJobPage, type StoredJob } from "./operations/reading.ts";
 
 /** A job has a shortened value and an error of up to 4,096 characters each, so this many always fit into a message. */
@@ -182,7 +182,7 @@ export function signalCall(
   const queue = getQueue(machine, name);
   // Signals are encoded with superjson, whatever the codec of the queue is.
   const bytes =
-    value === undefined ? nothing : valueBytes({ ...queue, codec: superjsonCodec.id }, value);
+    value === undefined ? noValue : valueBytes({ ...queue, codec: superjsonCodec.id }, value);
   return call(queue, signalJob, { id: encodeKey(id), signal, value: bytes });
 }
 

@@ -22,7 +22,7 @@ import {
 } from "./key-record.ts";
 import { queueLimits } from "./limits.ts";
 import type { QueueHead, QueueRules } from "./queue-head.ts";
-import { nothing, queueKeys } from "./queue-keys.ts";
+import { noValue, queueKeys } from "./queue-keys.ts";
 import type { WaitingAges } from "./waiting-ages.ts";
 
 /** A key that a write has used. */
@@ -214,7 +214,7 @@ export class KeyLines {
         ages.add(sinceMs);
       }
       if (line.turnEntry !== line.storedTurnEntry && line.turnEntry !== undefined) {
-        table.put(line.turnEntry, nothing);
+        table.put(line.turnEntry, noValue);
         head.keys.turns++;
       }
       const entry = queueKeys.keyRecord + line.key;

@@ -58,4 +58,4 @@ export const queueKeys = {
 } as const;
 
 /** The value of the entries that consist of their key alone. */
-export const nothing: Uint8Array = new Uint8Array(0);
+export const noValue: Uint8Array = new Uint8Array(0);

@@ -34,7 +34,7 @@ import {
   queueHeadLayout,
   readQueueHead,
 } from "./queue-head.ts";
-import { nothing, queueKeys } from "./queue-keys.ts";
+import { noValue, queueKeys } from "./queue-keys.ts";
 import { WaitingAges } from "./waiting-ages.ts";
 import { QueueWorkers } from "./workers.ts";
 
@@ -181,7 +181,7 @@ export class QueueWrite {
     const head = this.head;
     if (head.wakeAt !== 0 && head.wakeAt <= wakeAt) return;
     head.wakeAt = wakeAt;
-    this.table.put(queueKeys.timer, nothing, wakeAt);
+    this.table.put(queueKeys.timer, noValue, wakeAt);
   }
 
   /** Stores the records. It is the last call of a write. */

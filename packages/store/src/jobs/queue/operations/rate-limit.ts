@@ -1,7 +1,7 @@
 import { invariant } from "@mosaik/primitives";
 import { counterKey, type Key, prefixRange, readCounter, take } from "../../../engine/table.ts";
 import { queueLimits } from "./limits.ts";
-import { nothing, queueKeys } from "./queue-keys.ts";
+import { noValue, queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 
 /** A run of a rate-limited queue whose handler has started, with the `startBy` of its assignment. */
@@ -22,7 +22,7 @@ export function countStart(
   startBy: number,
 ): boolean {
   if (rules.rateJobs === 0) return false;
-  table.put(startKey(startBy, token), nothing);
+  table.put(startKey(startBy, token), noValue);
   head.recentStarts++;
   return true;
 }
@@ -35,7 +35,7 @@ export function confirmStart(queue: QueueWrite, [token, startBy]: StartedRun): v
   const startedBy = queue.context.now + 1; // the time is rounded down
   queue.keys.started(token, startBy, startedBy);
   if (startedBy < startBy && queue.table.delete(startKey(startBy, token))) {
-    queue.table.put(startKey(startedBy, token), nothing);
+    queue.table.put(startKey(startedBy, token), noValue);
   }
 }
 

@@ -17,7 +17,7 @@ import { type JobRecord, readJobRecord } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { deleteDeliveries, deleteMailbox, type JobAssignment, openMailbox } from "./mailbox.ts";
 import type { QueueHead } from "./queue-head.ts";
-import { nothing, queueKeys } from "./queue-keys.ts";
+import { noValue, queueKeys } from "./queue-keys.ts";
 
 /** What a worker says about itself in each of its requests. */
 export interface WorkerState {
@@ -206,7 +206,7 @@ export class QueueWorkers {
     if (hasFreeSlot(worker) === wasFree) return;
     const key = queueKeys.freeWorker + counterKey(number);
     if (wasFree) this.#table.delete(key);
-    else this.#table.put(key, nothing);
+    else this.#table.put(key, noValue);
   }
 }
 

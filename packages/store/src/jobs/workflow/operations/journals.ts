@@ -13,7 +13,7 @@ import {
 import { type Flow, hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { postNotice } from "../../queue/operations/mailbox.ts";
-import { nothing, queueKeys } from "../../queue/operations/queue-keys.ts";
+import { noValue, queueKeys } from "../../queue/operations/queue-keys.ts";
 import { startsOver } from "./compensation.ts";
 import {
   journalPrefix,
@@ -213,7 +213,7 @@ export class Journals {
   blame({ flow }: JobRecord, names: readonly Key[]): void {
     if (flow === null) return;
     for (const name of names)
-      this.#table.put(sectionPrefix(flow.journal, "blamed") + name, nothing);
+      this.#table.put(sectionPrefix(flow.journal, "blamed") + name, noValue);
   }
 
   /**
@@ -254,7 +254,7 @@ export class Journals {
   discard({ flow }: JobRecord): void {
     PLANTED: if (globalThis.plantedBug === "journal-stays") return;
     if (flow === null || this.#deleteSome(flow.journal)) return;
-    this.#table.put(queueKeys.discarded + counterKey(flow.journal), nothing);
+    this.#table.put(queueKeys.discarded + counterKey(flow.journal), noValue);
   }
 
   /** Goes on deleting discarded journals. */
@@ -540,7 +540,7 @@ function indexEntries(journal: number, name: Key, step: StepRecord | undefined) 
   }
   if (step.sequence > 0) return entries;
   if (step.dueAt > 0) {
-    entries.push([sectionPrefix(journal, "timer") + counterKey(step.dueAt) + name, nothing]);
+    entries.push([sectionPrefix(journal, "timer") + counterKey(step.dueAt) + name, noValue]);
   }
   if (step.kind === "signal" && step.target !== null) {
     const key = signalPrefix(journal, "waiter", step.target) + counterKey(step.number);
