@@ -1,12 +1,9 @@
 import {
-  type Clock,
   type Codec,
   checkInteger,
   checkType,
-  encodeHex,
   MosaikError,
   type OptionNames,
-  type Random,
   type Schema,
 } from "@mosaik/primitives";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
@@ -15,6 +12,7 @@ import type { Key } from "../../engine/table.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
 import { isCompensating } from "../workflow/operations/compensation.ts";
 import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
+import { type IdSources, newJobId } from "./job-ids.ts";
 import type { AddReceipt, NewJob } from "./operations/adding.ts";
 import { queueLimits } from "./operations/limits.ts";
 import type { StoredJob } from "./operations/reading.ts";
@@ -34,12 +32,6 @@ export const jobOptions: OptionNames<JobOptions> = {
 
 /** The format of each definition that `defineQueue` has made. */
 export const queueFormats: WeakMap<object, JobFormat<unknown, unknown>> = new WeakMap();
-
-/** The sources from which a new job id is generated. */
-interface IdSources {
-  readonly clock: Clock;
-  readonly random: Random;
-}
 
 /** Checks, encodes and decodes what the jobs of one queue carry. */
 export class JobFormat<Value, Result> {
@@ -192,14 +184,6 @@ export class JobFormat<Value, Result> {
     const data = { collection: this.#queue, field, bytes: bytes.byteLength };
     throw new MosaikError("TOO_LARGE", message, { data });
   }
-}
-
-/**
- * An id that begins with the time, as a UUID of version 7 does. Jobs that are added together are then stored together,
- * so a large backlog needs few reads and writes of the disk.
- */
-function newJobId({ clock, random }: IdSources): string {
-  return Math.floor(clock.now()).toString(36).padStart(8, "0") + encodeHex(random.bytes(8));
 }
 
 /** @throws `RangeError` if a number cannot be a priority. */

@@ -36,6 +36,13 @@ it("jobs that are added, run and completed together take little more than one en
     expect(await entriesOf(node, "jobs")).toBeLessThan(560);
   }));
 
+it("generated ids sort in the order of adding, even within a millisecond", () =>
+  withQueue({}, async (queue) => {
+    const jobs = await Promise.all(Array.from({ length: 100 }, (_, value) => queue.add(value)));
+    const ids = jobs.map(({ id }) => id);
+    expect(ids.toSorted()).toEqual(ids);
+  }));
+
 it("small and large values replace each other, and leave nothing behind", () =>
   withQueue({}, async (_, cluster) => {
     const node = await cluster.client();
