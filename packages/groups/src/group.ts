@@ -12,6 +12,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { ClientSession, PendingCommand } from "./client/client-sessions.ts";
+import { commandRejected } from "./client/sender.ts";
 import { batchCommandsMax } from "./config.ts";
 import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "./groups.ts";
 import { MachineUpgrade, VersionCommand } from "./machine-versions.ts";
@@ -93,14 +94,14 @@ export class GroupHandle<Command, Result, Query, Answer>
   async execute(command: Command, options?: Wait): Promise<Result> {
     const outcome = (await this.#send("execute()", [command], options, awaitOutcomes<Result>))[0];
     if (outcome?.kind === "result") return outcome.result;
-    throw rejected({ reason: outcome?.reason ?? "no outcome" });
+    throw commandRejected({ reason: outcome?.reason ?? "no outcome" });
   }
 
   async executeMany(commands: readonly Command[], options?: Wait): Promise<Result[]> {
     const outcomes = await this.#send("executeMany()", commands, options, awaitOutcomes<Result>);
     return outcomes.map((outcome) => {
       if (outcome.kind === "result") return outcome.result;
-      throw rejected({ reason: outcome.reason, outcomes });
+      throw commandRejected({ reason: outcome.reason, outcomes });
     });
   }
 
@@ -110,6 +111,27 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   feedMany(commands: readonly Command[], options?: Wait): Promise<number> {
     return this.#send("feedMany()", commands, options, awaitPosition);
+  }
+
+  propose(command: Command): Promise<Result> {
+    try {
+      this.#checkMayWrite();
+      const encoded = this.#encode(command);
+      this.#checkSize([encoded]);
+      return this.#member.commands.proposer.propose(encoded);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  readBarrier(): Promise<void> | undefined {
+    const member = this.#member;
+    if (this.#closing === undefined && member.mayReadAtOnce) return undefined;
+    return new Promise((resolve, failed) => {
+      this.#checkOpen();
+      if (member.isWitness) throw noState();
+      member.reads.read(resolve, failed);
+    });
   }
 
   async query(query: Query, options: QueryOptions = {}): Promise<Answered<Answer>> {
@@ -225,12 +247,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     const done = new Promise<Value>((resolve, failed) => {
       checkOptions(method, options, waitOptions);
       signal?.throwIfAborted();
-      this.#checkOpen();
-      if (this.#member.isWitness) throw noState();
-      if (!this.#member.bonds.mayWrite) {
-        const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;
-        throw new MosaikError("NOT_ALLOWED", message);
-      }
+      this.#checkMayWrite();
       if (commands.length === 0 || commands.length > batchCommandsMax) {
         throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
       }
@@ -250,8 +267,13 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   #encodeAll(commands: readonly Command[]): readonly Uint8Array[] {
     const encoded = commands.map((command) => this.#encode(command));
+    this.#checkSize(encoded);
+    return encoded;
+  }
+
+  #checkSize(encoded: readonly Uint8Array[]): void {
     const bytes = commandFrameSize(encoded);
-    if (bytes <= this.#init.commandBytesMax) return encoded;
+    if (bytes <= this.#init.commandBytesMax) return;
     const message = `the commands have ${bytes} bytes, at most ${this.#init.commandBytesMax} are allowed`;
     throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
   }
@@ -273,6 +295,15 @@ export class GroupHandle<Command, Result, Query, Answer>
       const why = isMosaikError(cause) ? `: ${cause.message}` : "";
       const message = `the command does not match the schema or codec of ${which}${why}`;
       throw new MosaikError("INVALID_VALUE", message, { cause, data: { command } });
+    }
+  }
+
+  #checkMayWrite(): void {
+    this.#checkOpen();
+    if (this.#member.isWitness) throw noState();
+    if (!this.#member.bonds.mayWrite) {
+      const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;
+      throw new MosaikError("NOT_ALLOWED", message);
     }
   }
 
@@ -303,10 +334,6 @@ const awaitPosition: Awaits<unknown, number> = (accepted, failed) => ({
   applied: ignore,
   failed,
 });
-
-function rejected(data: { readonly reason: string; readonly outcomes?: unknown }): MosaikError {
-  return new MosaikError("REJECTED", `the command was rejected: ${data.reason}`, { data });
-}
 
 function conditions(status: Watch<GroupStatus>): GroupConditions {
   return {

@@ -6,7 +6,7 @@ import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 export interface ApplyContext {
   /**
    * The position of the log entry. The commands of a batch share a position, and so may concurrent
-   * commands if the machine has `sharesPositions`.
+   * proposals, and concurrent commands if the machine has `sharesPositions`.
    */
   readonly position: number;
   /** The term of the leader that accepted the command. It never decreases. */

@@ -1,12 +1,4 @@
-import {
-  backoffMs,
-  type Clock,
-  MosaikError,
-  OncePerTurn,
-  type PeerId,
-  type Random,
-  type Timer,
-} from "@mosaik/primitives";
+import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
 import {
   commandsBytesMax,
   commandsMax,
@@ -17,7 +9,16 @@ import {
 import type { AnyReplica } from "../member/apply-queue.ts";
 import type { Applied, Outcome } from "../member/replica.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
-import type { Refusal } from "../raft/node.ts";
+import { Proposer } from "./proposer.ts";
+import {
+  closedInFlight,
+  noQuorum,
+  type Recalled,
+  type Sender,
+  type SenderInit,
+  tooManyPending,
+  unknownOutcome,
+} from "./sender.ts";
 
 /** The callbacks of a pending command. */
 export interface PendingCommand<Result> {
@@ -26,34 +27,6 @@ export interface PendingCommand<Result> {
   /** It was applied. */
   applied(outcomes: readonly Outcome<Result>[]): void;
   failed(error: MosaikError): void;
-}
-
-/**
- * The leader's answer to a request: the position of the first submitted command, or the read index.
- * `index` is undefined if the leader refused.
- */
-export type LeaderAnswer = (index: number | undefined, refusal?: Refusal) => void;
-
-/** Dependencies shared by all sessions. */
-export interface ClientSessionInit<Result> {
-  readonly clock: Clock;
-  readonly random: Random;
-  /** This node. */
-  readonly peer: PeerId;
-  /** Time limit for a command, ms. */
-  readonly timeoutMs: number;
-  /** Interval before a command is sent again, ms. */
-  readonly retryMs: number;
-  /** The last position applied here. */
-  readonly position: () => number;
-  /** True if a leader can be reached. */
-  readonly isOpen: () => boolean;
-  /** Sends entries to the leader. */
-  readonly submit: (entries: readonly Uint8Array[], answered: LeaderAnswer) => void;
-  /** Records the duration of applied commands, ms. */
-  readonly recordDuration: (ms: number) => void;
-  /** Called when the session has a new key. */
-  readonly renamed: (session: ClientSession<Result>, before: string) => void;
 }
 
 /** The calls whose commands share a frame, each with one command. */
@@ -78,8 +51,8 @@ class SharedFrame<Result> implements PendingCommand<Result> {
  * next leader, until they are applied here or time out. Its key and sequence numbers ensure that
  * each command is applied once, however often it is sent.
  */
-export class ClientSession<Result> {
-  readonly #init: ClientSessionInit<Result>;
+export class ClientSession<Result> implements Sender<Result> {
+  readonly #init: SenderInit<Result>;
   readonly #inflight = new InflightCommands<PendingCommand<Result>>();
   /** The last sequence with a known result. */
   #confirmed = 0;
@@ -101,7 +74,7 @@ export class ClientSession<Result> {
   #expiry: Timer | undefined;
   #closed: MosaikError | undefined;
 
-  constructor(init: ClientSessionInit<Result>) {
+  constructor(init: SenderInit<Result>) {
     this.#nextFlush = new OncePerTurn(init.clock, () => this.#flush());
     this.#init = init;
     this.#key = sessionKey(init.peer, init.random);
@@ -152,12 +125,7 @@ export class ClientSession<Result> {
       deadlineMs: clock.monotonic() + timeoutMs,
       callbacks,
     });
-    if (pending === undefined) {
-      throw new MosaikError(
-        "OVERLOADED",
-        `${commandsMax} commands or ${commandsBytesMax} bytes are already pending; await execute() before sending more`,
-      );
-    }
+    if (pending === undefined) throw tooManyPending("execute()");
     this.#expiry ??= clock.after(timeoutMs, () => this.#expire());
     this.#nextFlush.schedule();
     return pending;
@@ -171,7 +139,7 @@ export class ClientSession<Result> {
   }
 
   /** Handles an applied entry of this session. */
-  applied(applied: Applied<Result>, recall: () => Applied<Result> | "forgotten" | "unseen"): void {
+  applied(applied: Applied<Result>, recall: () => Recalled<Result>): void {
     const pending = this.#inflight.find(applied.sequence);
     if (pending === undefined) return;
     if (applied.verdict === "fresh") return this.#done(pending, applied);
@@ -181,7 +149,7 @@ export class ClientSession<Result> {
   }
 
   /** Handles a restored snapshot, which may contain pending commands. */
-  restored(recall: (sequence: number) => Applied<Result> | "forgotten" | "unseen"): void {
+  restored(recall: (sequence: number) => Recalled<Result>): void {
     for (let next = this.#inflight.oldest; next; next = this.#inflight.oldest) {
       const known = recall(next.sequence);
       if (known === "unseen") return;
@@ -201,10 +169,7 @@ export class ClientSession<Result> {
     }
   }
 
-  #settle(
-    pending: InflightCommand<PendingCommand<Result>>,
-    known: Applied<Result> | "forgotten" | "unseen",
-  ): void {
+  #settle(pending: InflightCommand<PendingCommand<Result>>, known: Recalled<Result>): void {
     if (typeof known === "object") return this.#done(pending, known);
     for (const { callbacks } of this.#inflight.settle(pending.sequence))
       callbacks.failed(unknownOutcome());
@@ -339,51 +304,57 @@ export class ClientSession<Result> {
 /** The longest wait before a retry, as a multiple of the first wait. */
 const retryGrowthMax = 32;
 
-function unknownOutcome(): MosaikError {
-  const message = "the leader did not confirm the command; it may or may not have been applied";
-  return new MosaikError("UNKNOWN_OUTCOME", message);
-}
-
-function closedInFlight(cause: MosaikError): MosaikError {
-  const message = `${cause.message}; the command had been sent, and may or may not be applied`;
-  return new MosaikError("UNKNOWN_OUTCOME", message, { cause });
-}
-
-/** The error for a missing leader. */
-export function noQuorum(): MosaikError {
-  return new MosaikError(
-    "NO_QUORUM",
-    "the group has no leader, so the command or query was not sent: more than half of its members must run",
-  );
-}
-
 /** The member that the sessions send commands through. */
-type MemberPort<Result> = Pick<ClientSessionInit<Result>, "position" | "isOpen" | "submit"> & {
+type MemberPort<Result> = Pick<SenderInit<Result>, "position" | "isOpen" | "submit"> & {
   readonly replica: AnyReplica<Result>;
 };
 
 type ClientSessionsInit<Result> = Pick<
-  ClientSessionInit<Result>,
+  SenderInit<Result>,
   "clock" | "random" | "peer" | "timeoutMs" | "retryMs" | "recordDuration"
 >;
 
 /**
- * The client sessions of all handles to a group. They continue when the member is replaced by
- * another one.
+ * The client sessions of all handles to a group, and the proposer that they share. They continue when
+ * the member is replaced by another one.
  */
 export class ClientSessions<Result> {
-  readonly #init: ClientSessionsInit<Result>;
+  readonly #init: SenderInit<Result>;
   /** By key. */
-  readonly #sessions = new Map<string, ClientSession<Result>>();
+  readonly #sessions = new Map<string, Sender<Result>>();
+  #proposer: Proposer<Result> | undefined;
   #member: MemberPort<Result> | undefined;
 
   constructor(init: ClientSessionsInit<Result>) {
-    this.#init = init;
+    this.#init = {
+      ...init,
+      position: () => this.#member?.position() ?? 0,
+      isOpen: () => this.#member?.isOpen() === true,
+      submit: (entries, answered) => {
+        const member = this.#member;
+        member?.submit(entries, (index, refusal) => {
+          if (member === this.#member) answered(index, refusal);
+        });
+      },
+      renamed: (own, before) => {
+        this.#sessions.delete(before);
+        this.#sessions.set(own.key, own);
+      },
+    };
+  }
+
+  get proposer(): Proposer<Result> {
+    if (this.#proposer === undefined) {
+      this.#proposer = new Proposer(this.#init);
+      this.#sessions.set(this.#proposer.key, this.#proposer);
+    }
+    return this.#proposer;
   }
 
   /** Sets the member that commands go through; without one they wait. */
   connect(member: MemberPort<Result> | undefined): void {
     this.#member = member;
+    this.#proposer?.routeChanged();
   }
 
   /** True if a handle of this node has the session with this key. */
@@ -398,27 +369,13 @@ export class ClientSessions<Result> {
 
   /** Opens a session for a handle. */
   open(): ClientSession<Result> {
-    const session: ClientSession<Result> = new ClientSession({
-      ...this.#init,
-      position: () => this.#member?.position() ?? 0,
-      isOpen: () => this.#member?.isOpen() === true,
-      submit: (entries, answered) => {
-        const member = this.#member;
-        member?.submit(entries, (index) => {
-          if (member === this.#member) answered(index);
-        });
-      },
-      renamed: (own, before) => {
-        this.#sessions.delete(before);
-        this.#sessions.set(own.key, own);
-      },
-    });
+    const session = new ClientSession(this.#init);
     this.#sessions.set(session.key, session);
     return session;
   }
 
   /** Closes a session. */
-  end(session: ClientSession<Result>, error: MosaikError): void {
+  end(session: Sender<Result>, error: MosaikError): void {
     this.#sessions.delete(session.key);
     session.close(error);
   }

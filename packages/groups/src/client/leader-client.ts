@@ -11,7 +11,7 @@ import type {
   ReadOutcome,
   Refusal,
 } from "../raft/node.ts";
-import { type LeaderAnswer, noQuorum } from "./client-sessions.ts";
+import { type LeaderAnswer, noQuorum } from "./sender.ts";
 
 /** A request that has no answer yet. */
 interface PendingRequest {

@@ -331,6 +331,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#driver.status.commit;
   }
 
+  /** True if the state has every acknowledged command, and no other member needs to confirm that. */
+  get mayReadAtOnce(): boolean {
+    if (this.#hasStopped || this.#isRetired || this.#carryover) return false;
+    const index = this.#driver.soleReadIndex;
+    return index !== undefined && index <= this.#queue.position;
+  }
+
   /** Asks the leader to transfer leadership to a voter. */
   transfer(to: MemberId): void {
     this.#leaderClient.transfer(to);

@@ -119,6 +119,11 @@ export class RaftDriver {
     return this.#init.node.positionOf(member);
   }
 
+  /** The read index, if this member leads and is a majority by itself. */
+  get soleReadIndex(): number | undefined {
+    return this.#init.node.soleReadIndex;
+  }
+
   /** True if no member in sight has more of the log, as far as they have said. */
   get hasLongestLog(): boolean {
     return this.#init.node.hasLongestLog;

@@ -1,9 +1,9 @@
-import { detached, equalBytes, inspectable, invariant } from "@mosaik/primitives";
+import { concatBytes, detached, equalBytes, inspectable, invariant } from "@mosaik/primitives";
 import { ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
 import { stateHashInterval } from "../config.ts";
 import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
-import type { RaftEntry } from "../raft/log.ts";
+import { noData, type RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
 import { type MachineDefinition, Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
@@ -15,6 +15,9 @@ import type { StoredMachine } from "./stored-state.ts";
 export type Outcome<Result> =
   | { readonly kind: "result"; readonly result: Result }
   | { readonly kind: "rejected"; readonly reason: string };
+
+/** The first byte of an encoded outcome. */
+const outcomeKinds = { result: 0, rejected: 1, nothing: 2 } as const;
 
 /** The result of applying an entry with commands. */
 export interface Applied<Result> {
@@ -218,19 +221,18 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   #carryOut(frame: CommandFrame, entry: RaftEntry): readonly Outcome<Result>[] {
-    const { commands, session, sequence } = frame;
-    // Of their final length: an array that grows reserves room for 17, and most have one.
-    const outcomes = new Array<Outcome<Result>>(commands.length);
-    const remembered = new Array<Uint8Array>(commands.length);
-    let at = 0;
-    for (const command of commands) {
-      const { outcome, bytes } = this.#encoded(this.#run(command, entry, session));
-      outcomes[at] = outcome;
-      remembered[at++] = bytes;
-      this.#hash.bytes(bytes);
-    }
+    const { commands, session, sequence, isSentOnce } = frame;
+    const remembered: Uint8Array[] = [];
+    const outcomes = commands.map((command) => {
+      const { outcome, kind, body } = this.#encoded(this.#run(command, entry, session));
+      this.#hash.number(kind);
+      this.#hash.bytes(body);
+      if (!isSentOnce) remembered.push(concatBytes(Uint8Array.of(kind), body));
+      return outcome;
+    });
     this.#unsettled = true;
-    this.#sessions.answer(session, { sequence, position: entry.index, outcomes: remembered });
+    if (!isSentOnce)
+      this.#sessions.answer(session, { sequence, position: entry.index, outcomes: remembered });
     return outcomes;
   }
 
@@ -253,16 +255,15 @@ export class Replica<Command, Result, Query, Answer> {
     }
   }
 
-  #encoded(outcome: Outcome<Result>): { outcome: Outcome<Result>; bytes: Uint8Array } {
+  #encoded(outcome: Outcome<Result>): { outcome: Outcome<Result>; kind: number; body: Uint8Array } {
     if (outcome.kind === "rejected") {
-      return { outcome, bytes: new ByteWriter().u8(1).text(outcome.reason).finish() };
+      const body = new ByteWriter().text(outcome.reason).finish();
+      return { outcome, kind: outcomeKinds.rejected, body };
     }
-    if (outcome.result === undefined) return { outcome, bytes: Uint8Array.of(2) };
+    if (outcome.result === undefined) return { outcome, kind: outcomeKinds.nothing, body: noData };
     try {
-      const result = this.#definition.result.codec.encode(outcome.result);
-      const bytes = new Uint8Array(1 + result.byteLength); // the first byte, the kind, is 0
-      bytes.set(result, 1);
-      return { outcome, bytes };
+      const body = this.#definition.result.codec.encode(outcome.result);
+      return { outcome, kind: outcomeKinds.result, body };
     } catch (error) {
       this.#onThrow(error, this.#position);
       return this.#encoded(rejected("the result cannot be encoded"));
@@ -272,8 +273,8 @@ export class Replica<Command, Result, Query, Answer> {
   #decodeOutcome(bytes: Uint8Array): Outcome<Result> {
     const outcome = decodeTotal<Outcome<Result>>(bytes, (reader) => {
       const kind = reader.u8();
-      if (kind === 1) return rejected(reader.text(0xffff));
-      if (kind === 2) return { kind: "result", result: undefined as Result }; // it was undefined
+      if (kind === outcomeKinds.rejected) return rejected(reader.text(0xffff));
+      if (kind === outcomeKinds.nothing) return { kind: "result", result: undefined as Result }; // it was undefined
       const decoded = this.#definition.result.codec.decode(reader.raw(reader.left));
       return decoded.ok ? { kind: "result", result: decoded.value } : undefined;
     });

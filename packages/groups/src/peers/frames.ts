@@ -350,17 +350,20 @@ export interface CommandFrame {
   readonly givenAt: number;
   /** One or several commands as opaque bytes. */
   readonly commands: readonly Uint8Array[];
+  /** True if the frame is never sent again, so that its results need not be remembered. */
+  readonly isSentOnce?: true | undefined;
 }
 
-/** Version of the format of command frames. */
-const version = 1;
-/** Overhead of a frame with one command, bytes. */
-const commandFrameBytes = 1 + 16 + 3 * 8 + 2;
+/** The first byte of a command frame. */
+const commandFormats = { inSession: 1, sentOnce: 2 } as const;
+/** The overhead of a frame, and of each command in it, in bytes. */
+export const commandFrameBytes: number = 1 + 16 + 3 * 8 + 2;
+export const commandLengthBytes = 4;
 
 /** The encoded size of a frame, bytes. */
 export function commandFrameSize(commands: readonly Uint8Array[]): number {
   let size = commandFrameBytes;
-  for (const command of commands) size += 4 + command.byteLength;
+  for (const command of commands) size += commandLengthBytes + command.byteLength;
   return size;
 }
 
@@ -415,7 +418,7 @@ export function encodeCommandFrames(frames: readonly CommandFrame[]): Uint8Array
 
 /** Writes a frame and returns its end. */
 function writeFrame(writer: ByteWriter, frame: CommandFrame): number {
-  writer.u8(version);
+  writer.u8(frame.isSentOnce ? commandFormats.sentOnce : commandFormats.inSession);
   writeSession(writer, frame.session);
   writer.position(frame.sequence).position(frame.settled).position(frame.givenAt);
   writer.u16(frame.commands.length);
@@ -426,7 +429,9 @@ function writeFrame(writer: ByteWriter, frame: CommandFrame): number {
 /** The decoded frame, or `undefined` if the bytes are malformed. Never throws. */
 export function decodeCommandFrame(bytes: Uint8Array): CommandFrame | undefined {
   return decodeTotal(bytes, (reader) => {
-    if (reader.u8() !== version) return undefined;
+    const format = reader.u8();
+    const isSentOnce = format === commandFormats.sentOnce || undefined;
+    if (!isSentOnce && format !== commandFormats.inSession) return undefined;
     const session = readSession(reader);
     const sequence = reader.position();
     const settled = reader.position();
@@ -435,6 +440,6 @@ export function decodeCommandFrame(bytes: Uint8Array): CommandFrame | undefined 
     if (count === 0 || settled >= sequence) return undefined;
     const commands = [reader.bytes()];
     for (let index = 1; index < count; index++) commands.push(reader.bytes());
-    return { session, sequence, settled, givenAt, commands };
+    return { session, sequence, settled, givenAt, commands, isSentOnce };
   });
 }

@@ -420,6 +420,13 @@ function confirmsAlone(core: Core, leader: Leader, { member, term }: ReadFollowe
   return hasMajority(core.voteQuorums, (id) => id === core.id || id === member);
 }
 
+/** The read index of a leader that is a majority by itself, so that a round would ask nobody (R10). */
+export function soleReadIndex(core: Core): number | undefined {
+  const { role, id, term } = core;
+  if (role.state !== "leader" || core.halted !== undefined) return undefined;
+  return confirmsAlone(core, role, { member: id, term }) ? core.commit : undefined;
+}
+
 /** Starts a round of heartbeats for waiting reads, unless one is in progress. */
 export function beginRound(core: Core, leader: Leader): void {
   // A read must not join a round in progress, whose replies may be older than the read (R10).

@@ -44,6 +44,7 @@ import {
   onPropose,
   onRead,
   onTransfer,
+  soleReadIndex,
 } from "./leader.ts";
 import type { RaftEntry } from "./log.ts";
 import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
@@ -173,6 +174,11 @@ export class RaftNode {
    */
   positionOf(member: MemberId): number | undefined {
     return positionOf(this.#core, member);
+  }
+
+  /** The read index, if this member leads and is a majority by itself. */
+  get soleReadIndex(): number | undefined {
+    return soleReadIndex(this.#core);
   }
 
   /** True if no member in sight has more of the log, as far as they have said. */

@@ -198,7 +198,7 @@ export class ClientLink {
     }
     load.frameBytes += bytes;
     try {
-      const result = await this.#server.member.group.execute({
+      const result = await this.#server.member.group.propose({
         kind: "frame",
         ...stamp,
         peer: link.peer,
@@ -255,7 +255,7 @@ export class ClientLink {
   async #barrier(): Promise<boolean> {
     PLANTED: if (globalThis.plantedBug === "stale-read") return this.#server.member.hasBegun;
     try {
-      await this.#server.member.group.query(null, { consistency: "strong" });
+      await this.#server.member.group.readBarrier();
       return this.#server.member.hasBegun && !this.#link.closed;
     } catch {
       return false; // The status tells the client why, and the client tries again until its deadline.
@@ -313,7 +313,7 @@ export class ClientLink {
   async #readAfterTick(reads: readonly ReadyRead[]): Promise<void> {
     const stamp = this.#server.stamp();
     const ticking =
-      stamp && this.#server.member.group.execute({ kind: "tick", ...stamp, writes: [] });
+      stamp && this.#server.member.group.propose({ kind: "tick", ...stamp, writes: [] });
     // As after a failed barrier, the status tells the client why.
     const hasTicked = (await ticking?.catch(() => undefined)) !== undefined;
     if (!hasTicked) return this.#notRead(reads.map(({ read }) => read));

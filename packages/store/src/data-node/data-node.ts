@@ -243,7 +243,6 @@ export function keyspaceMachine(
   return defineMachine(keyspaceMachineName, {
     commandCodec: layout.codec("keyspace-command/1", commandLayout),
     resultCodec: layout.codec("keyspace-result/1", resultLayout),
-    sharesPositions: true,
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
     ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),
   });

@@ -85,7 +85,7 @@ export class LeaderDuties {
     const { machine, leases, schedules, hasBegun, predecessor, group } = this.#member;
     if (!hasBegun) {
       const { instance } = group.status.value;
-      await group.execute({
+      await group.propose({
         kind: "begin",
         ...stamp,
         instance,
@@ -104,7 +104,7 @@ export class LeaderDuties {
     const isDue =
       writes.length > 0 || machine.store.hasChores || machine.store.nextExpiry <= stamp.now;
     if (!isDue) return;
-    const outcomes = await group.execute({ kind: "tick", ...stamp, writes });
+    const outcomes = await group.propose({ kind: "tick", ...stamp, writes });
     if (typeof outcomes === "string") return; // only the frames of clients fail as a whole
     for (const [at, outcome] of splitParts(outcomes).entries()) {
       const [step, error] = [scheduled[at], decodeFailure(outcome)];

@@ -51,7 +51,7 @@ export class QuotaKeeper {
       this.#isBusy = false;
       this.review();
     };
-    group.execute({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer) }).then(
+    group.propose({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer) }).then(
       () => {
         this.#failures = 0;
         proceed();

@@ -1,0 +1,83 @@
+import { type Clock, MosaikError, type PeerId, type Random } from "@mosaik/primitives";
+import { commandsBytesMax, commandsMax } from "../config.ts";
+import type { Applied } from "../member/replica.ts";
+import type { Refusal } from "../raft/node.ts";
+
+/** What the replicated state remembers of a frame. */
+export type Recalled<Result> = Applied<Result> | "forgotten" | "unseen";
+
+/** Sends numbered frames of commands to the leader, and waits until they are applied here. */
+export interface Sender<Result> {
+  /** Identifies the sender's frames in the log. */
+  readonly key: string;
+  /** Handles a change of the leader or of the route to it. Frames in flight may be lost. */
+  routeChanged(): void;
+  /** Handles an applied frame of this sender. */
+  applied(applied: Applied<Result>, recall: () => Recalled<Result>): void;
+  /** Handles a restored snapshot, which may contain pending commands. */
+  restored(recall: (sequence: number) => Recalled<Result>): void;
+  /** Continues with the state of another member. */
+  resume(isKnown: (sequence: number) => boolean): void;
+  /** Gives up all pending commands. */
+  abandon(error?: MosaikError): void;
+  /** Fails all pending commands, and stops its timers. */
+  close(error: MosaikError): void;
+}
+
+/**
+ * The leader's answer to a request: the position of the first submitted command, or the read index.
+ * `index` is undefined if the leader refused.
+ */
+export type LeaderAnswer = (index: number | undefined, refusal?: Refusal) => void;
+
+/** Dependencies shared by all senders. */
+export interface SenderInit<Result> {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** This node. */
+  readonly peer: PeerId;
+  /** Time limit for a command, ms. */
+  readonly timeoutMs: number;
+  /** Interval before a command is sent again, ms. */
+  readonly retryMs: number;
+  /** The last position applied here. */
+  readonly position: () => number;
+  /** True if a leader can be reached. */
+  readonly isOpen: () => boolean;
+  /** Sends entries to the leader. */
+  readonly submit: (entries: readonly Uint8Array[], answered: LeaderAnswer) => void;
+  /** Records the duration of applied commands, ms. */
+  readonly recordDuration: (ms: number) => void;
+  /** Called when the sender has a new key. */
+  readonly renamed: (sender: Sender<Result>, before: string) => void;
+}
+
+export function unknownOutcome(): MosaikError {
+  const message = "the leader did not confirm the command; it may or may not have been applied";
+  return new MosaikError("UNKNOWN_OUTCOME", message);
+}
+
+export function closedInFlight(cause: MosaikError): MosaikError {
+  const message = `${cause.message}; the command had been sent, and may or may not be applied`;
+  return new MosaikError("UNKNOWN_OUTCOME", message, { cause });
+}
+
+/** The error for a missing leader. */
+export function noQuorum(): MosaikError {
+  return new MosaikError(
+    "NO_QUORUM",
+    "the group has no leader, so the command or query was not sent: more than half of its members must run",
+  );
+}
+
+export function tooManyPending(method: string): MosaikError {
+  const message = `${commandsMax} commands or ${commandsBytesMax} bytes are already pending; await ${method} before sending more`;
+  return new MosaikError("OVERLOADED", message);
+}
+
+export function commandRejected(data: {
+  readonly reason: string;
+  readonly outcomes?: unknown;
+}): MosaikError {
+  return new MosaikError("REJECTED", `the command was rejected: ${data.reason}`, { data });
+}
