@@ -265,6 +265,19 @@ export interface HardState {
   readonly mayHaveLostData?: boolean;
 }
 
+/** True if two hard states of a group that exists are the same apart from their commit index. */
+export function differOnlyInCommit(one: HardState, other: HardState): boolean {
+  return (
+    one.instance === other.instance &&
+    one.term === other.term &&
+    one.vote === other.vote &&
+    one.joinsOnly === other.joinsOnly &&
+    one.mayHaveLostData === other.mayHaveLostData &&
+    one.acceptor === undefined &&
+    other.acceptor === undefined
+  );
+}
+
 /** The number of a proposal. A later proposal replaces an earlier proposal. */
 export interface Ballot {
   readonly number: number;

@@ -1,4 +1,5 @@
 import { decodeUtf8, encodeUtf8, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { ByteWriter } from "@mosaik/primitives/binary";
 import type { Directory, OpenFile } from "@mosaik/primitives/storage";
 import { writeBuffers } from "../write-buffers.ts";
 import { snapshotBufferBytes } from "./port.ts";
@@ -95,6 +96,8 @@ export class FileLogBackend implements LogBackend {
   /** End offsets of the records of each segment, known after loading. */
   readonly #ends = new Map<number, number[]>();
   #segments: number[] = [];
+  /** The file of the last segment, once a record was appended to it. */
+  #tail: OpenFile | undefined;
   /** End of the last record, and of the file. */
   #end = 0;
   #size = 0;
@@ -176,16 +179,15 @@ export class FileLogBackend implements LogBackend {
     { isSegmentStart, inBackground }: AppendOptions,
   ): Promise<void> {
     if (isSegmentStart) await this.#begin(sequence);
-    const file = await this.#file(logName(this.#segments.at(-1) ?? sequence));
+    this.#tail ??= await this.#file(logName(this.#segments.at(-1) ?? sequence));
     const end = this.#end + 4 + record.byteLength;
     const isGrowing = end > this.#size;
     if (isGrowing) this.#size = end + this.#growthBytes;
     const length = (isGrowing ? this.#size : end) - this.#end;
     const buffer = writeBuffers.take(length);
-    const bytes = buffer.bytes.subarray(0, length).fill(0, end - this.#end);
-    new DataView(bytes.buffer).setUint32(0, record.byteLength);
-    bytes.set(record, 4);
-    await file.write(this.#end, bytes, inBackground);
+    new ByteWriter(buffer.bytes).bytes(record);
+    if (isGrowing) buffer.bytes.fill(0, end - this.#end, length);
+    await this.#tail.write(this.#end, buffer.bytes.subarray(0, length), inBackground);
     buffer.release();
     if (isSegmentStart) await this.#directory.sync();
     this.#end = end;
@@ -225,10 +227,9 @@ export class FileLogBackend implements LogBackend {
 
   async writeChunk(snapshot: number, chunk: number, bytes: Uint8Array): Promise<void> {
     const buffer = writeBuffers.take(4 + bytes.byteLength);
-    new DataView(buffer.bytes.buffer).setUint32(0, bytes.byteLength);
-    buffer.bytes.set(bytes, 4);
+    const framed = new ByteWriter(buffer.bytes).bytes(bytes).finish();
     const file = await this.#file(snapshotName(snapshot));
-    await file.write(chunk * chunkFileBytes, buffer.bytes.subarray(0, 4 + bytes.byteLength));
+    await file.write(chunk * chunkFileBytes, framed);
     buffer.release();
     if ((chunk + 1) % snapshotStepChunks === 0) await file.sync();
   }
@@ -265,6 +266,7 @@ export class FileLogBackend implements LogBackend {
   }
 
   async #begin(sequence: number): Promise<void> {
+    this.#tail = undefined;
     const last = this.#segments.at(-1);
     if (last !== undefined) await this.#close(logName(last));
     this.#segments.push(sequence);

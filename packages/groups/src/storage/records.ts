@@ -1,25 +1,32 @@
 import {
-  concatBytes,
   decodeUtf8,
   encodeUtf8,
   equalBytes,
   MosaikError,
   type SharedBuffer,
 } from "@mosaik/primitives";
-import type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "../raft/log.ts";
+import { ByteReader, ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
+import {
+  type EntryKind,
+  type HardState,
+  noData,
+  type RaftEntry,
+  type SnapshotMeta,
+} from "../raft/log.ts";
 import type { Configuration } from "../raft/membership.ts";
 import { writeBuffers } from "../write-buffers.ts";
 
 /*
  * The encoding of a record: a batch, linked to all earlier records by a hash chain.
  *
- *     previous 32 | sequence 8 | head length 4 | head (JSON) | entries | chain 32
+ *     previous 32 | sequence 8 | head length 4 | head (JSON) | commit 8 | entries | chain 32
  *
  * 1. `chain` is the hash of all bytes before it, and `previous` is the chain of the record before:
  *    changed bytes, and missing, moved or replaced records, are detected.
  * 2. `previous` is part of the record, so that a log can be checked from any record on.
  * 3. The head of a segment's first record names the format. A later format must keep the layout of that
  *    record up to the head, and its hash, so that this release can tell the log from a damaged one.
+ * 4. Most records only add entries and move the commit index. Their head is empty.
  */
 
 const logFormat = 1;
@@ -56,6 +63,8 @@ export interface SegmentHeader {
 export interface RecordChange {
   readonly header?: SegmentHeader | undefined;
   readonly hard?: HardState | undefined;
+  /** A commit index above 0. It stands in for `hard` if the rest of the hard state is unchanged. */
+  readonly commit?: number | undefined;
   /** The newly installed snapshot. */
   readonly snapshot?: SnapshotRecord | undefined;
   /** True if the log is removed and continues after the installed snapshot. */
@@ -74,13 +83,12 @@ export interface OpenedRecord {
 
 const chainBytes = 32;
 const headAt = chainBytes + 12;
+const recordBytesMin = headAt + 8 + chainBytes;
 
 /** The hash chain before the first record of a log. */
 export function firstChain(group: string, hash: Hash): Uint8Array {
   return hash(encodeUtf8(`mosaik/group-log/1/${group}`));
 }
-
-const encoder = new TextEncoder();
 
 /** The encoded record, which ends with its hash chain of 32 bytes, and its buffer, to be released after the write. */
 export function sealRecord(
@@ -88,24 +96,21 @@ export function sealRecord(
   sequence: number,
   previous: Uint8Array,
   hash: Hash,
-): { record: Uint8Array; buffer: SharedBuffer } {
-  const { entries, ...fields } = change;
-  const head = JSON.stringify(fields.header ? { format: logFormat, ...fields } : fields);
-  const buffer = writeBuffers.take(headAt + 3 * head.length + entriesSize(entries) + chainBytes);
-  const { bytes } = buffer;
-  const view = new DataView(bytes.buffer);
-  const { written } = encoder.encodeInto(head, bytes.subarray(headAt));
-  bytes.set(previous);
-  view.setFloat64(chainBytes, sequence);
-  view.setUint32(chainBytes + 8, written);
-  const end = writeEntries(entries, bytes, view, headAt + written);
-  bytes.set(hash(bytes.subarray(0, end)), end);
-  return { record: bytes.subarray(0, end + chainBytes), buffer };
+): { record: Uint8Array; chain: Uint8Array; buffer: SharedBuffer } {
+  const { entries, commit = 0 } = change;
+  const head = encodeHead(change);
+  const buffer = writeBuffers.take(recordBytesMin + head.length + entriesSize(entries));
+  const writer = new ByteWriter(buffer.bytes);
+  writer.raw(previous).f64(sequence).bytes(head).position(commit);
+  writeEntries(writer, entries);
+  const chain = hash(writer.finish());
+  return { record: writer.raw(chain).finish(), chain, buffer };
 }
 
-/** The hash chain at the end of an encoded record. */
-export function chainOf(record: Uint8Array): Uint8Array {
-  return record.slice(-chainBytes);
+function encodeHead({ header, hard, snapshot, resets, truncateFrom }: RecordChange): Uint8Array {
+  if (!header && !hard && !snapshot && !resets && truncateFrom === undefined) return noData;
+  const format = header && logFormat;
+  return encodeUtf8(JSON.stringify({ format, header, hard, snapshot, resets, truncateFrom }));
 }
 
 /**
@@ -116,37 +121,37 @@ export function chainOf(record: Uint8Array): Uint8Array {
 export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undefined {
   if (record.byteLength < headAt + chainBytes) return undefined;
   const body = record.subarray(0, -chainBytes);
-  const chain = chainOf(record);
+  const chain = record.slice(-chainBytes);
   if (!equalBytes(hash(body), chain)) return undefined;
-  const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
-  const headEnd = headAt + view.getUint32(chainBytes + 8);
-  const { format, ...head } = JSON.parse(decodeUtf8(body.subarray(headAt, headEnd)));
+  const reader = new ByteReader(body);
+  const previous = reader.raw(chainBytes).slice();
+  const sequence = reader.f64();
+  const { format, ...head } = JSON.parse(decodeUtf8(reader.bytes()) || "{}");
   if (head.header !== undefined && format !== logFormat) {
     // This must not count as damage: a damaged log is set aside, and its member starts again without data.
     const message = `the log has format ${format}, and this release reads format ${logFormat}: install the release that wrote it`;
     throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
   }
   const rest = head as Omit<RecordChange, "entries">; // its hash says that `sealRecord` wrote it
-  return {
-    sequence: view.getFloat64(chainBytes),
-    previous: record.slice(0, chainBytes),
-    chain,
-    change: { ...rest, entries: decodeLogEntries(body.subarray(headEnd)) },
-  };
+  const commit = reader.position() || undefined;
+  return { sequence, previous, chain, change: { ...rest, commit, entries: readEntries(reader) } };
 }
 
 /** The position of a record's first entry, without checking the record; `undefined` if it has no entries. */
 export function peekFirstIndex(record: Uint8Array): number | undefined {
-  if (record.byteLength < headAt + chainBytes) return undefined;
-  const view = new DataView(record.buffer, record.byteOffset, record.byteLength);
-  const entriesAt = headAt + view.getUint32(chainBytes + 8);
-  return entriesAt + 8 <= record.byteLength - chainBytes ? view.getFloat64(entriesAt) : undefined;
+  const read = (reader: ByteReader): number => {
+    reader.raw(chainBytes + 8); // the previous chain and the sequence
+    reader.bytes(); // the head
+    reader.position(); // the commit index
+    return reader.position();
+  };
+  return decodeTotal(record.subarray(0, -chainBytes), read, "ignored");
 }
 
 /*
  * The encoding of entries: the index of the first one, then for each
  *
- *     term 8 | kind 1 | data length 4 | configuration length 4 | data | configuration (JSON)
+ *     term 8 | kind 1 | data length 4 | data | configuration length 4 | configuration (JSON)
  */
 
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration"];
@@ -166,52 +171,25 @@ function entriesSize(entries: readonly RaftEntry[]): number {
   return size;
 }
 
-/** Writes consecutive entries from an offset on, and returns their end. */
-function writeEntries(
-  entries: readonly RaftEntry[],
-  bytes: Uint8Array,
-  view: DataView,
-  from: number,
-): number {
-  const first = entries[0];
-  if (first === undefined) return from;
-  view.setFloat64(from, first.index);
-  let at = from + 8;
+function writeEntries(writer: ByteWriter, entries: readonly RaftEntry[]): void {
+  if (entries[0]) writer.position(entries[0].index);
   for (const { term, kind, data, configuration } of entries) {
-    const encoded = configuration && encodeConfiguration(configuration);
-    view.setFloat64(at, term);
-    view.setUint8(at + 8, kinds.indexOf(kind));
-    view.setUint32(at + 9, data.byteLength);
-    view.setUint32(at + 13, encoded?.byteLength ?? 0);
-    at += frontBytes;
-    bytes.set(data, at);
-    at += data.byteLength;
-    if (encoded === undefined) continue;
-    bytes.set(encoded, at);
-    at += encoded.byteLength;
+    writer.position(term).u8(kinds.indexOf(kind)).bytes(data);
+    writer.bytes(configuration ? encodeConfiguration(configuration) : noData);
   }
-  return at;
 }
 
-/** Decodes the output of {@link writeEntries}. */
-function decodeLogEntries(bytes: Uint8Array): RaftEntry[] {
+function readEntries(reader: ByteReader): RaftEntry[] {
   const entries: RaftEntry[] = [];
-  if (bytes.byteLength === 0) return entries;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  let index = view.getFloat64(0);
-  let at = 8;
-  while (at < bytes.byteLength) {
-    const dataAt = at + frontBytes;
-    const configurationAt = dataAt + view.getUint32(at + 9);
-    const end = configurationAt + view.getUint32(at + 13);
+  if (reader.left === 0) return entries;
+  for (let index = reader.position(); reader.left > 0; index++) {
     entries.push({
-      index: index++,
-      term: view.getFloat64(at),
-      kind: kinds[view.getUint8(at + 8)] ?? "command",
-      data: bytes.slice(dataAt, configurationAt),
-      configuration: decodeConfiguration(bytes.subarray(configurationAt, end)),
+      index,
+      term: reader.position(),
+      kind: reader.oneOf(kinds),
+      data: reader.bytes().slice(),
+      configuration: decodeConfiguration(reader.bytes()),
     });
-    at = end;
   }
   return entries;
 }
@@ -235,10 +213,8 @@ export const markBytes = 72;
 
 /** Encodes a commit mark. */
 export function sealMark(mark: CommitMark, hash: Hash): Uint8Array {
-  const sequence = new Uint8Array(8);
-  new DataView(sequence.buffer).setFloat64(0, mark.sequence);
-  const body = concatBytes(sequence, mark.chain);
-  return concatBytes(body, hash(body));
+  const writer = new ByteWriter(markBytes).f64(mark.sequence).raw(mark.chain);
+  return writer.raw(hash(writer.finish())).finish();
 }
 
 /** The latest undamaged commit mark. Never throws. */
@@ -247,7 +223,7 @@ export function latestMark(sealed: readonly Uint8Array[], hash: Hash): CommitMar
   for (const bytes of sealed) {
     const body = bytes.slice(0, 40);
     if (bytes.byteLength !== markBytes || !equalBytes(hash(body), bytes.subarray(40))) continue;
-    const sequence = new DataView(body.buffer).getFloat64(0);
+    const sequence = new ByteReader(body).f64();
     if (sequence >= (latest?.sequence ?? 0)) latest = { sequence, chain: body.slice(8) };
   }
   return latest;

@@ -273,9 +273,10 @@ export class LogManifest {
 
   /** Applies the changes of a record. */
   apply(sequence: number, change: RecordChange): void {
-    const { hard, snapshot, truncateFrom, entries } = change;
+    const { hard, commit, snapshot, truncateFrom, entries } = change;
     if (change.header) this.#segments.push({ start: sequence, ...noEntries });
     if (hard) this.hard = hard;
+    if (commit !== undefined && this.hard) this.hard = { ...this.hard, commit };
     if (snapshot) this.snapshot = snapshot;
     if (change.resets) this.#reset();
     if (truncateFrom !== undefined) this.#truncateFrom(truncateFrom);

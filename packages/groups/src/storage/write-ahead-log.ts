@@ -1,5 +1,5 @@
 import { concatBytes, encodeUtf8, equalBytes, MosaikError } from "@mosaik/primitives";
-import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
+import { differOnlyInCommit, type RaftEntry, type SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
 import { writeBuffers } from "../write-buffers.ts";
@@ -18,7 +18,6 @@ import {
 } from "./port.ts";
 import {
   type CommitMark,
-  chainOf,
   firstChain,
   type Hash,
   latestMark,
@@ -77,6 +76,14 @@ export async function openWriteAheadLog(init: WriteAheadLogInit): Promise<GroupL
   }
 }
 
+interface WriteOptions {
+  /** True if the record must start a segment. */
+  readonly begins?: boolean;
+  readonly inBackground?: boolean | undefined;
+  /** The position up to which entries may be removed once the record is durable. */
+  readonly heldAfter?: number | undefined;
+}
+
 /** A write-ahead log: a {@link GroupLog} as a sequence of records. */
 class WriteAheadLog implements GroupLog {
   readonly #init: WriteAheadLogInit;
@@ -90,7 +97,7 @@ class WriteAheadLog implements GroupLog {
   #chain: Uint8Array;
   #segmentBytes = 0;
   #failure: MosaikError | undefined;
-  #last: Promise<void> = Promise.resolve();
+  #last: Promise<unknown> = Promise.resolve();
   #tidying: Promise<void> = Promise.resolve();
   #marking: Promise<void> | undefined;
   #marked = 0;
@@ -163,18 +170,23 @@ class WriteAheadLog implements GroupLog {
   }
 
   append(batch: LogBatch): Promise<void> {
-    return this.#serial(async () => {
+    return this.#serial(() => {
       const { hard, truncateFrom, entries, compactTo, inBackground } = batch;
       this.#stored = undefined;
       const snapshot = batch.snapshot && this.#snapshots.finished(batch.snapshot);
       if (batch.snapshot && !snapshot)
         throw new RangeError("no finished snapshot of this position and term is staged");
-      const change = { hard, snapshot, resets: snapshot && true, truncateFrom, entries };
-      await this.#write(change, { inBackground });
-      const heldAfter = compactTo ?? snapshot?.meta.index;
-      if (heldAfter === undefined) return;
-      this.#manifest.holdAfter(heldAfter);
-      this.#tidy();
+      const before = this.#manifest.hard;
+      const isKnown = before !== undefined && hard.commit > 0 && differOnlyInCommit(before, hard);
+      const change = {
+        hard: isKnown ? undefined : hard,
+        commit: isKnown ? hard.commit : undefined,
+        snapshot,
+        resets: snapshot && true,
+        truncateFrom,
+        entries,
+      };
+      return this.#write(change, { inBackground, heldAfter: compactTo ?? snapshot?.meta.index });
     });
   }
 
@@ -251,7 +263,7 @@ class WriteAheadLog implements GroupLog {
 
   async #close(): Promise<void> {
     this.#isClosed = true;
-    await this.#last;
+    await this.#last.catch(() => {}); // its caller handles it
     await this.#tidying;
     while (this.#active.size > 0) await Promise.allSettled(this.#active);
     await this.#writeMark().catch(() => {}); // recorded by #guard
@@ -263,10 +275,7 @@ class WriteAheadLog implements GroupLog {
   /** Writes a record, then removes data that it makes obsolete. */
   async #write(
     change: RecordChange,
-    {
-      begins = false,
-      inBackground = false,
-    }: { begins?: boolean; inBackground?: boolean | undefined } = {},
+    { begins = false, inBackground = false, heldAfter }: WriteOptions = {},
   ): Promise<void> {
     const { hash, segmentBytesMax } = this.#init;
     const refusal = this.#manifest.refusalOf(change);
@@ -274,19 +283,23 @@ class WriteAheadLog implements GroupLog {
     const isStart = begins || this.#segmentBytes >= segmentBytesMax;
     const whole = isStart ? { header: this.#manifest.segmentHeader(), ...change } : change;
     const sequence = this.#sequence + 1;
-    const { record, buffer } = sealRecord(whole, sequence, this.#chain, hash);
+    const { record, chain, buffer } = sealRecord(whole, sequence, this.#chain, hash);
     const how = { isSegmentStart: isStart, inBackground };
-    await this.#guard(() => this.#backend.append(sequence, record, how));
+    try {
+      await this.#backend.append(sequence, record, how);
+    } catch (cause) {
+      throw this.#failed(cause);
+    }
     this.#manifest.apply(sequence, whole);
     this.#reader.changed(this.#manifest.segment);
     this.#sequence = sequence;
-    this.#chain = chainOf(record);
+    this.#chain = chain;
     this.#segmentBytes = record.byteLength + (isStart ? 0 : this.#segmentBytes);
     buffer.release();
     this.#keepMark();
-    if (!change.snapshot) return;
-    this.#snapshots.install(change.snapshot);
-    this.#tidy();
+    if (change.snapshot) this.#snapshots.install(change.snapshot);
+    if (heldAfter !== undefined) this.#manifest.holdAfter(heldAfter);
+    if (change.snapshot || heldAfter !== undefined) this.#tidy();
   }
 
   /**
@@ -336,14 +349,9 @@ class WriteAheadLog implements GroupLog {
   /** Runs an operation after all earlier ones. */
   #serial<Value>(act: () => Promise<Value>): Promise<Value> {
     if (this.#isClosed) return Promise.reject(this.#failure ?? closed());
-    const next = this.#last.then(() => {
-      if (this.#failure) throw this.#failure;
-      return act();
-    });
-    this.#last = next.then(
-      () => {},
-      () => {}, // callers of `next` handle it
-    );
+    const run = (): Promise<Value> => (this.#failure ? Promise.reject(this.#failure) : act());
+    const next = this.#last.then(run, run); // a failure of the last operation is its caller's to handle
+    this.#last = next;
     return next;
   }
 
@@ -358,11 +366,16 @@ class WriteAheadLog implements GroupLog {
     try {
       return await acting;
     } catch (cause) {
-      this.#failure ??= storageFailure(cause, this.#init.place);
-      throw this.#failure;
+      throw this.#failed(cause);
     } finally {
       this.#active.delete(acting);
     }
+  }
+
+  /** Records a failure of the backend, and returns the first one. */
+  #failed(cause: unknown): MosaikError {
+    this.#failure ??= storageFailure(cause, this.#init.place);
+    return this.#failure;
   }
 
   /** @throws MosaikError after a failure or `close`. */
