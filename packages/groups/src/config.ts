@@ -172,6 +172,19 @@ export const stateHashSharedInterval = 16 * stateHashInterval;
 /** Checkpoints remembered, for comparison with members that lag. */
 export const stateHashesMax = 32;
 
+/**
+ * The longest time that a leader holds back an append that nobody is waiting for, in milliseconds. A write takes this
+ * much longer if the fastest follower stalls. Smaller: the other followers wake up and sync more often.
+ */
+export const appendHoldMs = 4;
+/** The entries and bytes at which an append is worth a message and a sync of its own, and is not held back. */
+export const heldEntriesMax = 16;
+export const heldAppendBytesMax: number = 32 * 1_024;
+/** How often all voters are sent the same entry at once, which shows who is fastest, in milliseconds. */
+export const followerRaceMs = 100;
+/** How long nothing is held back from a member after it has forwarded a command or a query, in milliseconds. */
+export const expediteMs = 1_000;
+
 /** Heartbeats after which a question to the leader is repeated. */
 export const retryHeartbeats = 4;
 

@@ -57,9 +57,10 @@ export class GroupHandle<Command, Result, Query, Answer>
   readonly when: GroupConditions;
   readonly #init: GroupHandleInit<Command, Result, Query, Answer>;
   readonly #status: WatchSource<GroupStatus>;
+  readonly #overview: WatchSource<GroupStatus>;
   readonly #session: ClientSession<Result>;
   readonly #replacing: Disposable;
-  #following: Disposable | undefined;
+  #following: Disposable[] = [];
   #member: GroupNode<Command, Result, Query, Answer>;
   /**
    * The member whose status is shown. After a move to another instance the former member stays
@@ -77,6 +78,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#member = member;
     this.#shown = member;
     this.#status = new WatchSource(member.status.value);
+    this.#overview = new WatchSource(member.status.value);
     this.#session = member.commands.open();
     this.when = conditions(this.#status);
     this.#follow(member);
@@ -89,6 +91,10 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   get status(): Watch<GroupStatus> {
     return this.#status;
+  }
+
+  get overview(): Watch<GroupStatus> {
+    return this.#overview;
   }
 
   async execute(command: Command, options?: Wait): Promise<Result> {
@@ -192,8 +198,19 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#member.commands.end(this.#session, closed());
     await this.#init.release();
     this.#replacing[Symbol.dispose]();
-    this.#following?.[Symbol.dispose]();
+    this.#unfollow();
+    this.#closeStatus();
+  }
+
+  #unfollow(): void {
+    for (const following of this.#following.splice(0)) following[Symbol.dispose]();
+    // A status that nobody has read yet must not be taken from that member later.
+    this.#status.set(this.#status.value);
+  }
+
+  #closeStatus(): void {
     this.#status.close();
+    this.#overview.close();
   }
 
   /**
@@ -201,17 +218,28 @@ export class GroupHandle<Command, Result, Query, Answer>
    * member is online.
    */
   #follow(member: GroupNode<Command, Result, Query, Answer> | undefined): void {
-    this.#following?.[Symbol.dispose]();
+    this.#unfollow();
     if (member === undefined) return;
     this.#member = member;
-    this.#following = member.status.subscribe(
-      (status) => {
-        this.#status.set(status);
+    const current = (): GroupStatus => member.status.value;
+    const show = (): void => {
+      this.#status.set(current());
+      this.#overview.set(current());
+    };
+    this.#following = [
+      member.overview.subscribe(
+        () => {
+          show();
+          this.#upgrade();
+        },
+        () => this.#closeStatus(),
+      ),
+      member.onMoved(() => {
+        this.#status.setLater(current);
         this.#upgrade();
-      },
-      () => this.#status.close(),
-    );
-    this.#status.set(member.status.value);
+      }),
+    ];
+    show();
     void member.settled.then(() => {
       if (this.#member === member) this.#shown = member;
     });
@@ -219,9 +247,9 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   /** Takes part in the switch of the group to a later version of the machine. */
   #upgrade(): void {
-    const { replica, id, isWitness, status } = this.#member;
+    const { replica, id, isWitness, overview } = this.#member;
     if (isWitness || replica.versions === undefined || this.#closing) return;
-    const command = this.#machineUpgrade.next(replica.versions, id, status.value);
+    const command = this.#machineUpgrade.next(replica.versions, id, overview.value);
     if (command !== undefined) void this.#executeUpgrade(command);
   }
 

@@ -338,6 +338,11 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * The state of the group as this member sees it. Read `status.value`, or subscribe to changes.
    */
   readonly status: Watch<GroupStatus>;
+  /**
+   * Like `status`, but positions such as `commit` and `lag` are brought up to date only about once per heartbeat.
+   * Subscribe to it to follow the leader or the members without being called for every command.
+   */
+  readonly overview: Watch<GroupStatus>;
   /** Conditions that you can wait for, such as `when.online()`. */
   readonly when: GroupConditions;
   /**

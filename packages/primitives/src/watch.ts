@@ -48,7 +48,7 @@ interface Subscription<Value> {
 export class WatchSource<Value> implements Watch<Value> {
   #value: Value;
   /** Computes the value when it is next read. See `setLater`. */
-  #make: (() => Value) | undefined;
+  #make: ((before: Value) => Value) | undefined;
   #closed = false;
   readonly #subscriptions = new Set<Subscription<Value>>();
 
@@ -58,7 +58,7 @@ export class WatchSource<Value> implements Watch<Value> {
 
   get value(): Value {
     if (this.#make !== undefined) {
-      this.#value = this.#make();
+      this.#value = this.#make(this.#value);
       this.#make = undefined;
     }
     return this.#value;
@@ -77,10 +77,10 @@ export class WatchSource<Value> implements Watch<Value> {
 
   /**
    * Sets a value that is computed only when it is first read, or immediately if there are
-   * listeners.
+   * listeners. `make` is given the last value that was computed.
    */
-  setLater(make: () => Value): void {
-    if (this.#subscriptions.size > 0) this.set(make());
+  setLater(make: (before: Value) => Value): void {
+    if (this.#subscriptions.size > 0) this.set(make(this.#value));
     else if (!this.#closed) this.#make = make;
   }
 

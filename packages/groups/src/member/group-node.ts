@@ -306,6 +306,15 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#statusSource.watch;
   }
 
+  get overview(): Watch<GroupStatus> {
+    return this.#statusSource.overview;
+  }
+
+  /** Calls a listener when the status may have other positions than the overview. */
+  onMoved(listener: () => void): Disposable {
+    return this.#statusSource.onMoved(listener);
+  }
+
   /** The limits in use: this member's options, overridden by the group's settings. */
   get limits(): RaftLimits {
     return this.#driver.status.limits;
@@ -345,7 +354,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** True if an in-memory group has had no leader for long, and may start again (R22). */
   get #isOrphaned(): boolean {
-    const status = this.#statusSource.watch.value;
+    const status = this.#statusSource.overview.value;
     const { instance, leader } = status;
     const mayBegin = this.#init.kind !== "observer"; // an observer waits for a member to do it
     if (leader !== undefined || !isMemoryInstance(instance) || !mayBegin) return false;
@@ -397,7 +406,6 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     const wasRunning = !this.#hasStopped;
     this.#stop(error, "going-away");
     this.#statusSource.closed();
-    this.#statusSource.watch.close();
     await this.#driver.idle;
     await this.checkpoints?.close(wasRunning);
     await this.#init.storage.close();
@@ -457,6 +465,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         return this.#driver.post({ kind: "leave", member: from, wish: frame.wish });
       case "left":
         return this.departure.confirmed();
+      case "submit":
+      case "read":
+        this.#driver.expedite(from);
+        return this.#leaderClient.received(from, frame);
       default:
         return this.#leaderClient.received(from, frame);
     }

@@ -25,6 +25,7 @@ const [me, other] = [memberId("a", "1"), memberId("b", "1")];
 /** A stopped clock. The test ends the turns of its event loop. */
 class Turns implements Clock {
   ms = 0;
+  firedTimers = 0;
   #soon: (() => void)[] = [];
   #timers: { readonly atMs: number; readonly run: () => void }[] = [];
   now = (): number => this.ms;
@@ -66,6 +67,7 @@ class Turns implements Clock {
   #fire(): void {
     const due = this.#timers.filter(({ atMs }) => atMs <= this.ms);
     this.#timers = this.#timers.filter(({ atMs }) => atMs > this.ms);
+    this.firedTimers += due.length;
     for (const { run } of due) run();
   }
 }
@@ -168,8 +170,9 @@ it("a commit index is sent with the entries that follow in the same turn, not be
   expect(sent.map(({ entries, commit }) => [entries.length, commit])).toEqual([[1, 2]]);
 });
 
-it("a commit index is sent alone if no entries follow", async () => {
-  const { clock, confirm, appends } = await createLeader();
+it("a commit index is sent alone to a member that waits for it, if no entries follow", async () => {
+  const { driver, clock, confirm, appends } = await createLeader();
+  driver.expedite(other);
   appends();
   confirm(2);
   expect(appends()).toEqual([]);
@@ -182,6 +185,7 @@ it("a commit index is sent alone if no entries follow", async () => {
 
 it("a commit index is not sent early because an earlier one was due", async () => {
   const { driver, clock, settle, confirm, appends } = await createLeader();
+  driver.expedite(other);
   confirm(2);
   clock.end();
   driver.post(propose(1)); // takes the index along
@@ -248,6 +252,22 @@ it("a member whose event loop was blocked reads its leader's messages before it 
   }
   clock.pass(4 * electionMaxMs);
   expect(sent.map(({ kind }) => kind)).toContain("vote-request");
+});
+
+it("an idle leader wakes only to send heartbeats, and a follower only to receive them", async () => {
+  const { clock, receive } = await createLeader();
+  const timersDuringTwenty = (message: Message): number => {
+    clock.firedTimers = 0;
+    for (let times = 0; times < 20; times++) {
+      receive(message);
+      clock.pass(raftLimits.heartbeatMs);
+    }
+    return clock.firedTimers;
+  };
+  expect(
+    timersDuringTwenty({ kind: "heartbeat-reply", instance, term: 2, round: 0 }),
+  ).toBeLessThanOrEqual(20);
+  expect(timersDuringTwenty({ kind: "heartbeat", instance, term: 3, commit: 1, round: 0 })).toBe(0);
 });
 
 describe("Mailbox", () => {

@@ -10,7 +10,6 @@ import {
   instanceName,
   type MemberId,
   type MemberKind,
-  votersOf,
 } from "../raft/membership.ts";
 import type { Append, InstallSnapshot, Message } from "../raft/messages.ts";
 import {
@@ -28,6 +27,7 @@ import {
 import type { GroupLog } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import type { GroupProtocol } from "../wire.ts";
+import { AppendPacer } from "./append-pacer.ts";
 
 /** Effects that the driver leaves to its owner, in the order in which they are called. */
 export interface DriverListener {
@@ -85,9 +85,9 @@ export class RaftDriver {
   /** Waiters for a snapshot in a batch that is still to be written. */
   #awaited: { readonly index: number; readonly resolve: () => void }[] = [];
   #started = false;
-  /** Empty appends that are about to be sent, one per member. */
-  #later = new Map<MemberId, Append>();
-  /** The last message of the present step. */
+  /** Present while this member leads. */
+  #pacer: AppendPacer | undefined;
+  /** The last message that was sent, until the end of a step. */
   #encoded: (ReturnType<typeof encodeSharedFrame> & { readonly message: Message }) | undefined;
   /** Frames that go to many observers, encoded once. */
   readonly #shared = new Map<Message, Uint8Array>();
@@ -154,9 +154,15 @@ export class RaftDriver {
     this.#mailbox.post(inputs);
   }
 
+  /** Sends a member its appends without delay for a while, because it has callers that wait for them. */
+  expedite(member: MemberId): void {
+    this.#pacer?.expedite(member);
+  }
+
   /** Ignores further inputs. */
   close(): void {
     this.#mailbox.close();
+    this.#pacer?.flush();
     this.#timer?.cancel();
   }
 
@@ -175,7 +181,10 @@ export class RaftDriver {
     const { node, listener } = this.#init;
     try {
       const now = this.#now();
-      for (const input of inputs) node.step(input, now);
+      for (const input of inputs) {
+        node.step(input, now);
+        if (input.kind === "received") this.#noteConfirmation(input.from, input.message);
+      }
       this.#noteLeader(node.leaderContactMs);
       const effects = node.take();
       this.#status = undefined;
@@ -186,6 +195,10 @@ export class RaftDriver {
     }
   }
 
+  #noteConfirmation(from: MemberId, message: Message): void {
+    if (message.kind === "append-reply") this.#pacer?.confirmed(from, this.positionOf(from) ?? 0);
+  }
+
   #noteLeader(coreMs: number): void {
     if (coreMs === this.#heardLeader.coreMs) return;
     this.#heardLeader = { coreMs, clockMs: coreMs + this.#loopDelayMs };
@@ -193,6 +206,7 @@ export class RaftDriver {
 
   #perform(effects: Effects): void {
     const { listener } = this.#init;
+    if (effects.events.some(changesFollowers)) this.#replacePacer();
     if (effects.persist) this.#persist(effects.persist);
     for (const read of effects.logReads) this.#readLog(read);
     for (const { to, message } of effects.sends) this.#send(to, message);
@@ -215,8 +229,8 @@ export class RaftDriver {
     const { sequence } = batch;
     const startedMs = clock.monotonic();
     this.#writingSinceMs = startedMs;
-    const { role, configuration } = this.status;
-    const inBackground = role === "leader" && votersOf(configuration).length > 1;
+    // A leader that has to hear from others must be able to do so while it writes.
+    const inBackground = this.#pacer !== undefined && this.#pacer.needed > 0;
     this.#written = storage.append({ ...batch, inBackground }).then(
       () => {
         this.#writingSinceMs = undefined;
@@ -259,32 +273,16 @@ export class RaftDriver {
     const { listener } = this.#init;
     if (message.kind === "snapshot") return listener.sendSnapshot(to, message);
     if (message.kind === "committed") return listener.send(to, this.#sharedFrame(message));
-    if (message.kind !== "append") return this.#sendEncoded(to, message);
-    if (message.entries.length === 0) return this.#sendLater(to, message);
-    if (this.#later.get(to)?.prevIndex === message.prevIndex) this.#later.delete(to);
+    if (message.kind === "append" && this.#pacer) return this.#pacer.send(to, message);
     this.#sendEncoded(to, message);
   }
 
-  /**
-   * Delays an append without entries by one turn of the event loop. It mostly carries a new commit
-   * index, and the next append, often caused by the reply to a command, carries it too.
-   */
-  #sendLater(to: MemberId, message: Append): void {
-    const { clock } = this.#init;
-    if (this.#later.size === 0) {
-      const later = new Map<MemberId, Append>(); // the timer of an earlier one must not send it early
-      this.#later = later;
-      clock.soon(() => clock.soon(() => this.#sendNow(later)));
-    }
-    const answered = message.answered || this.#later.get(to)?.answered === true;
-    this.#later.set(to, { ...message, answered });
-  }
-
-  #sendNow(later: Map<MemberId, Append>): void {
-    if (this.#mailbox.closed) return;
-    for (const [to, message] of later) this.#sendEncoded(to, message);
-    if (later.size > 0) later.clear();
-    this.#releaseEncoded();
+  #replacePacer(): void {
+    this.#pacer?.flush();
+    const { status } = this;
+    const send = (to: MemberId, append: Append): void => this.#sendEncoded(to, append);
+    this.#pacer =
+      status.role === "leader" ? new AppendPacer(this.#init.clock, status, send) : undefined;
   }
 
   #sharedFrame(message: Message): Uint8Array {
@@ -324,7 +322,10 @@ export class RaftDriver {
   #schedule(): void {
     const { node, clock } = this.#init;
     const due = node.nextDeadlineMs;
-    if (due >= this.#tickAtMs || !Number.isFinite(due) || this.#mailbox.closed) return;
+    // Moving the timer costs less than waking up for nothing, unless it is moved for every message.
+    const isTimely =
+      due >= this.#tickAtMs && due - this.#tickAtMs < this.status.limits.heartbeatMs / 2;
+    if (isTimely || !Number.isFinite(due) || this.#mailbox.closed) return;
     this.#timer?.cancel();
     const now = this.#now();
     this.#tickAtMs = Math.max(due, now);
@@ -349,7 +350,11 @@ export class RaftDriver {
   }
 }
 
-/** True for two appends of one step with the same bytes, so that they are encoded once. */
+function changesFollowers({ kind }: RaftEvent): boolean {
+  return kind === "role-changed" || kind === "configuration-changed";
+}
+
+/** True for two appends with the same bytes, so that they are encoded once. */
 function saysTheSame(one: Message, other: Message): boolean {
   return (
     one.kind === "append" &&
@@ -359,6 +364,7 @@ function saysTheSame(one: Message, other: Message): boolean {
     one.entries.every((entry, at) => entry === other.entries[at]) &&
     one.commit === other.commit &&
     one.answered === other.answered &&
+    one.instance === other.instance &&
     one.term === other.term
   );
 }

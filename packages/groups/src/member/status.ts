@@ -66,6 +66,22 @@ function moved(before: GroupStatus, raft: RaftStatus, applied: number): GroupSta
   return isSame ? before : { ...before, lastIndex, commit, applied, lag };
 }
 
+function differOnlyInPositions(one: RaftStatus, other: RaftStatus): boolean {
+  return (
+    one.role === other.role &&
+    one.term === other.term &&
+    one.leader === other.leader &&
+    one.instance === other.instance &&
+    one.configuration === other.configuration &&
+    one.settings === other.settings &&
+    one.isChanging === other.isChanging &&
+    one.obstacle === other.obstacle &&
+    one.observers === other.observers &&
+    one.source === other.source &&
+    one.startIndex === other.startIndex
+  );
+}
+
 /** True if all entries known to be committed are applied here and the leader is known. */
 function hasAll(raft: RaftStatus, applied: number): boolean {
   return hasHeard(raft) && lagOf(raft, applied) === 0;
@@ -109,21 +125,29 @@ interface Contact {
 /** The source of the status that handles show. */
 export class GroupStatusSource {
   readonly watch: WatchSource<GroupStatus> = new WatchSource(blankStatus);
+  /** The same status, but new positions alone change it only once per heartbeat. */
+  readonly overview: WatchSource<GroupStatus> = new WatchSource(blankStatus);
   readonly #init: GroupStatusSourceInit;
   /** Other instances of the group, with the last contact to each of their peers. */
   readonly #conflicts = new Map<string, Map<string, Contact>>();
   readonly #catchUp = new CatchUp();
   #alarms: readonly GroupAlarm[] = [];
-  #positions = new Map<MemberId, FollowerPosition>();
-  #positionsAtMs = Number.NEGATIVE_INFINITY;
   /** Time when everything known to be committed was last applied here. */
   #currentAtMs = Number.NEGATIVE_INFINITY;
   /** The position from which on it has all entries that were committed when it joined or started. */
   #startIndex: number | undefined;
   /** Since when each voter without a bond has had none, in monotonic milliseconds. */
   readonly #absentSinceMs = new Map<MemberId, number>();
-  /** Inputs of the shown status, except those that change with every command. */
-  #shown: readonly unknown[] = [];
+  /** What the overview was made from; `undefined` if it must be made again. */
+  #reviewed:
+    | {
+        readonly raft: RaftStatus;
+        readonly revision: number;
+        readonly isCurrent: boolean;
+        readonly atMs: number;
+      }
+    | undefined;
+  readonly #moveListeners = new Set<() => void>();
 
   constructor(init: GroupStatusSourceInit) {
     this.#init = init;
@@ -143,6 +167,7 @@ export class GroupStatusSource {
     const { members } = this.watch.value;
     contacts.set(peerOf(from), { seenMs: this.#init.clock.monotonic(), members });
     this.#conflicts.set(instance, contacts);
+    this.#reviewed = undefined;
   }
 
   /** Forgets an instance when each of its peers has fallen silent or has joined this one, as after a recovery. */
@@ -174,44 +199,46 @@ export class GroupStatusSource {
     if (others.length < this.#alarms.length) this.#showAlarms(others);
   }
 
-  /** Publishes the present status. With most commands only positions change. */
+  /** Calls a listener when `watch` may have other positions, although the overview stays as it is. */
+  onMoved(listener: () => void): Disposable {
+    this.#moveListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#moveListeners.delete(listener) };
+  }
+
+  /** Publishes the present status. Most commands change only positions, which are worked out when somebody asks. */
   show(raft: RaftStatus, applied: number, bonds: PeerLinks): void {
-    const { value } = this.watch;
+    const { value } = this.overview;
     if (value.state !== "running") return;
-    this.#updatePositions(raft);
     const now = this.#init.clock.monotonic();
-    this.#forgetConflicts(raft, now);
+    const { heartbeatMs } = raft.limits;
     if (hasAll(raft, applied)) this.#currentAtMs = now;
-    const isCurrent = now - this.#currentAtMs <= currentHeartbeats * raft.limits.heartbeatMs;
-    const { role, term, leader, instance, configuration, obstacle, observers, source } = raft;
-    const hasStarted = this.#takesPart(raft, applied);
+    const isCurrent = now - this.#currentAtMs <= currentHeartbeats * heartbeatMs;
     const snapshot = this.#init.snapshotProgress();
+    const reviewed = this.#reviewed;
+    const isSteady =
+      value.online &&
+      snapshot === undefined &&
+      reviewed !== undefined &&
+      now - reviewed.atMs < heartbeatMs &&
+      reviewed.isCurrent === isCurrent &&
+      reviewed.revision === bonds.revision &&
+      differOnlyInPositions(reviewed.raft, raft);
+    if (isSteady) {
+      this.watch.setLater((before) => moved(before, raft, applied));
+      for (const listener of this.#moveListeners) listener();
+      return;
+    }
+    this.#reviewed = { raft, revision: bonds.revision, isCurrent, atMs: now };
+    this.#forgetConflicts(raft, now);
+    const hasStarted = this.#takesPart(raft, applied);
     const lag = lagOf(raft, applied);
     this.#catchUp.update({ raft, applied, lag, snapshot, hasStarted, nowMs: now });
-    const shown = [
-      role,
-      term,
-      leader,
-      instance,
-      configuration,
-      obstacle,
-      observers,
-      source,
-      hasStarted,
-      this.#catchUp.progress,
-      raft.settings,
-      raft.isChanging,
-      isCurrent,
-      bonds.revision,
-      this.#positions,
-      this.#alarms,
-      this.#conflicts.size,
-      this.#absentSinceMs.size > 0 && this.#isVoterExpected(raft),
-    ];
-    const isSame = shown.every((one, at) => one === this.#shown[at]);
-    this.#shown = shown;
-    const next = isSame ? moved(value, raft, applied) : undefined;
-    this.watch.set(next ?? this.#statusOf(raft, applied, isCurrent, bonds));
+    this.#publish(this.#statusOf(raft, applied, isCurrent, bonds));
+  }
+
+  #publish(status: GroupStatus): void {
+    this.watch.set(status);
+    this.overview.set(this.watch.value); // a listener may have caused a later status
   }
 
   /** The present status; the former one itself if nothing changed. */
@@ -294,7 +321,7 @@ export class GroupStatusSource {
   }
 
   #membersOf(
-    { configuration }: RaftStatus,
+    { configuration, lastIndex }: RaftStatus,
     links: PeerLinks,
     bonds: readonly PeerId[],
   ): readonly GroupMember[] {
@@ -312,7 +339,7 @@ export class GroupStatusSource {
         bonded: isMe || bonded.has(peer),
         bonds: isMe ? bonds : links.bondsOf(peer),
         version: isMe ? links.version : links.versionOf(peer),
-        ...(this.#positions.get(id) ?? unknownPosition),
+        ...positionAt(this.#init.positionOf(id), lastIndex),
       };
       const old = before[at];
       return old !== undefined && isSame(old, member) ? old : member;
@@ -323,6 +350,8 @@ export class GroupStatusSource {
   /** Publishes that the member was closed. */
   closed(): void {
     this.#stopped({ state: "closed", reason: undefined });
+    this.watch.close();
+    this.overview.close();
   }
 
   /** Publishes that the member has stopped because of an error. */
@@ -342,28 +371,13 @@ export class GroupStatusSource {
       catchUp: undefined,
       settled: false,
     };
-    this.watch.set({ ...value, ...gone, role: "follower", ...end });
+    this.#publish({ ...value, ...gone, role: "follower", ...end });
   }
 
   #showAlarms(alarms: readonly GroupAlarm[]): void {
     this.#alarms = alarms;
     const { value } = this.watch;
-    if (value.state === "running") this.watch.set({ ...value, alarms });
-  }
-
-  #updatePositions({ role, configuration, lastIndex, limits }: RaftStatus): void {
-    const { clock, positionOf } = this.#init;
-    const { members } = configuration;
-    const now = clock.monotonic();
-    const isDue = now - this.#positionsAtMs >= limits.heartbeatMs;
-    if (role !== "leader") {
-      if (this.#positions.size > 0) this.#positions = new Map();
-    } else if (isDue || this.#positions.size !== members.length) {
-      this.#positions = new Map(
-        members.map(({ id }) => [id, positionAt(positionOf(id), lastIndex)]),
-      );
-      this.#positionsAtMs = now;
-    }
+    if (value.state === "running") this.#publish({ ...value, alarms });
   }
 }
 
@@ -439,7 +453,7 @@ export const groupsMetrics = {
 export function reportChanges(
   { diagnostics, meter }: ServiceContext,
   group: GroupId,
-  { id, status }: { readonly id: MemberId; readonly status: Watch<GroupStatus> },
+  { id, overview: status }: { readonly id: MemberId; readonly overview: Watch<GroupStatus> },
   problems: GroupProblems,
 ): void {
   let before = status.value;

@@ -15,6 +15,7 @@ const frames = fc.record({
     .map((bytes) => readSession(new ByteReader(bytes))),
   settled: position,
   givenAt: position,
+  isSentOnce: fc.constantFrom(true, undefined),
   commands: fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 5 }),
 });
 

@@ -156,6 +156,7 @@ export function onHeartbeat(core: Core, from: MemberId, message: Heartbeat): voi
     // disk has gone back in time, and we must stop counting as a copy (R19).
     if (message.commit > core.log.lastIndex) return core.suspectState();
     core.commitTo(message.commit);
+    postponeTick(core);
   } else if (message.term === core.term) return;
   // A deposed leader gets a reply too, and learns of the later term from it. A rival in the same
   // term gets none, because a reply would confirm its strong reads (R10).
@@ -165,6 +166,16 @@ export function onHeartbeat(core: Core, from: MemberId, message: Heartbeat): voi
     term: core.term,
     round: message.round,
   });
+}
+
+/**
+ * Lets a member that has no periodic work sleep until the next heartbeat is late. It must not sleep until its election,
+ * because a late tick is how the driver notices that the process was paused.
+ */
+function postponeTick(core: Core): void {
+  const mustSayHello = core.mayHaveLostData || !core.membership.find(core.id);
+  if (mustSayHello || core.unmetMembers.size > 0 || core.logFetch) return;
+  core.helloDeadlineMs = core.now + 1.25 * core.limits.heartbeatMs;
 }
 
 /** Installs a staged snapshot, unless everything that it covers is already committed here. */

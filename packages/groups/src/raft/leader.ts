@@ -266,14 +266,19 @@ function isHeldUp(core: Core, leader: Leader): boolean {
  */
 export function checkQuorum(core: Core, leader: Leader): boolean {
   if (core.now < leader.quorumDeadlineMs) return true;
-  const contactMs = (id: MemberId): number =>
-    id === core.id ? core.now : (leader.progress.get(id)?.lastContactMs ?? 0);
-  const heardMs = Math.max(0, ...core.voteQuorums.map((voters) => reachedBy(voters, contactMs)));
-  leader.quorumDeadlineMs = heardMs + core.limits.electionMinMs;
+  leader.quorumDeadlineMs = quorumDeadlineMs(core, leader);
   if (core.now < leader.quorumDeadlineMs) return true;
   core.follow(core.term, undefined);
   core.setLeader(undefined);
   return false;
+}
+
+/** When a majority will have been silent for too long, unless more is heard. */
+function quorumDeadlineMs(core: Core, leader: Leader): number {
+  const contactMs = (id: MemberId): number =>
+    id === core.id ? core.now : (leader.progress.get(id)?.lastContactMs ?? 0);
+  const heardMs = Math.max(0, ...core.voteQuorums.map((voters) => reachedBy(voters, contactMs)));
+  return heardMs + core.limits.electionMinMs;
 }
 
 /** Performs a leader's periodic work. */
@@ -282,6 +287,8 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   if (core.now < Math.min(leader.heartbeatDeadlineMs, leader.roundDeadlineMs)) return;
   leader.roundDeadlineMs = Number.POSITIVE_INFINITY; // each heartbeat asks for the present round
   leader.heartbeatDeadlineMs = core.now + core.limits.heartbeatMs;
+  // While a majority answers, the check of the quorum then needs no tick of its own.
+  leader.quorumDeadlineMs = Math.max(leader.quorumDeadlineMs, quorumDeadlineMs(core, leader));
   for (const [id, progress] of leader.progress) {
     const late = progress.state === "snapshot" && core.now >= progress.snapshotDeadlineMs;
     // The transfer has stalled. Without a new probe, the member would wait for it forever.

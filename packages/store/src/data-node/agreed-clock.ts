@@ -46,19 +46,20 @@ export class AgreedClock {
 
   /** The present time; `undefined` until a majority of the voters has answered for the first time. */
   stamp(): Stamp | undefined {
+    const atMs = this.#clock.monotonic();
     if (this.#voters.length === 1 && this.#voters[0] === this.#context.peer) {
-      this.#accept(this.#clock.now());
+      this.#accept(this.#clock.now(), atMs);
     }
     if (this.#wall === undefined) return undefined;
     return {
-      now: Math.floor(this.#project(this.#now)),
-      wallMs: Math.floor(this.#project(this.#wall)),
+      now: Math.floor(this.#project(this.#now, atMs)),
+      wallMs: Math.floor(this.#project(this.#wall, atMs)),
     };
   }
 
   /** Makes sure that the time is at least `ms`, such as the time that another data node has committed. */
-  advanceTo(ms: number): void {
-    if (ms > this.#project(this.#now)) this.#now = { ms, monotonicMs: this.#clock.monotonic() };
+  advanceTo(ms: number, atMs: number = this.#clock.monotonic()): void {
+    if (ms > this.#project(this.#now, atMs)) this.#now = { ms, monotonicMs: atMs };
   }
 
   setVoters(voters: readonly PeerId[]): void {
@@ -134,12 +135,12 @@ export class AgreedClock {
     if (isFirst) this.#agreed();
   }
 
-  #accept(wallMs: number): void {
-    this.#wall = { ms: wallMs, monotonicMs: this.#clock.monotonic() };
-    this.advanceTo(wallMs);
+  #accept(wallMs: number, atMs = this.#clock.monotonic()): void {
+    this.#wall = { ms: wallMs, monotonicMs: atMs };
+    this.advanceTo(wallMs, atMs);
   }
 
-  #project({ ms, monotonicMs }: Reading): number {
-    return ms + (this.#clock.monotonic() - monotonicMs) * clockRate;
+  #project({ ms, monotonicMs }: Reading, atMs = this.#clock.monotonic()): number {
+    return ms + (atMs - monotonicMs) * clockRate;
   }
 }

@@ -278,9 +278,12 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly #quota: QuotaKeeper;
   readonly #links = new Set<ClientLink>();
   readonly #flush: OncePerTurn;
+  readonly #afterWrites: OncePerTurn;
   readonly #resources: Disposable[];
   /** The members at the last review. The group keeps the same array while nothing in it changes. */
   #members: GroupStatus["members"] | undefined;
+  /** The epoch of the machine at the last review. */
+  #epoch: number | undefined;
   /** The part of the status that clients are notified about, as it was last sent. */
   #announced = "";
   #closing: Promise<void> | undefined;
@@ -300,6 +303,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#duties = new LeaderDuties(context, this);
     this.#quota = new QuotaKeeper(context, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
+    this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
     this.clock = new AgreedClock(context, () => this.#flush.schedule());
     const changed = (): void => this.#flush.schedule();
     this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
@@ -320,7 +324,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
         if (context.gate.checksGrants) for (const link of this.#links) link.reviewRights();
       }),
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id),
-      group.status.subscribe(
+      group.overview.subscribe(
         () => this.#flush.schedule(),
         () => this.#stopServing(),
       ),
@@ -333,11 +337,11 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   }
 
   get settled(): boolean {
-    return this.#problem() === undefined && this.group.status.value.settled;
+    return this.#problem() === undefined && this.group.overview.value.settled;
   }
 
   get hasBegun(): boolean {
-    const { instance } = this.group.status.value;
+    const { instance } = this.group.overview.value;
     return instance !== "" && instance === this.machine.head.instance;
   }
 
@@ -355,7 +359,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     const { origin, epoch, version, now } = this.machine.head;
     return {
       problem: this.#problem(),
-      leader: this.group.status.value.leader?.split("#")[0],
+      leader: this.group.overview.value.leader?.split("#")[0],
       isDurable: this.isDurable,
       origin,
       epoch,
@@ -375,7 +379,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   applied(machine: KeyspaceMachine): void {
     if (machine !== this.machine) this.#replace(machine);
     this.clock.advanceTo(machine.head.now);
-    this.#flush.schedule();
+    if (machine.head.epoch === this.#epoch) this.#afterWrites.schedule();
+    else this.#flush.schedule();
   }
 
   close(): Promise<void> {
@@ -402,6 +407,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     // The cursors of their watches belong to the old machine. Clients come back and say where they were.
     for (const link of [...this.#links]) link.close();
     this.machine = machine;
+    this.#epoch = undefined;
     this.watches = new Watches(machine);
     this.#loadTimers();
   }
@@ -413,17 +419,25 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     });
   }
 
-  /** Acts on what has changed in the state or in the status of the group. */
+  /** Does what cannot wait for the next review after a write. */
+  #followWrites(): void {
+    if (this.#resources.length === 0) return;
+    this.watches.flush();
+    this.#duties.review();
+    this.#quota.warn();
+  }
+
+  /** Acts on a new machine or epoch, or on a change in the overview of the group. */
   #review(): void {
     if (this.#resources.length === 0) return;
-    const { members, leader, role } = this.group.status.value;
+    const { members, leader, role } = this.group.overview.value;
     if (members !== this.#members) {
       this.#members = members;
       const voters = members.filter(({ voting }) => voting).map(({ peer }) => peer);
       this.clock.setVoters([...new Set(voters)]);
     }
-    this.watches.flush();
-    this.#duties.review();
+    this.#epoch = this.machine.head.epoch;
+    this.#followWrites();
     this.#quota.review();
     const problem = this.#problem();
     if (problem === undefined) this.#others.serving();
@@ -436,7 +450,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
 
   /** The reason why this data node cannot serve requests, or `undefined` if it can. */
   #problem(): string | undefined {
-    const status = this.group.status.value;
+    const status = this.group.overview.value;
     if (status.state !== "running")
       return `a data node has stopped: ${status.reason ?? "it was closed"}`;
     if (!status.online) return this.#others.refusal ?? whyOffline(status, this.#remedy);

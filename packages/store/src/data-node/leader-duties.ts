@@ -50,7 +50,7 @@ export class LeaderDuties {
   }
 
   #stampOfLeader(): Stamp | undefined {
-    const { role, online } = this.#member.group.status.value;
+    const { role, online } = this.#member.group.overview.value;
     return role === "leader" && online && !this.#isClosed ? this.#member.clock.stamp() : undefined;
   }
 
@@ -84,7 +84,7 @@ export class LeaderDuties {
   async #commitWhatIsDue(stamp: Stamp): Promise<void> {
     const { machine, leases, schedules, hasBegun, predecessor, group } = this.#member;
     if (!hasBegun) {
-      const { instance } = group.status.value;
+      const { instance } = group.overview.value;
       await group.propose({
         kind: "begin",
         ...stamp,

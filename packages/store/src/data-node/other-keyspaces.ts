@@ -94,7 +94,7 @@ export class OtherKeyspaces implements Disposable {
       discovery.offer(dataNodeOffer.kind, storageOffer(isDurable)),
       discovery.catalog.subscribe(catalogChanged),
       discovery.joined.subscribe(() => this.#review()),
-      group.status.subscribe(() => this.#review()),
+      group.overview.subscribe(() => this.#review()),
     ];
     catalogChanged();
   }
@@ -135,7 +135,7 @@ export class OtherKeyspaces implements Disposable {
   #review(): void {
     if (this.#closing.signal.aborted) return;
     const before = this.problem;
-    const status = this.#init.group.status.value;
+    const status = this.#init.group.overview.value;
     const hasOtherVoter = status.members.some(
       ({ id, voting, bonded }) => voting && bonded && id !== this.#init.group.me,
     );
@@ -216,7 +216,7 @@ export class OtherKeyspaces implements Disposable {
     this.#otherKind.set(peer, hasStarted ? "started" : "blank");
     // If neither key space has started, the in-memory key space gives way.
     const givesWay = hasStarted || (other !== undefined && !isDurable);
-    if (!givesWay || group.status.value.instance !== "") return this.#review();
+    if (!givesWay || group.overview.value.instance !== "") return this.#review();
     const message = isDurable ? messages.diskMeetsMemory : messages.memoryMeetsDisk;
     this.#refusal = { message, instance: "" };
     this.#stop();

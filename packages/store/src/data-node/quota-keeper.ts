@@ -22,12 +22,14 @@ export class QuotaKeeper {
     this.#member = member;
   }
 
-  /** Call it whenever the state or the status of the member has changed. */
+  /** Call it whenever the overview of the group has changed. */
   review(): void {
+    if (this.#isActive && !this.#isBusy) this.#declare();
+  }
+
+  get #isActive(): boolean {
     const { group, hasBegun } = this.#member;
-    if (this.#isClosed || !hasBegun || !group.status.value.online) return;
-    this.#warn();
-    if (!this.#isBusy) this.#declare();
+    return !this.#isClosed && hasBegun && group.overview.value.online;
   }
 
   close(): void {
@@ -38,7 +40,7 @@ export class QuotaKeeper {
 
   #declare(): void {
     const { group, machine, capacity } = this.#member;
-    const { role, members } = group.status.value;
+    const { role, members } = group.overview.value;
     const isMember = (peer: string) => members.some((member) => member.peer === peer);
     // A data node that was removed must not undo what the leader has cleaned up.
     if (!isMember(capacity.peer)) return;
@@ -65,12 +67,13 @@ export class QuotaKeeper {
     );
   }
 
-  #warn(): void {
+  /** Call it whenever the state or the status of the member has changed. */
+  warn(): void {
     const { log, diagnostics } = this.#context;
     const { quota, head } = this.#member.machine;
     const { level, usedBytes, limitBytes: quotaBytes } = quota;
     const shown = this.#warning?.level ?? "ok";
-    if (level === shown) return;
+    if (level === shown || !this.#isActive) return;
     // Data that hovers around a threshold must not flood the log, so a warning ends only well below it.
     const isRising = shown === "ok" || level === "full";
     if (!isRising && usedBytes > quotaBytes * quotaCalmShare[shown]) return;

@@ -1,0 +1,99 @@
+import type { Clock } from "@mosaik/primitives";
+import { expect, it } from "vitest";
+import { followerRaceMs, heldAppendBytesMax, heldEntriesMax } from "../config.ts";
+import { raftLimits } from "../raft/limits.ts";
+import { configuration, type InstanceId, memberId } from "../raft/membership.ts";
+import { AppendPacer } from "./append-pacer.ts";
+
+const [leader, slow, fast] = [memberId("a", "1"), memberId("b", "1"), memberId("c", "1")];
+const envelope = { kind: "append", instance: "one" as InstanceId, term: 1, prevTerm: 1 } as const;
+
+/** A pacer whose followers have both confirmed entry 1. `sent` has the positions of each later append. */
+function createPacer() {
+  const timer = { nowMs: 0, fire: () => {} };
+  const clock: Clock = {
+    now: () => timer.nowMs,
+    monotonic: () => timer.nowMs,
+    soon: (run) => run(),
+    after: (_, run) => {
+      timer.fire = run;
+      return { cancel: () => {} };
+    },
+  };
+  const members = [leader, slow, fast].map((id) => ({ id, kind: "data" as const, voting: true }));
+  const status = { leader, limits: raftLimits, configuration: configuration(members) };
+  const sent = { slow: [] as number[][], fast: [] as number[][] };
+  const pacer = new AppendPacer(clock, status, (to, { prevIndex, entries }) => {
+    if (prevIndex > 0) sent[to === slow ? "slow" : "fast"].push(entries.map(({ index }) => index));
+  });
+  const append = (index: number, bytes = 1): void => {
+    const data = new Uint8Array(bytes);
+    const entries = [{ index, term: 1, kind: "command" as const, data, configuration: undefined }];
+    for (const to of [slow, fast])
+      pacer.send(to, { ...envelope, prevIndex: index - 1, commit: 0, answered: true, entries });
+  };
+  append(1);
+  for (const member of [fast, slow]) pacer.confirmed(member, 1);
+  return { pacer, timer, sent, append };
+}
+
+it("the faster follower gets each entry at once, and the other gets them together", () => {
+  const { timer, sent, append } = createPacer();
+  append(2);
+  append(3);
+  expect(sent).toEqual({ fast: [[2], [3]], slow: [] });
+  timer.fire();
+  expect(sent.slow).toEqual([[2, 3]]);
+});
+
+it("a follower takes the place of a faster one that has stalled", () => {
+  const { pacer, timer, sent, append } = createPacer();
+  append(2);
+  timer.fire();
+  pacer.confirmed(slow, 2);
+  append(3);
+  expect(sent).toEqual({ fast: [[2]], slow: [[2], [3]] });
+});
+
+it("all followers get an entry at once from time to time", () => {
+  const { timer, sent, append } = createPacer();
+  timer.nowMs += followerRaceMs;
+  append(2);
+  expect(sent.slow).toEqual([[2]]);
+});
+
+it("nothing is held back from a follower whose callers wait", () => {
+  const { pacer, sent, append } = createPacer();
+  append(2);
+  pacer.expedite(slow);
+  append(3);
+  expect(sent.slow).toEqual([[2], [3]]);
+});
+
+it("only a few small and consecutive entries are merged", () => {
+  const { sent, append } = createPacer();
+  append(2);
+  append(2);
+  append(3, heldAppendBytesMax);
+  expect(sent.slow.splice(0)).toEqual([[2], [2], [3]]);
+  for (let count = 0; count < heldEntriesMax; count++) append(4 + count);
+  expect(sent.slow.map(({ length }) => length)).toEqual([heldEntriesMax]);
+});
+
+it("a commit index waits for entries, and goes alone if none follow", () => {
+  const { pacer, timer, sent, append } = createPacer();
+  const commit = (index: number): void =>
+    pacer.send(fast, {
+      ...envelope,
+      prevIndex: index,
+      commit: index,
+      answered: false,
+      entries: [],
+    });
+  commit(1);
+  append(2);
+  commit(2);
+  expect(sent.fast).toEqual([[2]]);
+  timer.fire();
+  expect(sent.fast).toEqual([[2], []]);
+});
