@@ -8,15 +8,10 @@ import {
   type SchemaOption,
   superjsonCodec,
 } from "@mosaik/primitives";
+import type { GroupPolicy, MachineDefinition, MachineVersion } from "./machine-definition.ts";
 import { VersionedMachine, withVersionCommands } from "./machine-versions.ts";
 import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
-import {
-  type GroupPolicy,
-  type MachineDefinition,
-  type MachineVersion,
-  Rejection,
-  type StateMachine,
-} from "./state-machine.ts";
+import { Rejection, type StateMachine } from "./state-machine.ts";
 
 /** Options of {@link defineMachine}. */
 export interface MachineOptions<Command, Result, Query, Answer, Input = Command> {

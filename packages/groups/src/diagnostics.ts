@@ -3,14 +3,14 @@ import type { ServiceContext } from "@mosaik/transport";
 import { defineAction, defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import type { GroupStatus } from "./groups.ts";
+import type { MachineDefinition } from "./machine-definition.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
 import type { MemberId } from "./raft/membership.ts";
-import { SnapshotExport } from "./snapshots/snapshot-export.ts";
+import { GroupSnapshotSection, SnapshotExport } from "./snapshots/snapshot-export.ts";
 import { SnapshotUploads } from "./snapshots/snapshot-import.ts";
-import type { MachineDefinition } from "./state-machine.ts";
 import type { Hash } from "./storage/records.ts";
 
 const text = v.pipe(v.string(), v.maxLength(512));
@@ -111,37 +111,6 @@ export const GroupLogSection = defineSection("groups.log", {
   isContent: true,
   value: v.object({ entries: v.array(entry), lastIndex: count }),
   query: v.object({ group: text, from: count }),
-});
-
-/**
- * Reads a node's copy of a group's state, chunk by chunk. {@link downloadSnapshot} does this for
- * you.
- *
- * A request without `name` captures the current state, and returns the first chunk with the
- * capture's name. Pass that name in further requests. A node holds at most two captures, each until
- * it has been read or has been idle for a minute, and limits the rate to some megabytes per second.
- *
- * The state of a persistent machine is first copied to a file. Meanwhile the answers have
- * `isPending`, and the client must ask for the first chunk again.
- */
-export const GroupSnapshotSection = defineSection("groups.snapshot", {
-  version: 1,
-  isContent: true,
-  query: v.object({ group: text, name: v.optional(text), chunk: count }),
-  value: v.object({
-    name: text,
-    machine: text,
-    signature: text,
-    /** The log position of the state. */
-    position: count,
-    /** The term in which the state was captured. */
-    term: count,
-    /** True while the state is being copied. Only `name` counts in such an answer. */
-    isPending: v.optional(v.boolean()),
-    /** Absent after the last chunk: then `hash` covers all chunks. */
-    bytes: v.optional(v.custom<Uint8Array>((it) => it instanceof Uint8Array)),
-    hash: v.optional(text),
-  }),
 });
 
 /**

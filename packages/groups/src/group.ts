@@ -15,6 +15,7 @@ import type { ClientSession, PendingCommand } from "./client/client-sessions.ts"
 import { commandRejected } from "./client/sender.ts";
 import { batchCommandsMax } from "./config.ts";
 import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "./groups.ts";
+import type { MachineDefinition } from "./machine-definition.ts";
 import { MachineUpgrade, VersionCommand } from "./machine-versions.ts";
 import type { GroupNode } from "./member/group-node.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
@@ -22,7 +23,6 @@ import type { Outcome } from "./member/replica.ts";
 import { commandFrameSize } from "./peers/frames.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId } from "./raft/membership.ts";
-import type { MachineDefinition } from "./state-machine.ts";
 
 interface Wait {
   readonly signal?: AbortSignal;

@@ -3,10 +3,10 @@ import type { Condition, GroupId, PeerId, Watch } from "@mosaik/primitives";
 import type { Grant, Service } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
+import type { MachineDefinition } from "./machine-definition.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId, MemberKind } from "./raft/membership.ts";
 import type { RoleName } from "./raft/node.ts";
-import type { MachineDefinition } from "./state-machine.ts";
 import type { LogStorage } from "./storage/port.ts";
 
 /** Joins groups, which replicate a state machine. Available as `node.groups`. */

@@ -21,7 +21,6 @@ export {
   type GroupLogEntry,
   GroupLogSection,
   type GroupMembership,
-  GroupSnapshotSection,
   GroupsSection,
   JoinInstanceAction,
   RecoverAction,
@@ -48,6 +47,7 @@ export type {
   Preference,
   QueryOptions,
 } from "./groups.ts";
+export type { GroupPolicy, MachineDefinition, MachineVersion } from "./machine-definition.ts";
 export { Sessions, type SessionsCapture } from "./member/sessions.ts";
 export { groupsMetrics } from "./member/status.ts";
 export { writerOf } from "./peers/frames.ts";
@@ -64,15 +64,9 @@ export {
   uploadSnapshot,
   verifySnapshot,
 } from "./snapshot.ts";
+export { GroupSnapshotSection } from "./snapshots/snapshot-export.ts";
 export type { SnapshotHead } from "./snapshots/snapshot-file.ts";
-export type { GroupPolicy } from "./state-machine.ts";
-export {
-  type ApplyContext,
-  type MachineDefinition,
-  type MachineVersion,
-  Rejection,
-  type StateMachine,
-} from "./state-machine.ts";
+export { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
 export {
   type GroupLog,
   type LogBatch,

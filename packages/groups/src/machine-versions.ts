@@ -1,12 +1,8 @@
 import { type Codec, concatBytes, equalBytes, ok, superjsonCodec } from "@mosaik/primitives";
 import type { GroupStatus } from "./groups.ts";
+import type { MachineVersion } from "./machine-definition.ts";
 import type { MemberId } from "./raft/membership.ts";
-import {
-  type ApplyContext,
-  type MachineVersion,
-  Rejection,
-  type StateMachine,
-} from "./state-machine.ts";
+import { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
 
 /**
  * A command about the version of a state machine. `knows` says that a member has the code of a

@@ -9,8 +9,10 @@ import {
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
-import { GroupSnapshotSection, RestoreAction } from "./diagnostics.ts";
+import { RestoreAction } from "./diagnostics.ts";
+import type { MachineDefinition } from "./machine-definition.ts";
 import { SnapshotRestore } from "./member/replica.ts";
+import { GroupSnapshotSection } from "./snapshots/snapshot-export.ts";
 import {
   decodeHead,
   emptyChain,
@@ -20,7 +22,7 @@ import {
   RecordSplitter,
   type SnapshotHead,
 } from "./snapshots/snapshot-file.ts";
-import type { MachineDefinition, StateMachine } from "./state-machine.ts";
+import type { StateMachine } from "./state-machine.ts";
 
 /**
  * Downloads the current state of a group from an inspected node. It yields the bytes of a file for

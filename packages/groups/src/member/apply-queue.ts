@@ -1,12 +1,5 @@
 import { backoffMs, type Clock, detached, inspectable, type Logger } from "@mosaik/primitives";
-import {
-  applyTurnBytes,
-  applyTurnMs,
-  snapshotBackoff,
-  snapshotPauseFactor,
-  snapshotSliceMs,
-  snapshotSliceMsMax,
-} from "../config.ts";
+import { applyTurnBytes, applyTurnMs, snapshotBackoff, snapshotPauseFactor } from "../config.ts";
 import { UnknownVersion } from "../machine-versions.ts";
 import { raftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
@@ -16,6 +9,7 @@ import { writeBuffers } from "../write-buffers.ts";
 import type { SnapshotProgress } from "./catch-up.ts";
 import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
 import type { Applied, Replica, StateHashRecord } from "./replica.ts";
+import { TimeSlicer } from "./time-slicer.ts";
 
 /** The part of a replica that does not depend on the machine's type. */
 export type AnyReplica<Result> = Pick<
@@ -316,63 +310,4 @@ export class ApplyQueue<Result> {
 
 function notOurs(): Error {
   return new Error("the snapshot is not one of this machine");
-}
-
-/**
- * A cooperative scheduler for long work: cuts it into slices, and lets the event loop turn between
- * two.
- */
-export class TimeSlicer {
-  readonly #clock: Clock;
-  readonly #rest: number;
-  #beganMs: number;
-  #sliceMs = snapshotSliceMs;
-
-  /**
-   * @param rest - the pause after a slice, as a multiple of its duration. Without one the work is urgent, and
-   * each slice is about as long as the time that other work has taken since the last slice.
-   */
-  constructor(clock: Clock, rest = 0) {
-    this.#clock = clock;
-    this.#rest = rest;
-    this.#beganMs = clock.monotonic();
-  }
-
-  /** True if the slice is used up. */
-  get isOver(): boolean {
-    return this.#clock.monotonic() - this.#beganMs >= this.#sliceMs;
-  }
-
-  /** Waits if the slice is used up. */
-  async pause(): Promise<void> {
-    if (this.isOver) await this.turn((this.#clock.monotonic() - this.#beganMs) * this.#rest);
-  }
-
-  /** Ends the slice, and starts the next one after at least this pause. */
-  turn(restMs = 0): Promise<void> {
-    return this.#nextSliceAfter(this.#wait(restMs));
-  }
-
-  /** Ends the slice, and starts the next one once the event loop has turned and some I/O has finished. */
-  turnDuring(pending: Promise<unknown>): Promise<void> {
-    return this.#nextSliceAfter(Promise.all([pending, this.#wait(0)]));
-  }
-
-  #wait(restMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      if (restMs > 0) this.#clock.after(restMs, resolve);
-      else this.#clock.soon(resolve);
-    });
-  }
-
-  async #nextSliceAfter(pending: Promise<unknown>): Promise<void> {
-    const endedMs = this.#clock.monotonic();
-    await pending;
-    this.#beganMs = this.#clock.monotonic();
-    if (this.#rest > 0) return;
-    this.#sliceMs = Math.min(
-      Math.max(this.#beganMs - endedMs, snapshotSliceMs),
-      snapshotSliceMsMax,
-    );
-  }
 }

@@ -8,7 +8,6 @@ import {
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { type GroupLog, type SnapshotSource, snapshotBufferBytes } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import { TimeSlicer } from "./apply-queue.ts";
 import { type AnyPersistentMachine, type OpenState, stateClosed } from "./machine-folder.ts";
 import {
   ownRecords,
@@ -18,6 +17,7 @@ import {
   type SnapshotSink,
 } from "./replica.ts";
 import { encodeRecord, type StoredMachine } from "./stored-state.ts";
+import { TimeSlicer } from "./time-slicer.ts";
 
 export interface CheckpointsInit {
   readonly stored: StoredMachine;

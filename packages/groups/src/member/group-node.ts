@@ -19,6 +19,7 @@ import {
 } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
+import type { GroupPolicy, MachineDefinition } from "../machine-definition.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
 import type { RaftLimits } from "../raft/limits.ts";
@@ -33,7 +34,6 @@ import {
 import type { InstallSnapshot } from "../raft/messages.ts";
 import type { Input, RaftEvent } from "../raft/node.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
-import type { GroupPolicy, MachineDefinition } from "../state-machine.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { ConsistencyCheck } from "./consistency-check.ts";

@@ -1,6 +1,6 @@
 import { detached, isMosaikError, MosaikError } from "@mosaik/primitives";
+import type { MachineDefinition } from "../machine-definition.ts";
 import type { PersistentMachine } from "../persistent-machine.ts";
-import type { MachineDefinition } from "../state-machine.ts";
 import { storageFailure } from "../storage/backend.ts";
 import type { LogFolder } from "../storage/port.ts";
 

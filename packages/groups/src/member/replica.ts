@@ -1,15 +1,20 @@
 import { concatBytes, detached, equalBytes, inspectable, invariant } from "@mosaik/primitives";
 import { ByteWriter, decodeTotal } from "@mosaik/primitives/binary";
 import { stateHashInterval } from "../config.ts";
+import type { MachineDefinition } from "../machine-definition.ts";
 import { UnknownVersion, VersionedMachine } from "../machine-versions.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
 import { noData, type RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
-import { type MachineDefinition, Rejection, type StateMachine } from "../state-machine.ts";
+import { Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
-import type { FailureLatch } from "./machine-folder.ts";
+import type {
+  AnyPersistentMachine,
+  FailureLatch,
+  MachineFolder,
+  OpenState,
+} from "./machine-folder.ts";
 import { Sessions, type Verdict } from "./sessions.ts";
-import type { StoredMachine } from "./stored-state.ts";
 
 /** The result of a command: the same on every member. */
 export type Outcome<Result> =
@@ -33,6 +38,13 @@ export interface Applied<Result> {
 export interface StateHashRecord {
   readonly position: number;
   readonly hash: string;
+}
+
+/** A persistent machine, and its state at the checkpoint at which it was opened. */
+interface MachineInFiles {
+  readonly folder: MachineFolder;
+  readonly current: OpenState;
+  readonly checkpoint: { readonly state: ReplicatedState<AnyPersistentMachine> } | undefined;
 }
 
 /** Called when a command threw something other than a {@link Rejection}. */
@@ -70,7 +82,7 @@ export class Replica<Command, Result, Query, Answer> {
     definition: MachineDefinition<Command, Result, Query, Answer>,
     onThrow: OnThrow,
     startsOver = false,
-    stored?: StoredMachine,
+    stored?: MachineInFiles,
   ) {
     this.#definition = definition;
     this.#files = stored?.folder.latch;

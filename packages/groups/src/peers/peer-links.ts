@@ -11,8 +11,8 @@ import {
 import type { CloseReason, Grant, Right, ServiceContext } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
+import type { GroupPolicy } from "../machine-definition.ts";
 import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts";
-import type { GroupPolicy } from "../state-machine.ts";
 import type { BondMessage, GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
 import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame } from "./frames.ts";

@@ -18,7 +18,7 @@ import {
   peerOf,
 } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Hello } from "./messages.ts";
-import { type Core, install, joinInstance, type Leader } from "./state.ts";
+import { type Bootstrapping, type Core, install, joinInstance, type Leader } from "./state.ts";
 
 /*
  * The bootstrap of a group: its genesis record is chosen by single-decree Paxos (Lamport, "Paxos
@@ -59,7 +59,7 @@ const deferralsMax = 3;
  * The bootstrap of a group: proposer and acceptor of the genesis record, at a node that belongs to
  * no group yet.
  */
-export class GroupBootstrap {
+export class GroupBootstrap implements Bootstrapping {
   readonly #sightings = new Map<MemberId, Sighting>();
   #deadlineMs: number;
   #repeatAtMs = Number.POSITIVE_INFINITY;

@@ -1,5 +1,5 @@
 import type { RaftEntry, SnapshotMeta } from "./log.ts";
-import type { Progress } from "./replication.ts";
+import type { Progress } from "./progress.ts";
 import type { Core } from "./state.ts";
 
 /*

@@ -9,7 +9,7 @@ import type {
   InstallSnapshot,
   LogCheckpoint,
 } from "./messages.ts";
-import { type Core, install } from "./state.ts";
+import { type Core, type Fetching, install } from "./state.ts";
 
 /*
  * The handling of messages from a leader: Raft §5.3 and §7.
@@ -252,7 +252,7 @@ interface FetchedRange extends CheckpointRange {
  * 4. The log changes only once all ranges are complete.
  * 5. If no provider is left, the leader is told at once.
  */
-export class LogFetch {
+export class LogFetch implements Fetching {
   readonly #leader: MemberId;
   readonly #fromIndex: number;
   readonly #ranges: readonly FetchedRange[];

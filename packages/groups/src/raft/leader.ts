@@ -4,7 +4,8 @@ import { entryBytes, entryBytesMin, noData, type RaftEntry } from "./log.ts";
 import { type Configuration, hasMajority, type MemberId, reachedBy } from "./membership.ts";
 import { mayChange, planChange, planRollback } from "./membership-changes.ts";
 import type { AppendReply, HeartbeatReply } from "./messages.ts";
-import { askForEnd, committedIndex, Progress, sendHeartbeat } from "./replication.ts";
+import { Progress } from "./progress.ts";
+import { askForEnd, committedIndex, sendHeartbeat } from "./replication.ts";
 import type { Core, Leader } from "./state.ts";
 import { WriteThrottle } from "./throttle.ts";
 

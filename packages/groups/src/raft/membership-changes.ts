@@ -12,7 +12,8 @@ import {
   withMember,
   withoutMember,
 } from "./membership.ts";
-import { hears, type Progress } from "./replication.ts";
+import type { Progress } from "./progress.ts";
+import { hears } from "./replication.ts";
 import type { Core, Leader } from "./state.ts";
 
 /*

@@ -51,7 +51,7 @@ import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membe
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
 import { ObserverFeed, onLogRead, replicate } from "./replication.ts";
-import { Core, joinInstance, type Leader } from "./state.ts";
+import { Core, joinInstance, type Leader, type Observing } from "./state.ts";
 
 export type * from "./effects.ts";
 
@@ -373,7 +373,7 @@ export class RaftNode {
   }
 
   /** Handles a message at an observer. */
-  #observe(observer: ObserverRole, from: MemberId, message: Message): void {
+  #observe(observer: Observing, from: MemberId, message: Message): void {
     if (message.kind === "committed") observer.received(this.#core, from, message);
     else if (message.kind === "snapshot") observer.restored(this.#core, message);
   }

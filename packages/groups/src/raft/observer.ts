@@ -1,7 +1,7 @@
 import { sourceTimeoutElections } from "./limits.ts";
 import { type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { Committed, Follow, InstallSnapshot } from "./messages.ts";
-import { type Core, install, joinInstance } from "./state.ts";
+import { type Core, install, joinInstance, type Observing } from "./state.ts";
 
 /** A bonded member with data. */
 interface Candidate {
@@ -21,7 +21,7 @@ interface Candidate {
  * is replaced.
  * 3. Members that cannot serve for long are reported, so that their bonds can be replaced.
  */
-export class ObserverRole {
+export class ObserverRole implements Observing {
   readonly #candidates = new Map<MemberId, Candidate>();
   #source: MemberId | undefined;
   /** The commit index of the first source when it was chosen. */

@@ -1,6 +1,5 @@
 import { invariant, type Random, sha256 } from "@mosaik/primitives";
 import { AdaptiveTimeout } from "./adaptive-timeout.ts";
-import type { GroupBootstrap } from "./bootstrap.ts";
 import { DurabilityTracker } from "./durability.ts";
 import type {
   LogRead,
@@ -14,7 +13,6 @@ import type {
   RoleName,
   StoredState,
 } from "./effects.ts";
-import type { LogFetch } from "./follower.ts";
 import type { GroupSettings, RaftLimits } from "./limits.ts";
 import {
   type Acceptor,
@@ -36,10 +34,17 @@ import {
   type VoterSets,
   votersOf,
 } from "./membership.ts";
-import type { Hello, Message } from "./messages.ts";
-import type { ObserverRole } from "./observer.ts";
-import type { ObserverFeed, Progress } from "./replication.ts";
-import type { WriteThrottle } from "./throttle.ts";
+import type {
+  BootstrapReply,
+  BootstrapRequest,
+  Committed,
+  FetchReply,
+  Follow,
+  Hello,
+  InstallSnapshot,
+  Message,
+} from "./messages.ts";
+import type { Progress } from "./progress.ts";
 
 const follower: Role = { state: "follower" };
 
@@ -107,7 +112,7 @@ export class Core {
    * far, because terms must not fall if the wall clock is set back.
    */
   wallOffsetMs = Number.NEGATIVE_INFINITY;
-  readonly feed: ObserverFeed;
+  readonly feed: Feeding;
   now: number;
   instance: InstanceId = noInstance;
   /** The only instance that this node joins, where an operator chose one. */
@@ -132,10 +137,10 @@ export class Core {
   /** Where the chosen timeout lies between the shortest and the longest timeout, from 0 to 1. */
   #electionShare = 0;
   helloDeadlineMs = 0;
-  bootstrap: GroupBootstrap | undefined;
-  logFetch: LogFetch | undefined;
+  bootstrap: Bootstrapping | undefined;
+  logFetch: Fetching | undefined;
   /** The observer's role; absent at members. */
-  observer: ObserverRole | undefined;
+  observer: Observing | undefined;
   halted: string | undefined;
   uncommittedBytes = 0;
   /** The current snapshot, durable here. */
@@ -151,7 +156,7 @@ export class Core {
   #limits: RaftLimits;
   #settings: GroupSettings | undefined;
 
-  constructor(init: RaftInit, feed: ObserverFeed) {
+  constructor(init: RaftInit, feed: Feeding) {
     this.feed = feed;
     this.id = init.id;
     this.kind = init.kind;
@@ -535,10 +540,69 @@ export interface Leader {
   /** True if a committed change has removed its vote. */
   isLeaving: boolean;
   readonly joins: Map<MemberId, Member>;
-  readonly throttle: WriteThrottle;
+  readonly throttle: Throttling;
   /** Settings that were asked for in its term. */
   wanted: Partial<GroupSettings>;
 }
 
 /** The role of a node, with the data that only this role needs. */
 export type Role = Follower | Candidate | Leader;
+
+/*
+ * The parts of a member that have state of their own. The core holds them and they act on the core, so it knows them
+ * only by these interfaces. Their methods are documented where they are implemented.
+ */
+
+/** See `GroupBootstrap` in bootstrap.ts. */
+export interface Bootstrapping {
+  readonly deadlineMs: number;
+  readonly obstacle: string | undefined;
+  met(core: Core, from: MemberId, hello: Hello): void;
+  startIfOnlyFounder(core: Core): void;
+  tick(core: Core): void;
+  durable(core: Core): void;
+  finish(core: Core): void;
+  requested(core: Core, from: MemberId, request: BootstrapRequest): void;
+  answered(core: Core, from: MemberId, reply: BootstrapReply): void;
+  describe(core: Core): readonly unknown[];
+}
+
+/** See `LogFetch` in follower.ts. */
+export interface Fetching {
+  fetch(core: Core): void;
+  received(core: Core, from: MemberId, message: FetchReply): void;
+  vanished(core: Core, member: MemberId): void;
+}
+
+/** See `ObserverRole` in observer.ts. */
+export interface Observing {
+  readonly source: MemberId | undefined;
+  readonly startIndex: number | undefined;
+  readonly deadlineMs: number;
+  bond(core: Core, member: MemberId, kind: MemberKind | undefined): void;
+  received(core: Core, from: MemberId, message: Committed): void;
+  progressed(core: Core): void;
+  resume(core: Core): void;
+  restored(core: Core, message: InstallSnapshot): void;
+  tick(core: Core): void;
+}
+
+/** See `ObserverFeed` in replication.ts. */
+export interface Feeding {
+  readonly size: number;
+  readonly deadlineMs: number;
+  bonded(core: Core, observer: MemberId): void;
+  lost(member: MemberId): void;
+  received(core: Core, from: MemberId, message: Follow): void;
+  progressed(core: Core, observer: MemberId): void;
+  retry(observer: MemberId): void;
+  readonly progress: Iterable<Progress>;
+  wake(observer: MemberId): Progress | undefined;
+  send(core: Core): void;
+}
+
+/** See `WriteThrottle` in throttle.ts. */
+export interface Throttling {
+  admits(nowMs: number, bytes: number): boolean;
+  review(core: Core, leader: Leader): void;
+}

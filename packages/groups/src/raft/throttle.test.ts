@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { raftLimits } from "./limits.ts";
 import { memberId } from "./membership.ts";
-import { Progress } from "./replication.ts";
+import { Progress } from "./progress.ts";
 import type { Core, Leader } from "./state.ts";
 import { WriteThrottle } from "./throttle.ts";
 

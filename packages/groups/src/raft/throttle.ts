@@ -1,8 +1,8 @@
 import { TokenBucket } from "@mosaik/primitives";
 import { heldBytesMax } from "./compaction.ts";
 import { isMemoryInstance, type MemberId } from "./membership.ts";
-import type { Progress } from "./replication.ts";
-import type { Core, Leader } from "./state.ts";
+import type { Progress } from "./progress.ts";
+import type { Core, Leader, Throttling } from "./state.ts";
 
 /** The time over which speeds are measured, in longest election timeouts. */
 const periodElections = 2;
@@ -37,7 +37,7 @@ interface Period {
  * 2. Writes keep a quarter of their former rate, and at least `throttledBytesPerSecondMin`.
  * 3. A member that does not catch up even so is not waited for any longer.
  */
-export class WriteThrottle {
+export class WriteThrottle implements Throttling {
   readonly #members = new Map<MemberId, SlowMember>();
   #bucket: TokenBucket | undefined;
   #periodStart: { readonly atMs: number; readonly commit: number };

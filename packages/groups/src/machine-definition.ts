@@ -1,0 +1,73 @@
+import type { PeerRule } from "@mosaik/discovery";
+import type { Codec, Schema } from "@mosaik/primitives";
+import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
+import type { StateMachine } from "./state-machine.ts";
+
+/** One version of a state machine. */
+export interface MachineVersion {
+  /** The version's number. */
+  readonly version: number;
+  /** The schema of this version's commands, if it has one. */
+  readonly schema: Schema | undefined;
+  /** Creates a machine of this version in its initial state. */
+  create(): StateMachine<never, unknown, never, unknown>;
+  /** Converts the chunks of a snapshot of the previous version for this version. */
+  migrate(chunks: Iterable<Uint8Array>): Iterable<Uint8Array>;
+}
+
+/**
+ * Which of the peers that know a group's key may read and write its state. Each member checks the
+ * other members. A peer that may not write can only be an observer, and its commands are refused.
+ */
+export interface GroupPolicy {
+  /** The peers that may read the state. Default: all. */
+  readonly read?: PeerRule;
+  /** The peers that may execute commands. They must also pass `read`. Default: all. */
+  readonly write?: PeerRule;
+}
+
+/**
+ * The definition of a state machine, which all members import. Create it with
+ * {@link defineMachine}.
+ */
+export interface MachineDefinition<
+  Command = unknown,
+  Result = unknown,
+  Query = unknown,
+  Answer = unknown,
+  Input = Command,
+> {
+  /** The machine's name. */
+  readonly name: string;
+  /** Exists only for the compiler, to carry the input type of the commands' schema. */
+  "~execute"?(command: Input): void;
+  /**
+   * A hash of the name, the first version and the codecs. It is part of the group's id, so members
+   * with different signatures are in different groups.
+   */
+  readonly signature: string;
+  /** How commands are encoded and validated. */
+  readonly command: {
+    readonly codec: Codec<Command>;
+    readonly schema: Schema<Command> | undefined;
+  };
+  /** How results are encoded and compared. */
+  readonly result: {
+    readonly codec: Codec<Result>;
+    /** Returns true if two results are equivalent, even if their bytes differ. */
+    readonly isSame?: ((one: Result, other: Result) => boolean) | undefined;
+  };
+  /** The versions of the machine, oldest first. */
+  readonly versions: readonly MachineVersion[];
+  /** True if commands of one turn of the event loop can share a log position. */
+  readonly sharesPositions?: boolean;
+  /** Which of the peers that know the key may read and write the state. Default: all of them. */
+  readonly allow?: GroupPolicy;
+  /** Creates a machine in its initial state. */
+  create(): StateMachine<Command, Result, Query, Answer>;
+  /**
+   * Opens a machine that keeps its state in files. Members whose storage has a folder call it
+   * instead of `create`.
+   */
+  open?(files: MachineFiles): Promise<PersistentMachine<Command, Result, Query, Answer>>;
+}
