@@ -1,6 +1,6 @@
 import type { Clock } from "@mosaik/primitives";
 import { expect, it } from "vitest";
-import { followerRaceMs, heldAppendBytesMax, heldEntriesMax } from "../config.ts";
+import { appendHoldMs, followerRaceMs, heldAppendBytesMax, heldEntriesMax } from "../config.ts";
 import { raftLimits } from "../raft/limits.ts";
 import { configuration, type InstanceId, memberId } from "../raft/membership.ts";
 import { AppendPacer } from "./append-pacer.ts";
@@ -57,7 +57,13 @@ it("a follower takes the place of a faster one that has stalled", () => {
 
 it("all followers get an entry at once from time to time", () => {
   const { timer, sent, append } = createPacer();
-  timer.nowMs += followerRaceMs;
+  while (timer.nowMs < followerRaceMs) append(++timer.nowMs + 1);
+  expect(sent.slow.flat()).toEqual(sent.fast.flat());
+});
+
+it("nothing is held back while entries come slowly", () => {
+  const { timer, sent, append } = createPacer();
+  timer.nowMs += appendHoldMs;
   append(2);
   expect(sent.slow).toEqual([[2]]);
 });
@@ -90,10 +96,11 @@ it("a commit index waits for entries, and goes alone if none follow", () => {
       answered: false,
       entries: [],
     });
-  commit(1);
   append(2);
   commit(2);
-  expect(sent.fast).toEqual([[2]]);
+  append(3);
+  commit(3);
+  expect(sent.fast).toEqual([[2], [3]]);
   timer.fire();
-  expect(sent.fast).toEqual([[2], []]);
+  expect(sent.fast).toEqual([[2], [3], []]);
 });

@@ -17,14 +17,18 @@ interface Follower {
   confirmed: number;
   /** From this time on, its next entries are sent at once, so that it can prove to be faster than the others. */
   raceAtMs: number;
+  /** When there were last new entries for it, and how long after the entries before them. */
+  lastEntriesMs: number;
+  gapMs: number;
   expeditedUntilMs: number;
   held: Append | undefined;
 }
 
 /**
- * Decides when a leader's appends leave, for one term and configuration. Two kinds of append are held back for a moment
- * and merged with those that follow: a commit index without entries, and entries for a voter that the majority does not
- * need, because others answer faster. To Raft this is a slow network, so safety does not depend on anything here.
+ * Decides when a leader's appends leave, for one term and configuration. While writes follow each other quickly, two
+ * kinds of append are held back for a moment and merged with the next: a commit index without entries, and entries for
+ * a voter that the majority does not need, because others answer faster. To Raft this is a slow network, so safety does
+ * not depend on it.
  */
 export class AppendPacer {
   readonly #clock: Clock;
@@ -58,6 +62,8 @@ export class AppendPacer {
         id,
         confirmed: 0,
         raceAtMs: never,
+        lastEntriesMs: never,
+        gapMs: Number.POSITIVE_INFINITY,
         expeditedUntilMs: never,
         held: undefined,
       };
@@ -74,13 +80,18 @@ export class AppendPacer {
     const append = follower.held ? merge(follower.held, next) : next;
     follower.held = append;
     const nowMs = this.#clock.monotonic();
-    const isExpedited = nowMs < follower.expeditedUntilMs;
+    if (next.entries.length > 0) {
+      follower.gapMs = nowMs - follower.lastEntriesMs;
+      follower.lastEntriesMs = nowMs;
+    }
+    // If entries come slowly, there would be nothing to merge, and holding back would only add latency.
+    const isPrompt = follower.gapMs > appendHoldMs / 2 || nowMs < follower.expeditedUntilMs;
     if (append.entries.length === 0) {
-      if (isExpedited || append.answered) return this.#releaseAfterTurn(follower);
+      if (isPrompt || append.answered) return this.#releaseAfterTurn(follower);
     } else if (nowMs >= follower.raceAtMs) {
       follower.raceAtMs = nowMs + followerRaceMs;
       return this.#release(follower);
-    } else if (isExpedited || !this.#mayWait(follower, append)) return this.#release(follower);
+    } else if (isPrompt || !this.#mayWait(follower, append)) return this.#release(follower);
     this.#timer ??= this.#clock.after(appendHoldMs, () => this.flush());
   }
 

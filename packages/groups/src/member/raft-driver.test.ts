@@ -170,9 +170,8 @@ it("a commit index is sent with the entries that follow in the same turn, not be
   expect(sent.map(({ entries, commit }) => [entries.length, commit])).toEqual([[1, 2]]);
 });
 
-it("a commit index is sent alone to a member that waits for it, if no entries follow", async () => {
-  const { driver, clock, confirm, appends } = await createLeader();
-  driver.expedite(other);
+it("a commit index is sent alone if no entries follow", async () => {
+  const { clock, confirm, appends } = await createLeader();
   appends();
   confirm(2);
   expect(appends()).toEqual([]);
