@@ -12,8 +12,10 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { ClientSession, PendingCommand } from "./client/client-sessions.ts";
+import { commandRejected } from "./client/sender.ts";
 import { batchCommandsMax } from "./config.ts";
 import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "./groups.ts";
+import type { MachineDefinition } from "./machine-definition.ts";
 import { MachineUpgrade, VersionCommand } from "./machine-versions.ts";
 import type { GroupNode } from "./member/group-node.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
@@ -21,7 +23,6 @@ import type { Outcome } from "./member/replica.ts";
 import { commandFrameSize } from "./peers/frames.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId } from "./raft/membership.ts";
-import type { MachineDefinition } from "./state-machine.ts";
 
 interface Wait {
   readonly signal?: AbortSignal;
@@ -56,9 +57,10 @@ export class GroupHandle<Command, Result, Query, Answer>
   readonly when: GroupConditions;
   readonly #init: GroupHandleInit<Command, Result, Query, Answer>;
   readonly #status: WatchSource<GroupStatus>;
+  readonly #overview: WatchSource<GroupStatus>;
   readonly #session: ClientSession<Result>;
   readonly #replacing: Disposable;
-  #following: Disposable | undefined;
+  #following: Disposable[] = [];
   #member: GroupNode<Command, Result, Query, Answer>;
   /**
    * The member whose status is shown. After a move to another instance the former member stays
@@ -76,6 +78,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#member = member;
     this.#shown = member;
     this.#status = new WatchSource(member.status.value);
+    this.#overview = new WatchSource(member.status.value);
     this.#session = member.commands.open();
     this.when = conditions(this.#status);
     this.#follow(member);
@@ -90,17 +93,21 @@ export class GroupHandle<Command, Result, Query, Answer>
     return this.#status;
   }
 
+  get overview(): Watch<GroupStatus> {
+    return this.#overview;
+  }
+
   async execute(command: Command, options?: Wait): Promise<Result> {
     const outcome = (await this.#send("execute()", [command], options, awaitOutcomes<Result>))[0];
     if (outcome?.kind === "result") return outcome.result;
-    throw rejected({ reason: outcome?.reason ?? "no outcome" });
+    throw commandRejected({ reason: outcome?.reason ?? "no outcome" });
   }
 
   async executeMany(commands: readonly Command[], options?: Wait): Promise<Result[]> {
     const outcomes = await this.#send("executeMany()", commands, options, awaitOutcomes<Result>);
     return outcomes.map((outcome) => {
       if (outcome.kind === "result") return outcome.result;
-      throw rejected({ reason: outcome.reason, outcomes });
+      throw commandRejected({ reason: outcome.reason, outcomes });
     });
   }
 
@@ -110,6 +117,27 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   feedMany(commands: readonly Command[], options?: Wait): Promise<number> {
     return this.#send("feedMany()", commands, options, awaitPosition);
+  }
+
+  propose(command: Command): Promise<Result> {
+    try {
+      this.#checkMayWrite();
+      const encoded = this.#encode(command);
+      this.#checkSize([encoded]);
+      return this.#member.commands.proposer.propose(encoded);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  readBarrier(): Promise<void> | undefined {
+    const member = this.#member;
+    if (this.#closing === undefined && member.mayReadAtOnce) return undefined;
+    return new Promise((resolve, failed) => {
+      this.#checkOpen();
+      if (member.isWitness) throw noState();
+      member.reads.read(resolve, failed);
+    });
   }
 
   async query(query: Query, options: QueryOptions = {}): Promise<Answered<Answer>> {
@@ -170,8 +198,19 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#member.commands.end(this.#session, closed());
     await this.#init.release();
     this.#replacing[Symbol.dispose]();
-    this.#following?.[Symbol.dispose]();
+    this.#unfollow();
+    this.#closeStatus();
+  }
+
+  #unfollow(): void {
+    for (const following of this.#following.splice(0)) following[Symbol.dispose]();
+    // A status that nobody has read yet must not be taken from that member later.
+    this.#status.set(this.#status.value);
+  }
+
+  #closeStatus(): void {
     this.#status.close();
+    this.#overview.close();
   }
 
   /**
@@ -179,17 +218,28 @@ export class GroupHandle<Command, Result, Query, Answer>
    * member is online.
    */
   #follow(member: GroupNode<Command, Result, Query, Answer> | undefined): void {
-    this.#following?.[Symbol.dispose]();
+    this.#unfollow();
     if (member === undefined) return;
     this.#member = member;
-    this.#following = member.status.subscribe(
-      (status) => {
-        this.#status.set(status);
+    const current = (): GroupStatus => member.status.value;
+    const show = (): void => {
+      this.#status.set(current());
+      this.#overview.set(current());
+    };
+    this.#following = [
+      member.overview.subscribe(
+        () => {
+          show();
+          this.#upgrade();
+        },
+        () => this.#closeStatus(),
+      ),
+      member.onMoved(() => {
+        this.#status.setLater(current);
         this.#upgrade();
-      },
-      () => this.#status.close(),
-    );
-    this.#status.set(member.status.value);
+      }),
+    ];
+    show();
     void member.settled.then(() => {
       if (this.#member === member) this.#shown = member;
     });
@@ -197,9 +247,9 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   /** Takes part in the switch of the group to a later version of the machine. */
   #upgrade(): void {
-    const { replica, id, isWitness, status } = this.#member;
+    const { replica, id, isWitness, overview } = this.#member;
     if (isWitness || replica.versions === undefined || this.#closing) return;
-    const command = this.#machineUpgrade.next(replica.versions, id, status.value);
+    const command = this.#machineUpgrade.next(replica.versions, id, overview.value);
     if (command !== undefined) void this.#executeUpgrade(command);
   }
 
@@ -225,12 +275,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     const done = new Promise<Value>((resolve, failed) => {
       checkOptions(method, options, waitOptions);
       signal?.throwIfAborted();
-      this.#checkOpen();
-      if (this.#member.isWitness) throw noState();
-      if (!this.#member.bonds.mayWrite) {
-        const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;
-        throw new MosaikError("NOT_ALLOWED", message);
-      }
+      this.#checkMayWrite();
       if (commands.length === 0 || commands.length > batchCommandsMax) {
         throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
       }
@@ -250,8 +295,13 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   #encodeAll(commands: readonly Command[]): readonly Uint8Array[] {
     const encoded = commands.map((command) => this.#encode(command));
+    this.#checkSize(encoded);
+    return encoded;
+  }
+
+  #checkSize(encoded: readonly Uint8Array[]): void {
     const bytes = commandFrameSize(encoded);
-    if (bytes <= this.#init.commandBytesMax) return encoded;
+    if (bytes <= this.#init.commandBytesMax) return;
     const message = `the commands have ${bytes} bytes, at most ${this.#init.commandBytesMax} are allowed`;
     throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
   }
@@ -273,6 +323,15 @@ export class GroupHandle<Command, Result, Query, Answer>
       const why = isMosaikError(cause) ? `: ${cause.message}` : "";
       const message = `the command does not match the schema or codec of ${which}${why}`;
       throw new MosaikError("INVALID_VALUE", message, { cause, data: { command } });
+    }
+  }
+
+  #checkMayWrite(): void {
+    this.#checkOpen();
+    if (this.#member.isWitness) throw noState();
+    if (!this.#member.bonds.mayWrite) {
+      const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;
+      throw new MosaikError("NOT_ALLOWED", message);
     }
   }
 
@@ -303,10 +362,6 @@ const awaitPosition: Awaits<unknown, number> = (accepted, failed) => ({
   applied: ignore,
   failed,
 });
-
-function rejected(data: { readonly reason: string; readonly outcomes?: unknown }): MosaikError {
-  return new MosaikError("REJECTED", `the command was rejected: ${data.reason}`, { data });
-}
 
 function conditions(status: Watch<GroupStatus>): GroupConditions {
   return {

@@ -3,10 +3,10 @@ import type { Condition, GroupId, PeerId, Watch } from "@mosaik/primitives";
 import type { Grant, Service } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
+import type { MachineDefinition } from "./machine-definition.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId, MemberKind } from "./raft/membership.ts";
 import type { RoleName } from "./raft/node.ts";
-import type { MachineDefinition } from "./state-machine.ts";
 import type { LogStorage } from "./storage/port.ts";
 
 /** Joins groups, which replicate a state machine. Available as `node.groups`. */
@@ -338,6 +338,11 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * The state of the group as this member sees it. Read `status.value`, or subscribe to changes.
    */
   readonly status: Watch<GroupStatus>;
+  /**
+   * Like `status`, but positions such as `commit` and `lag` are brought up to date only about once per heartbeat.
+   * Subscribe to it to follow the leader or the members without being called for every command.
+   */
+  readonly overview: Watch<GroupStatus>;
   /** Conditions that you can wait for, such as `when.online()`. */
   readonly when: GroupConditions;
   /**
@@ -427,6 +432,30 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * ```
    */
   query(query: Query, options?: QueryOptions): Promise<Answered<Answer>>;
+  /**
+   * Like `execute`, but sends the command only once, and the group does not remember its result. Use it if your machine
+   * recognises repeated commands itself. A command is applied at most once. The proposals of one member keep their order,
+   * but a later one may succeed after an earlier one has failed. Concurrent proposals may share a position.
+   *
+   * @throws `NO_QUORUM` or `OVERLOADED` if the command was certainly not applied. It does not wait for an election.
+   * @throws `UNKNOWN_OUTCOME` as soon as the leader or the route to it changes, and the other errors of `execute`.
+   * @example
+   * ```ts
+   * const total = await group.propose({ add: 1 });
+   * ```
+   */
+  propose(command: Command): Promise<Result>;
+  /**
+   * Waits until this member has applied every command that was acknowledged before the call, as a strong query does.
+   * Returns `undefined` if there is nothing to wait for, because this member is the only voter and is up to date.
+   *
+   * @throws The errors of a strong query, through the promise.
+   * @example
+   * ```ts
+   * await group.readBarrier();
+   * ```
+   */
+  readBarrier(): Promise<void> | undefined;
   /**
    * Asks the leader to hand over to another voter. The transfer is not guaranteed, so wait for
    * `when.leaderIs` if you depend on it.

@@ -19,6 +19,7 @@ import {
 } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
+import type { GroupPolicy, MachineDefinition } from "../machine-definition.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
 import type { RaftLimits } from "../raft/limits.ts";
@@ -33,7 +34,6 @@ import {
 import type { InstallSnapshot } from "../raft/messages.ts";
 import type { Input, RaftEvent } from "../raft/node.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
-import type { GroupPolicy, MachineDefinition } from "../state-machine.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import { ConsistencyCheck } from "./consistency-check.ts";
@@ -306,6 +306,15 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#statusSource.watch;
   }
 
+  get overview(): Watch<GroupStatus> {
+    return this.#statusSource.overview;
+  }
+
+  /** Calls a listener when the status may have other positions than the overview. */
+  onMoved(listener: () => void): Disposable {
+    return this.#statusSource.onMoved(listener);
+  }
+
   /** The limits in use: this member's options, overridden by the group's settings. */
   get limits(): RaftLimits {
     return this.#driver.status.limits;
@@ -331,6 +340,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#driver.status.commit;
   }
 
+  /** True if the state has every acknowledged command, and no other member needs to confirm that. */
+  get mayReadAtOnce(): boolean {
+    if (this.#hasStopped || this.#isRetired || this.#carryover) return false;
+    const index = this.#driver.soleReadIndex;
+    return index !== undefined && index <= this.#queue.position;
+  }
+
   /** Asks the leader to transfer leadership to a voter. */
   transfer(to: MemberId): void {
     this.#leaderClient.transfer(to);
@@ -338,7 +354,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** True if an in-memory group has had no leader for long, and may start again (R22). */
   get #isOrphaned(): boolean {
-    const status = this.#statusSource.watch.value;
+    const status = this.#statusSource.overview.value;
     const { instance, leader } = status;
     const mayBegin = this.#init.kind !== "observer"; // an observer waits for a member to do it
     if (leader !== undefined || !isMemoryInstance(instance) || !mayBegin) return false;
@@ -390,7 +406,6 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     const wasRunning = !this.#hasStopped;
     this.#stop(error, "going-away");
     this.#statusSource.closed();
-    this.#statusSource.watch.close();
     await this.#driver.idle;
     await this.checkpoints?.close(wasRunning);
     await this.#init.storage.close();
@@ -450,6 +465,10 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         return this.#driver.post({ kind: "leave", member: from, wish: frame.wish });
       case "left":
         return this.departure.confirmed();
+      case "submit":
+      case "read":
+        this.#driver.expedite(from);
+        return this.#leaderClient.received(from, frame);
       default:
         return this.#leaderClient.received(from, frame);
     }

@@ -4,7 +4,8 @@ import { entryBytes, entryBytesMin, noData, type RaftEntry } from "./log.ts";
 import { type Configuration, hasMajority, type MemberId, reachedBy } from "./membership.ts";
 import { mayChange, planChange, planRollback } from "./membership-changes.ts";
 import type { AppendReply, HeartbeatReply } from "./messages.ts";
-import { askForEnd, committedIndex, Progress, sendHeartbeat } from "./replication.ts";
+import { Progress } from "./progress.ts";
+import { askForEnd, committedIndex, sendHeartbeat } from "./replication.ts";
 import type { Core, Leader } from "./state.ts";
 import { WriteThrottle } from "./throttle.ts";
 
@@ -266,14 +267,19 @@ function isHeldUp(core: Core, leader: Leader): boolean {
  */
 export function checkQuorum(core: Core, leader: Leader): boolean {
   if (core.now < leader.quorumDeadlineMs) return true;
-  const contactMs = (id: MemberId): number =>
-    id === core.id ? core.now : (leader.progress.get(id)?.lastContactMs ?? 0);
-  const heardMs = Math.max(0, ...core.voteQuorums.map((voters) => reachedBy(voters, contactMs)));
-  leader.quorumDeadlineMs = heardMs + core.limits.electionMinMs;
+  leader.quorumDeadlineMs = quorumDeadlineMs(core, leader);
   if (core.now < leader.quorumDeadlineMs) return true;
   core.follow(core.term, undefined);
   core.setLeader(undefined);
   return false;
+}
+
+/** When a majority will have been silent for too long, unless more is heard. */
+function quorumDeadlineMs(core: Core, leader: Leader): number {
+  const contactMs = (id: MemberId): number =>
+    id === core.id ? core.now : (leader.progress.get(id)?.lastContactMs ?? 0);
+  const heardMs = Math.max(0, ...core.voteQuorums.map((voters) => reachedBy(voters, contactMs)));
+  return heardMs + core.limits.electionMinMs;
 }
 
 /** Performs a leader's periodic work. */
@@ -282,6 +288,8 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   if (core.now < Math.min(leader.heartbeatDeadlineMs, leader.roundDeadlineMs)) return;
   leader.roundDeadlineMs = Number.POSITIVE_INFINITY; // each heartbeat asks for the present round
   leader.heartbeatDeadlineMs = core.now + core.limits.heartbeatMs;
+  // While a majority answers, the check of the quorum then needs no tick of its own.
+  leader.quorumDeadlineMs = Math.max(leader.quorumDeadlineMs, quorumDeadlineMs(core, leader));
   for (const [id, progress] of leader.progress) {
     const late = progress.state === "snapshot" && core.now >= progress.snapshotDeadlineMs;
     // The transfer has stalled. Without a new probe, the member would wait for it forever.
@@ -418,6 +426,13 @@ function confirmsAlone(core: Core, leader: Leader, { member, term }: ReadFollowe
   // entry is committed, our commit index may be behind what an earlier leader acknowledged (R10).
   if (term !== core.term || core.commit < leader.firstIndex) return false;
   return hasMajority(core.voteQuorums, (id) => id === core.id || id === member);
+}
+
+/** The read index of a leader that is a majority by itself, so that a round would ask nobody (R10). */
+export function soleReadIndex(core: Core): number | undefined {
+  const { role, id, term } = core;
+  if (role.state !== "leader" || core.halted !== undefined) return undefined;
+  return confirmsAlone(core, role, { member: id, term }) ? core.commit : undefined;
 }
 
 /** Starts a round of heartbeats for waiting reads, unless one is in progress. */

@@ -44,13 +44,14 @@ import {
   onPropose,
   onRead,
   onTransfer,
+  soleReadIndex,
 } from "./leader.ts";
 import type { RaftEntry } from "./log.ts";
 import { isSuccessor, type MemberId, type MemberKind, noInstance } from "./membership.ts";
 import type { BootstrapReply, BootstrapRequest, Message } from "./messages.ts";
 import { ObserverRole } from "./observer.ts";
 import { ObserverFeed, onLogRead, replicate } from "./replication.ts";
-import { Core, joinInstance, type Leader } from "./state.ts";
+import { Core, joinInstance, type Leader, type Observing } from "./state.ts";
 
 export type * from "./effects.ts";
 
@@ -173,6 +174,11 @@ export class RaftNode {
    */
   positionOf(member: MemberId): number | undefined {
     return positionOf(this.#core, member);
+  }
+
+  /** The read index, if this member leads and is a majority by itself. */
+  get soleReadIndex(): number | undefined {
+    return soleReadIndex(this.#core);
   }
 
   /** True if no member in sight has more of the log, as far as they have said. */
@@ -367,7 +373,7 @@ export class RaftNode {
   }
 
   /** Handles a message at an observer. */
-  #observe(observer: ObserverRole, from: MemberId, message: Message): void {
+  #observe(observer: Observing, from: MemberId, message: Message): void {
     if (message.kind === "committed") observer.received(this.#core, from, message);
     else if (message.kind === "snapshot") observer.restored(this.#core, message);
   }

@@ -50,7 +50,7 @@ export class LeaderDuties {
   }
 
   #stampOfLeader(): Stamp | undefined {
-    const { role, online } = this.#member.group.status.value;
+    const { role, online } = this.#member.group.overview.value;
     return role === "leader" && online && !this.#isClosed ? this.#member.clock.stamp() : undefined;
   }
 
@@ -84,8 +84,8 @@ export class LeaderDuties {
   async #commitWhatIsDue(stamp: Stamp): Promise<void> {
     const { machine, leases, schedules, hasBegun, predecessor, group } = this.#member;
     if (!hasBegun) {
-      const { instance } = group.status.value;
-      await group.execute({
+      const { instance } = group.overview.value;
+      await group.propose({
         kind: "begin",
         ...stamp,
         instance,
@@ -104,7 +104,7 @@ export class LeaderDuties {
     const isDue =
       writes.length > 0 || machine.store.hasChores || machine.store.nextExpiry <= stamp.now;
     if (!isDue) return;
-    const outcomes = await group.execute({ kind: "tick", ...stamp, writes });
+    const outcomes = await group.propose({ kind: "tick", ...stamp, writes });
     if (typeof outcomes === "string") return; // only the frames of clients fail as a whole
     for (const [at, outcome] of splitParts(outcomes).entries()) {
       const [step, error] = [scheduled[at], decodeFailure(outcome)];
