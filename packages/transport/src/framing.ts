@@ -1,3 +1,5 @@
+import { allocateBytes } from "@mosaik/primitives/binary";
+
 /**
  * Frames on a byte channel: a 4-byte big-endian header and a payload. The two highest bits of the
  * header say what the payload is, the other thirty how long it is.
@@ -46,9 +48,9 @@ export function frameLength(frames: Uint8Array, offset: number): number {
   return readHeader(frames, offset) & lengthMask;
 }
 
-/** Creates a frame with a payload. */
+/** Creates a frame with a payload. A small frame shares its `ArrayBuffer` with others. */
 export function frame(kind: FrameKind, payload: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(frameHeaderBytes + payload.byteLength);
+  const bytes = allocateBytes(frameHeaderBytes + payload.byteLength);
   writeFrameHeader(bytes, 0, kind, payload.byteLength);
   bytes.set(payload, frameHeaderBytes);
   return bytes;

@@ -197,6 +197,7 @@ export class FramedLink<Value, Reasons extends ReasonTable>
       return outcome;
     }
     this.#bytesReceived += bytes.byteLength;
+    this.#writer.received();
     this.#guard(() => {
       outcome = this.#reader?.push(bytes, this.#sink) ?? outcome;
       if (outcome === "too-long") this.close("frame-too-large");
@@ -327,6 +328,9 @@ export interface LinkWriterOwner {
  * The write queue of a link. The first frame of a turn of the event loop is sent at once, and later
  * frames are sent together at the end of the turn. If the channel has no room, bytes wait here, up
  * to a limit.
+ *
+ * Waiting for the end of a turn is wasted if the two ends alternate, as with one request at a time.
+ * So the first frame after something was received does not count as the first of its turn.
  */
 export class LinkWriter {
   readonly #owner: LinkWriterOwner;
@@ -338,6 +342,8 @@ export class LinkWriter {
   #bytesSent = 0;
   /** Scheduled by the first write of a turn, which is sent at once. Later writes wait for it. */
   readonly #turnEnd: OncePerTurn;
+  /** True from the arrival of bytes until the next frame is sent at once. */
+  #isAnswering = false;
   #drainWanted = false;
   #isClosed = false;
 
@@ -371,10 +377,15 @@ export class LinkWriter {
   /** Sends frames. Returns `false` if there is no room for more. */
   push(frames: Uint8Array, sent?: Sent): boolean {
     if (this.#isClosed) return true;
+    this.#bytesSent += frames.byteLength;
+    if (this.#waiting.length === 0 && !this.#turnEnd.isScheduled && !this.#channel.full) {
+      if (!this.#isAnswering) this.#turnEnd.schedule();
+      this.#isAnswering = false;
+      return this.#channel.write(frames, sent) || !this.full;
+    }
     this.#waiting.push(frames);
     this.#sent.push(sent);
     this.#waitingBytes += frames.byteLength;
-    this.#bytesSent += frames.byteLength;
     if (this.#channel.full) {
       if (this.#waitingBytes > linkBacklogBytesMax) this.#owner.overloaded();
     } else if (!this.#turnEnd.isScheduled) {
@@ -384,6 +395,11 @@ export class LinkWriter {
       this.#flush();
     }
     return !this.full;
+  }
+
+  /** Notes that bytes have arrived from the other end. */
+  received(): void {
+    this.#isAnswering = true;
   }
 
   /** Sends everything that waits and the last frame on this channel, whether or not there is room. */
