@@ -125,7 +125,7 @@ export class SimulatedNode {
         hasJoined = true;
       },
     });
-    new Bootstrap(context, {
+    const bootstrap = new Bootstrap(context, {
       reached: (peer) => replication.meet(peer),
       isKnown: (peer) => hasJoined && this.catalog.catalog.peers.has(peer),
       areKnown: () => false,
@@ -136,6 +136,7 @@ export class SimulatedNode {
     if (known > 0) context.clock.after(dueMs, () => this.catalog.change());
     const sweep = (): void => {
       replication.sweep();
+      bootstrap.review();
       context.clock.after(1_000, sweep);
     };
     context.clock.after(1_000 * (1 + context.random.next()), sweep);

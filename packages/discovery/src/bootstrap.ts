@@ -87,11 +87,11 @@ export class Bootstrap {
     this.#discovered = context.onDiscovered((addresses, isSeed) => {
       if (isSeed) for (const address of addresses) this.#addSeed(address, true);
       else this.#add(addresses, "discovered");
-      this.#review();
+      this.review();
     });
     context.clock.soon(() => {
       if (!this.#closed) this.#lookAtSeeds();
-      this.#review();
+      this.review();
     });
   }
 
@@ -120,7 +120,7 @@ export class Bootstrap {
     for (const addresses of peers.slice(0, bootstrapLimits.rememberedMax)) {
       this.#add(addresses, "remembered", { nextAtMs });
     }
-    this.#review();
+    this.review();
   }
 
   /** Dials every contact whose peer is not in the catalog now, skipping the backoff. */
@@ -129,7 +129,7 @@ export class Bootstrap {
       contact.attempts = 0;
       contact.nextAtMs = 0;
     }
-    this.#review();
+    this.review();
   }
 
   /** Stops dialling, and withdraws the problems that it has reported. */
@@ -230,29 +230,30 @@ export class Bootstrap {
     return key !== undefined && this.#contacts.delete(key);
   }
 
-  /** Dials every contact whose peer is not in the catalog and whose time has come. */
-  #review(): void {
+  /** Dials every contact whose peer is not in the catalog and whose time has come. Call it every second. */
+  review(): void {
     if (this.#closed) return;
     this.#timer?.cancel();
     const nowMs = this.#context.clock.monotonic();
-    let pauseMs: number = bootstrapLimits.reviewMs;
+    let pauseMs = Number.POSITIVE_INFINITY;
     for (const [key, contact] of this.#contacts) {
       if (contact.isDialling) continue;
-      if (contact.nextAtMs <= nowMs) this.#look(key, contact, nowMs);
+      // A peer may be found in another way while its contact backs off.
+      const isFound = contact.peer !== undefined && this.#listener.isKnown(contact.peer);
+      if (isFound || contact.nextAtMs <= nowMs) this.#look(key, contact);
       else pauseMs = Math.min(pauseMs, contact.nextAtMs - nowMs);
     }
-    if (this.#contacts.size === 0) return;
-    this.#timer = this.#context.clock.after(pauseMs, () => this.#review());
+    if (pauseMs === Number.POSITIVE_INFINITY) return;
+    this.#timer = this.#context.clock.after(pauseMs, () => this.review());
   }
 
-  #look(key: string, contact: Contact, nowMs: number): void {
+  #look(key: string, contact: Contact): void {
     const { origin, attempts } = contact;
     if (origin === "name") return void this.#resolve(contact);
     const isNeeded = origin !== "remembered" || this.#context.connections.value.size === 0;
     if (!isNeeded || this.#isKnown(contact)) {
       answered(contact);
       contact.attempts = 0;
-      contact.nextAtMs = nowMs + bootstrapLimits.reviewMs;
     } else if (origin === "discovered" && attempts >= bootstrapLimits.discoveredAttemptsMax) {
       this.#contacts.delete(key);
     } else void this.#dial(contact);
@@ -297,7 +298,7 @@ export class Bootstrap {
       this.#replaceSeeds(name, sample(found, bootstrapLimits.addressesPerNameMax, random));
       this.#lookAtSeeds();
     }
-    this.#review();
+    this.review();
   }
 
   #replaceSeeds(name: string, addresses: readonly string[]): void {
@@ -327,7 +328,7 @@ export class Bootstrap {
       this.#lookAtSeeds();
     }
     if (peer !== undefined && peer !== this.#context.peer) this.#listener.reached(peer);
-    this.#review();
+    this.review();
   }
 
   /** The peer that answers at one of a contact's addresses. */

@@ -170,8 +170,6 @@ export const viewLimits = {
   refusedBackoff: { firstMs: 1_000, longestMs: 60_000 },
   /** How long a peer that violated the protocol is neither asked nor accepted. */
   bannedMs: 60_000,
-  /** Interval at which the number of neighbours is checked. */
-  tickMs: 1_000,
 } as const;
 
 /** Gossip: see `gossip/broadcast.ts`. After Plumtree. */
@@ -183,11 +181,18 @@ export const gossipLimits = {
   /** How long ids are collected before they are sent to neighbours outside the tree. */
   lazyDelayMs: 50,
   /**
-   * The same delay for entries that say nothing new, which are most entries in an idle network. If
-   * it is too long and the tree is broken, a peer is removed although its entry shows that it is
-   * alive. See `suspicionLimits`.
+   * The same delay for entries that say nothing new, while one of them may refute a suspicion. If it
+   * is too long and the tree is broken, a peer is removed although its entry shows that it is alive.
+   * See `suspicionLimits`.
    */
   repeatedDelayMs: 500,
+  /** For how long after a suspicion a refutation is expected. No suspicion waits longer for it. */
+  refutationMs: 10_000,
+  /**
+   * The delay for such entries at all other times, in announce intervals. They are the only entries
+   * of an idle network, and only have to arrive before their peers count as silent.
+   */
+  calmDelayIntervals: 2 / 3,
   /** The same for entries from a sync. It is shorter because they are not sent along the tree. */
   syncedDelayMs: 50,
   /** Time to wait for the entry of an id before it is requested. */
@@ -245,6 +250,11 @@ export const syncLimits = {
    * concurrent sessions would fetch the same entries.
    */
   outboundMax: 1,
+  /**
+   * In a small network, one periodic session in so many is with any peer, and the others are with a
+   * neighbour. A new connection costs many times as much as the session.
+   */
+  roundsPerRandomPeer: 4,
   /** Peers that wait for a session. */
   waitingMax: 256,
   /** The delay before a failed session is retried. It doubles each time, up to the maximum. */
@@ -342,8 +352,6 @@ export const bootstrapLimits = {
   discoveredMax: 64,
   /** How often such a peer is dialled. After that it is forgotten until it is discovered again. */
   discoveredAttemptsMax: 5,
-  /** Interval at which this node checks whether the peers of its seeds are still in the catalog. */
-  reviewMs: 1_000,
   /**
    * The first search by mDNS lasts `stepsMin` steps, and up to `stepsMax` while peers that have answered are being met.
    * It counts steps and not time, so that a program which blocks the event loop at its start still reads the answers.
@@ -431,5 +439,5 @@ export const clockChecks = 5;
  */
 export const catalogPageBytesMax = 256 * 1024;
 
-/** Interval at which expired entries and old departures are removed from the catalog. */
+/** Interval of all periodic checks, such as for expired entries, missing neighbours and lost seeds. */
 export const sweepIntervalMs = 1_000;

@@ -1,6 +1,5 @@
 import type { Condition, Digest, NetworkId, PeerId, Result, Watch } from "@mosaik/primitives";
 import type { Service } from "@mosaik/transport";
-import type { EntryRefusal } from "./catalog/entry.ts";
 
 /**
  * What a peer says about itself in the catalog. The peer signs its entry, so nobody else can change
@@ -337,3 +336,20 @@ export interface Discovery extends Service {
    */
   sync(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<void>;
 }
+
+/** The reason why a catalog refuses an entry. */
+export type EntryRefusal =
+  /** The bytes are not a signed entry. */
+  | "malformed"
+  /** The signature is not valid, or was not made by the entry's peer. */
+  | "forged"
+  /** The entry belongs to another network. */
+  | "foreign"
+  /** The entry was signed further in the future than clocks may differ. */
+  | "future"
+  /** The entry was signed longer ago than entries live. */
+  | "expired"
+  /** The catalog has this entry or a newer entry, or knows that the peer has left. */
+  | "stale"
+  /** The catalog has reached its limit of peers. */
+  | "full";

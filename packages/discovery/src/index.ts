@@ -10,7 +10,6 @@
 
 export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
-export type { EntryRefusal } from "./catalog/entry.ts";
 export { type DiscoveryTuning, entryLimits } from "./config.ts";
 export {
   type CatalogEntry,
@@ -27,6 +26,7 @@ export type {
   Discovery,
   DiscoveryEvent,
   DuplicateNode,
+  EntryRefusal,
   EntryVersion,
   MoreOffers,
   PeerEntry,

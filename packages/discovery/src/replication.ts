@@ -62,10 +62,10 @@ export class Replication {
         if (this.#canCheck(peer)) this.#failureDetector.check(peer, "silent");
       },
       referred: () => this.#gossip.neighbours.fill(),
-      hasNeighbours: () => this.neighbours.length > 0,
+      neighbours: () => this.neighbours,
       isBanned: (peer) => this.#gossip.neighbours.isBanned(peer),
     });
-    this.#gossip = watcher ?? this.#createGossip();
+    this.#gossip = watcher ?? this.#createGossip(options);
     this.announcer = this.#gossip.announcer;
     this.#cleanup.add(() => this.#gossip.close());
     this.#cleanup.add(() => this.#sync.close());
@@ -159,9 +159,10 @@ export class Replication {
     this.#failureDetector.check(peer, "silent");
   }
 
-  /** Checks the peers that have been silent for a long time. It is called every second. */
+  /** Asks for missing neighbours, and checks the peers that have long been silent. It is called every second. */
   sweep(): void {
     this.#gossip.announcer.adjust();
+    this.#gossip.neighbours.fill();
     for (const peer of this.#store.silent()) this.check(peer);
   }
 
@@ -175,8 +176,8 @@ export class Replication {
     return this.#cleanup.close();
   }
 
-  #createGossip(): Gossip {
-    return new Gossip(this.#context, this.#store, {
+  #createGossip(options: Required<DiscoveryTuning>): Gossip {
+    return new Gossip(this.#context, options, this.#store, {
       joined: (peer) => this.#sync.want(peer),
       suspected: (ids, by, from) => this.suspected(ids, by, from),
       disputed: (id, from) => this.#disputed(id, from),

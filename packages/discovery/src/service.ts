@@ -22,7 +22,7 @@ import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { fromBase64Url } from "@mosaik/transport/advanced";
 import { type AddressBook, PeerMemory } from "./address-book.ts";
 import { Bootstrap } from "./bootstrap.ts";
-import { type EntryRefusal, openEntry } from "./catalog/entry.ts";
+import { openEntry } from "./catalog/entry.ts";
 import { hasPeers } from "./catalog/snapshot.ts";
 import { CatalogStore } from "./catalog/store.ts";
 import { ClockWatch } from "./clock-watch.ts";
@@ -42,7 +42,14 @@ import {
   discoveryMetrics,
 } from "./diagnostics.ts";
 import { DisappearedPeers } from "./disappeared.ts";
-import type { Catalog, Discovery, DiscoveryEvent, PeerEntry, PeerInfo } from "./discovery.ts";
+import type {
+  Catalog,
+  Discovery,
+  DiscoveryEvent,
+  EntryRefusal,
+  PeerEntry,
+  PeerInfo,
+} from "./discovery.ts";
 import { OfferQueries } from "./offer-queries.ts";
 import { CatalogWatcher, fullSeedsRemedy } from "./partial/catalog-watcher.ts";
 import { selectors } from "./partial/selectors.ts";
@@ -161,7 +168,10 @@ class RunningDiscovery implements Discovery {
       isOffered: (kind, id) => this.#store.catalog.me.offers.get(kind)?.has(id) === true,
       answered: (peer, answer) => this.#store.setAnswer(peer, answer),
     });
-    const joined = (): void => this.#joined.set(true);
+    const joined = (): void => {
+      this.#joined.set(true);
+      this.#bootstrap.review();
+    };
     this.#watcher = options.isPartial ? this.#createWatcher(joined) : undefined;
     this.#replication = new Replication(
       context,
@@ -176,7 +186,7 @@ class RunningDiscovery implements Discovery {
       isKnown: (peer) =>
         this.#watcher?.hasSource ?? (this.#joined.value && this.#store.catalog.peers.has(peer)),
       areKnown: (addresses) => this.#watcher?.hasSource === true || this.#store.areKnown(addresses),
-      alone: joined,
+      alone: () => this.#joined.set(true),
     });
     this.#follow();
     context.diagnostics.addSection(CatalogEntrySection, ({ peer }) =>
@@ -376,6 +386,7 @@ class RunningDiscovery implements Discovery {
     this.#store.reviewCoordinate();
     this.#sweepDisappeared();
     this.#replication.sweep();
+    this.#bootstrap.review();
     this.#reportPartialSeeds();
   }
 

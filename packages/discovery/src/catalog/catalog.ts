@@ -8,15 +8,15 @@ import {
 } from "@mosaik/primitives";
 import type { NetworkCoordinate } from "@mosaik/transport/advanced";
 import { bucketCount, failureDetectorLimits, lifeIntervals, summaryRowBytes } from "../config.ts";
-import type { DepartureReason, DiscoveryEvent, EntryVersion, PeerEntry } from "../discovery.ts";
+import type {
+  DepartureReason,
+  DiscoveryEvent,
+  EntryRefusal,
+  EntryVersion,
+  PeerEntry,
+} from "../discovery.ts";
 import type { OfferAnswer } from "../offer-queries.ts";
-import {
-  compareVersions,
-  type EntryId,
-  type EntryRefusal,
-  type SignedEntry,
-  sameContent,
-} from "./entry.ts";
+import { compareVersions, type EntryId, type SignedEntry, sameContent } from "./entry.ts";
 import { bucketOf } from "./immutable-map.ts";
 import { CatalogSnapshot, type LookListener } from "./snapshot.ts";
 

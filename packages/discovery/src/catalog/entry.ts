@@ -114,23 +114,6 @@ export function signEntry(
   return { entry, gone, coordinate, repeatMs, bytes };
 }
 
-/** The reason why a catalog refuses an entry. */
-export type EntryRefusal =
-  /** The bytes are not a signed entry. */
-  | "malformed"
-  /** The signature is not valid, or was not made by the entry's peer. */
-  | "forged"
-  /** The entry belongs to another network. */
-  | "foreign"
-  /** The entry was signed further in the future than clocks may differ. */
-  | "future"
-  /** The entry was signed longer ago than entries live. */
-  | "expired"
-  /** The catalog has this entry or a newer entry, or knows that the peer has left. */
-  | "stale"
-  /** The catalog has reached its limit of peers. */
-  | "full";
-
 /** Verifies and decodes an entry. */
 export function openEntry(
   bytes: Uint8Array,

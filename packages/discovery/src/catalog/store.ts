@@ -17,14 +17,19 @@ import {
   smallNetworkPeers,
 } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
-import type { Catalog, DiscoveryEvent, DuplicateNode, PeerEntry } from "../discovery.ts";
+import type {
+  Catalog,
+  DiscoveryEvent,
+  DuplicateNode,
+  EntryRefusal,
+  PeerEntry,
+} from "../discovery.ts";
 import type { OfferAnswer } from "../offer-queries.ts";
 import { CatalogState, type MergeOutcome, type Moment } from "./catalog.ts";
 import { DuplicateOffers } from "./duplicate-offers.ts";
 import {
   claimedSigner,
   type EntryId,
-  type EntryRefusal,
   OwnEntry,
   openEntry,
   type SignedEntry,

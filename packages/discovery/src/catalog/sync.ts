@@ -9,7 +9,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
-import { summaryRowBytes, syncLimits } from "../config.ts";
+import { smallNetworkPeers, summaryRowBytes, syncLimits } from "../config.ts";
 import { discoveryMetrics } from "../diagnostics.ts";
 import type { EntryVersion } from "../discovery.ts";
 import { type SyncMessage, SyncProtocol } from "../wire.ts";
@@ -33,7 +33,7 @@ export interface CatalogSyncListener {
    * us to other peers.
    */
   referred(): void;
-  hasNeighbours(): boolean;
+  neighbours(): readonly PeerId[];
   isBanned(peer: PeerId): boolean;
 }
 
@@ -210,7 +210,7 @@ export class CatalogSync {
         }
         if (isHello) onAnswered();
         const isReferral = isHello && message.summary.byteLength === 0;
-        if (!isReferral || this.#listener.hasNeighbours()) link.close("partial");
+        if (!isReferral || this.#listener.neighbours().length > 0) link.close("partial");
       },
       closed: onEnd,
     });
@@ -360,18 +360,29 @@ export class CatalogSync {
     });
   }
 
-  #repeat(intervalMs: number): void {
+  #repeat(intervalMs: number, round = 1): void {
     this.#after(jitter(this.#context.random, intervalMs, 0.5), () => {
       const { random } = this.#context;
-      for (const peer of sample(random, [...this.#store.catalog.peers.keys()], 1)) {
+      for (const peer of sample(random, this.#candidates(round), 1)) {
         this.want(peer);
         // A sync with a partial catalog only checks that its node is alive, so also compare with a
         // full catalog.
         if (this.#isPartial || !this.#store.isPartial(peer)) continue;
         for (const full of sample(random, [...this.#store.fullPeers()], 1)) this.want(full);
       }
-      this.#repeat(intervalMs);
+      this.#repeat(intervalMs, round + 1);
     });
+  }
+
+  /** The peers from which a periodic session picks its partner. */
+  #candidates(round: number): readonly PeerId[] {
+    const { peers } = this.#store.catalog;
+    const neighbours = this.#listener.neighbours();
+    // A large network repeats entries rarely, so it needs these sessions to find peers that have
+    // died unnoticed. A partial catalog does not show how large its network is.
+    const isSmall = !this.#isPartial && peers.size <= smallNetworkPeers;
+    const isRandom = !isSmall || round % syncLimits.roundsPerRandomPeer === 0;
+    return isRandom || neighbours.length === 0 ? [...peers.keys()] : neighbours;
   }
 
   #after(ms: number, run: () => void): Timer {

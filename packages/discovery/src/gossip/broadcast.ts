@@ -45,6 +45,14 @@ export class Broadcast {
   /** The times at which ids must be sent and missing entries requested; `Infinity` for never. */
   #sendIdsAtMs = Number.POSITIVE_INFINITY;
   #graftAtMs = Number.POSITIVE_INFINITY;
+  readonly #calmDelayMs: number;
+  /** Until this time, a repeated entry may be the refutation of a suspicion. */
+  #urgentUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** @param calmDelayMs - How long the ids of repeated entries are collected while no peer is suspected. */
+  constructor(calmDelayMs: number = gossipLimits.repeatedDelayMs) {
+    this.#calmDelayMs = calmDelayMs;
+  }
 
   /** When the next `tick` is due, in monotonic milliseconds, or `undefined` if none is needed. */
   get dueAtMs(): number | undefined {
@@ -134,6 +142,12 @@ export class Broadcast {
     return ids.map(({ peer }) => ({ kind: "push", to: from, peer }));
   }
 
+  /** Notes that a peer is suspected. Its refutation looks like any repeated entry, so these become urgent. */
+  suspected(nowMs: number): void {
+    this.#urgentUntilMs = nowMs + gossipLimits.refutationMs;
+    this.#sendIdsAtMs = Math.min(this.#sendIdsAtMs, nowMs + gossipLimits.repeatedDelayMs);
+  }
+
   /** Handles a request to leave the tree. */
   pruned(from: PeerId): void {
     const neighbour = this.#neighbours.get(from);
@@ -170,7 +184,8 @@ export class Broadcast {
   ): BroadcastEffect[] {
     const effects: BroadcastEffect[] = [];
     const { lazyDelayMs, repeatedDelayMs } = gossipLimits;
-    const delayMs = outcome === "new" ? lazyDelayMs : repeatedDelayMs;
+    const ifRepeatedMs = nowMs < this.#urgentUntilMs ? repeatedDelayMs : this.#calmDelayMs;
+    const delayMs = outcome === "new" ? lazyDelayMs : ifRepeatedMs;
     for (const [to, { isEager, pendingIds }] of this.#neighbours) {
       if (to === from) pendingIds.delete(id.peer);
       else if (isEager) effects.push({ kind: "push", to, peer: id.peer });

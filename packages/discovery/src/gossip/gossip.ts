@@ -56,13 +56,19 @@ export class Gossip implements Dissemination {
   readonly #context: ServiceContext;
   readonly #store: ReplicatedCatalog;
   readonly #listener: GossipListener;
-  readonly #broadcast = new Broadcast();
+  readonly #broadcast: Broadcast;
   readonly #limits = new Map<PeerId, TokenBucket>();
   #timer: Timer | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #closed = false;
 
-  constructor(context: ServiceContext, store: ReplicatedCatalog, listener: GossipListener) {
+  constructor(
+    context: ServiceContext,
+    options: { readonly announceIntervalMs: number },
+    store: ReplicatedCatalog,
+    listener: GossipListener,
+  ) {
+    this.#broadcast = new Broadcast(options.announceIntervalMs * gossipLimits.calmDelayIntervals);
     this.#context = context;
     this.#store = store;
     this.#listener = listener;
@@ -101,6 +107,7 @@ export class Gossip implements Dissemination {
   /** Tells all neighbours except `from` that `by` cannot reach some peers. */
   suspect(suspected: readonly EntryId[], by: PeerId, from?: PeerId): void {
     if (suspected.length === 0) return;
+    this.#expectRefutation();
     const ids = encodeEntryIds(suspected);
     for (const to of this.neighbours.all) {
       if (to !== from) this.neighbours.send(to, { kind: "suspect", ids, by: encodeId(by) });
@@ -159,8 +166,14 @@ export class Gossip implements Dissemination {
       case "prune":
         return this.#broadcast.pruned(from);
       case "suspect":
+        this.#expectRefutation();
         this.#listener.suspected(decodeEntryIds(message.ids), decodeId<PeerId>(message.by), from);
     }
+  }
+
+  #expectRefutation(): void {
+    this.#broadcast.suspected(this.#now());
+    this.#arm();
   }
 
   #take(from: PeerId, entry: Uint8Array): void {
@@ -179,6 +192,10 @@ export class Gossip implements Dissemination {
   #lacking(from: PeerId, ids: readonly EntryId[]): void {
     const [unknown, older]: [EntryId[], EntryId[]] = [[], []];
     for (const id of ids) {
+      // Asking for our own entry would reshape the tree after each announcement. A newer version of
+      // it is fetched, because it comes from an earlier run or from a node with the same key.
+      const isOwn = id.peer === this.#context.peer;
+      if (isOwn && compareVersions(this.#store.ownId.version, id.version) >= 0) continue;
       const known = this.#store.versionOf(id.peer);
       const order = known === undefined ? undefined : compareVersions(known, id.version);
       if (order === undefined) unknown.push(id);

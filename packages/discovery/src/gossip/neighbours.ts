@@ -1,12 +1,10 @@
 import {
   backoffMs,
-  jitter,
   OncePerTurn,
   type PeerId,
   type Random,
   randomInteger,
   sample,
-  type Timer,
 } from "@mosaik/primitives";
 import type { CloseReason, Link, ServiceContext } from "@mosaik/transport";
 import { viewLimits } from "../config.ts";
@@ -37,7 +35,6 @@ export class Neighbours {
   readonly #links = new Map<PeerId, GossipLink>();
   readonly #pending = new Set<GossipLink>();
   readonly #served: Disposable;
-  #timer: Timer | undefined;
   readonly #nextFill: OncePerTurn;
   #closed = false;
 
@@ -53,7 +50,6 @@ export class Neighbours {
     this.#listener = listener;
     this.#view = new ActiveView({ me: context.peer, random: context.random });
     this.#served = context.serve(GossipProtocol, (link) => this.#accept(link));
-    this.#wait();
   }
 
   /** The neighbours, in ascending order. */
@@ -78,7 +74,7 @@ export class Neighbours {
 
   /** Asks for more neighbours at the end of this turn, if there are too few. */
   fill(): void {
-    if (!this.#closed) this.#nextFill.schedule();
+    if (!this.#closed && this.#view.needsMore) this.#nextFill.schedule();
   }
 
   #fillNow(): void {
@@ -116,7 +112,6 @@ export class Neighbours {
   /** Closes all links once their pending messages have been sent. */
   close(): void {
     this.#closed = true;
-    this.#timer?.cancel();
     this.#served[Symbol.dispose]();
     for (const link of [...this.#pending, ...this.#links.values()]) link.close("going-away");
     this.#pending.clear();
@@ -226,14 +221,6 @@ export class Neighbours {
     link?.close(reason);
   }
 
-  #wait(): void {
-    const { clock, random } = this.#context;
-    this.#timer = clock.after(jitter(random, viewLimits.tickMs, 0.5), () => {
-      this.fill();
-      this.#wait();
-    });
-  }
-
   #now(): number {
     return this.#context.clock.monotonic();
   }
@@ -296,6 +283,11 @@ export class ActiveView {
     const peers: PeerId[] = [];
     for (const [peer, { state }] of this.#slots) if (state === "neighbour") peers.push(peer);
     return peers.sort();
+  }
+
+  /** True if there are too few neighbours, even if all pending requests are accepted. */
+  get needsMore(): boolean {
+    return this.#slots.size < viewLimits.neighboursTarget;
   }
 
   /** True for a neighbour. */
