@@ -11,8 +11,8 @@ export interface ConnectionTuning {
    */
   readonly handshakeTimeoutMs?: number;
   /**
-   * The interval between pings on a connection. The two ends take turns. A shorter interval causes
-   * more idle traffic. Default: 1,500.
+   * The interval between pings on a connection. A shorter interval causes more idle traffic.
+   * Default: 1,500.
    */
   readonly pingIntervalMs?: number;
   /**
@@ -22,7 +22,7 @@ export interface ConnectionTuning {
   readonly silenceMaxMs?: number;
   /**
    * How long a connection without links stays open before the side that dialled closes it. Default:
-   * 60,000.
+   * 10,000.
    */
   readonly idleMs?: number;
   /**
@@ -44,7 +44,7 @@ export const connectionDefaults: Required<ConnectionTuning> = {
   handshakeTimeoutMs: 5_000,
   pingIntervalMs: 1_500,
   silenceMaxMs: 5_000,
-  idleMs: 60_000,
+  idleMs: 10_000,
   connectionsMax: 1_024,
   halfOpenMax: 128,
 };
@@ -55,6 +55,15 @@ export const connectionDefaults: Required<ConnectionTuning> = {
  * it is too long, the links of the waiting peer open late.
  */
 export const simultaneousDialMs = 150;
+
+/**
+ * A node pings its connections in batches, so that it wakes up once for several of them. In a larger
+ * batch, the first pongs would wait for the last pings, and round trips would seem too long.
+ */
+export const pingBatches = { connectionsMax: 16, gapMs: 23 } as const;
+
+/** One in so many round trips of a connection updates the metrics and the network coordinate. */
+export const roundTripsPerReport = 2;
 
 /** The number of channels that may wait for the admission of their peer. More are refused. */
 export const waitingChannelsMax = 16;

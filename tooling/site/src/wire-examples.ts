@@ -24,7 +24,10 @@ import {
 import { ed25519 } from "../../../packages/primitives/src/system/node.ts";
 import { HistoryProtocol } from "../../../packages/store/src/history/wire.ts";
 import { StreamProtocol } from "../../../packages/streams/src/wire.ts";
-import { ControlProtocol } from "../../../packages/transport/src/connections/control-protocol.ts";
+import {
+  type ControlMessage,
+  ControlProtocol,
+} from "../../../packages/transport/src/connections/control-protocol.ts";
 import {
   Handshake,
   type HandshakeRole,
@@ -62,8 +65,29 @@ async function wireExamples(): Promise<Map<string, string>> {
   };
   for (const [at, step] of handshake().entries())
     await message(["hello", "challenge", "proof", "welcome"][at] ?? "", ControlProtocol, step);
-  await message("ping", ControlProtocol, { kind: "ping", id: 1 });
-  await message("pong", ControlProtocol, { kind: "pong", id: 1, now: 1_767_225_600_000 });
+  const control = (content: ControlMessage): Uint8Array =>
+    frame(frameKinds.message, ControlProtocol.message.encode(content));
+  const previous = { roundTripMicros: 800, answeredAt: 1_767_225_598_500 };
+  examples.set(
+    "ping",
+    described(control({ kind: "ping", id: 2, previous }), [
+      [1, "ping"],
+      [1, "id 2"],
+      [1, "the previous ping was measured"],
+      [2, "its round trip: 800 microseconds"],
+      [6, "the wall clock when its pong arrived"],
+      [1, "no coordinate"],
+    ]),
+  );
+  examples.set(
+    "pong",
+    described(control({ kind: "pong", id: 2, now: 1_767_225_600_000 }), [
+      [1, "pong"],
+      [1, "id 2"],
+      [6, "now"],
+      [1, "no coordinate"],
+    ]),
+  );
   const addresses = ["/ip4/10.0.0.1/tcp/4180"];
   await message("reach", ReachProtocol, { kind: "dial", addresses });
   await message("punch", PunchProtocol, { kind: "dial" });

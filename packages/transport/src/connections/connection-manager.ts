@@ -14,6 +14,7 @@ import { type GateInit, NodeGate } from "../access/gate.ts";
 import { decodeRevocation, type RevocationOutcome, Revocations } from "../access/revocations.ts";
 import {
   discoveredEarlyMax,
+  pingBatches,
   reachabilityLimits,
   revocationsMax,
   simultaneousDialMs,
@@ -124,6 +125,7 @@ export class ConnectionManager {
       | "gate"
       | "revoked"
       | "makeRoom"
+      | "pingSchedule"
       | "admitted"
       | "direct"
       | "serve"
@@ -150,6 +152,7 @@ export class ConnectionManager {
     gate.show(environment.local, this.#tickets);
     gate.onReview(() => this.#expelRefused());
     const coordinates = new CoordinateEstimator(environment.local);
+    const startedAt = environment.clock.monotonic();
     this.#environment = {
       ...environment,
       gate,
@@ -157,6 +160,9 @@ export class ConnectionManager {
       tickets: () => this.#tickets,
       revoked: (managed, revocations) => this.#obey(revocations, managed).filter(isInForce).length,
       makeRoom: () => this.#makeRoom(),
+      pingSchedule: () =>
+        startedAt +
+        Math.floor(this.#admitted.size / pingBatches.connectionsMax) * pingBatches.gapMs,
       admitted: (managed) => this.#addAdmitted(managed),
       direct: (peer) => this.#direct(peer),
       serve: (managed, channel) => this.#serve(managed, channel),

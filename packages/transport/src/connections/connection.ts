@@ -17,6 +17,7 @@ import {
   type ConnectionTuning,
   linkCloseTimeoutMs,
   revocationsAtOnce,
+  roundTripsPerReport,
   ticketChanges,
   undecidedMessagesMax,
   waitingChannelsMax,
@@ -46,6 +47,9 @@ import { Liveness } from "./liveness.ts";
 import { PeerClock, RoundTrip } from "./round-trip.ts";
 import { Traffic } from "./traffic.ts";
 
+type Ping = Extract<ControlMessage, { kind: "ping" }>;
+type Pong = Extract<ControlMessage, { kind: "pong" }>;
+
 /**
  * A connection with the handshake that admits its peer, the pings that detect its loss, and its links.
  *
@@ -55,6 +59,8 @@ import { Traffic } from "./traffic.ts";
  */
 export class ManagedConnection implements LinkOwner {
   readonly connection: Connection;
+  /** True for a connection through a relay. */
+  readonly isRelayed: boolean;
   /** Resolves when the peer is admitted, rejects when it is refused or the connection ends before. */
   readonly admitted: Promise<void>;
   readonly #environment: ConnectionEnvironment;
@@ -63,6 +69,10 @@ export class ManagedConnection implements LinkOwner {
   /** The network coordinates that the two ends last told each other. */
   #toldCoordinate: NetworkCoordinate | undefined;
   #peerCoordinate: NetworkCoordinate | undefined;
+  /** What the dialler has measured. Its next ping tells the acceptor, which then needs no pings of its own. */
+  #previousPing: Ping["previous"];
+  #pongSentAt: number | undefined;
+  #roundTrips = 0;
   readonly #handshake: Handshake;
   readonly #deadline: Timer;
   readonly #links = new Set<MigratableLink>();
@@ -96,6 +106,7 @@ export class ManagedConnection implements LinkOwner {
 
   constructor(connection: Connection, environment: ConnectionEnvironment) {
     this.connection = connection;
+    this.isRelayed = pathOf(connection.address) === "relay";
     this.#environment = environment;
     const { clock, random, options } = environment;
     this.#sentAt = clock.monotonic();
@@ -130,11 +141,6 @@ export class ManagedConnection implements LinkOwner {
   /** True while links can be opened on it. */
   get isAdmitted(): boolean {
     return this.#state === "admitted";
-  }
-
-  /** True for a connection through a relay. */
-  get isRelayed(): boolean {
-    return pathOf(this.connection.address) === "relay";
   }
 
   get rttMs(): number {
@@ -358,24 +364,9 @@ export class ManagedConnection implements LinkOwner {
     } else if (this.#state === "handshaking") {
       this.#roundTrip.sample(now - this.#sentAt);
       this.#take(this.#handshake.receive(message));
-    } else if (message.kind === "ping") {
-      this.#liveness?.pinged(now);
-      this.#setResponsive(true);
-      this.#control?.send({
-        kind: "pong",
-        id: message.id,
-        now: Math.max(0, Math.floor(clock.now())),
-        ...this.#tellCoordinate(),
-      });
-    } else if (message.kind === "pong") {
-      const roundTripMs = this.#liveness?.pong(message.id, now);
-      this.#setResponsive(true);
-      if (roundTripMs === undefined) return;
-      this.#roundTrip.sample(roundTripMs);
-      this.#peerClock.sample(message.now, now - roundTripMs / 2);
-      this.#environment.measured(this, roundTripMs);
-      this.#locate(roundTripMs, message.coordinate);
-    } else if (message.kind === "tickets") {
+    } else if (message.kind === "ping") this.#pinged(message, now);
+    else if (message.kind === "pong") this.#ponged(message, now);
+    else if (message.kind === "tickets") {
       if (!this.#ticketChanges.take(now))
         return this.#end("overloaded", "too many changes of tickets");
       this.#environment.gate.show(this.connection.peer, message.tickets);
@@ -388,26 +379,63 @@ export class ManagedConnection implements LinkOwner {
     else this.#end("protocol-violation");
   }
 
-  /**
-   * The coordinate of this node to include in a pong, if it has moved since the peer was last told.
-   */
-  #tellCoordinate(): { readonly coordinate?: Uint8Array } {
-    const { current } = this.#environment.coordinates;
-    const told = this.#toldCoordinate;
-    if (told !== undefined && !hasMoved(told, current, this.rttMs)) return {};
-    this.#toldCoordinate = current;
-    return { coordinate: encodeCoordinate(current) };
+  #pinged({ id, previous, coordinate }: Ping, now: number): void {
+    this.#liveness?.pinged(now);
+    this.#setResponsive(true);
+    this.#control?.send({
+      kind: "pong",
+      id,
+      now: this.#wallMs(),
+      coordinate: this.#tellCoordinate(),
+    });
+    if (coordinate !== undefined) this.#peerCoordinate = decodeCoordinate(coordinate);
+    if (previous !== undefined && this.#pongSentAt !== undefined) {
+      // The limit keeps a false claim from spoiling the estimates for long.
+      const roundTripMs = Math.min(
+        previous.roundTripMicros / 1_000,
+        this.#environment.options.silenceMaxMs,
+      );
+      this.#peerClock.sample(previous.answeredAt, this.#pongSentAt + roundTripMs / 2);
+      this.#measured(roundTripMs);
+    }
+    this.#pongSentAt = now;
   }
 
-  /**
-   * Updates the coordinate of this node from a measured round trip. A relayed round trip does not
-   * show the distance to the peer.
-   */
-  #locate(roundTripMs: number, told: Uint8Array | undefined): void {
-    if (told !== undefined) this.#peerCoordinate = decodeCoordinate(told);
+  #ponged({ id, now: peerWallMs, coordinate }: Pong, now: number): void {
+    const roundTripMs = this.#liveness?.pong(id, now);
+    this.#setResponsive(true);
+    if (roundTripMs === undefined) return;
+    if (coordinate !== undefined) this.#peerCoordinate = decodeCoordinate(coordinate);
+    this.#peerClock.sample(peerWallMs, now - roundTripMs / 2);
+    this.#measured(roundTripMs);
+    if (this.connection.direction === "inbound") return;
+    this.#previousPing = {
+      roundTripMicros: Math.round(roundTripMs * 1_000),
+      answeredAt: this.#wallMs(),
+    };
+  }
+
+  #measured(roundTripMs: number): void {
+    this.#roundTrip.sample(roundTripMs);
+    // Metrics and the coordinate cost more than the ping itself, and need not be as fresh.
+    if (this.#roundTrips++ % roundTripsPerReport !== 0) return;
+    this.#environment.measured(this, roundTripMs);
+    // A relayed round trip does not show the distance to the peer.
     if (this.#peerCoordinate === undefined || this.isRelayed) return;
-    const { peer } = this.connection;
-    this.#environment.coordinates.measured(peer, roundTripMs, this.#peerCoordinate);
+    this.#environment.coordinates.measured(this.connection.peer, roundTripMs, this.#peerCoordinate);
+  }
+
+  #wallMs(): number {
+    return Math.max(0, Math.floor(this.#environment.clock.now()));
+  }
+
+  /** The coordinate of this node, if it has moved since the peer was last told. */
+  #tellCoordinate(): Uint8Array | undefined {
+    const { current } = this.#environment.coordinates;
+    const told = this.#toldCoordinate;
+    if (told !== undefined && !hasMoved(told, current, this.rttMs)) return undefined;
+    this.#toldCoordinate = current;
+    return encodeCoordinate(current);
   }
 
   #take(step: HandshakeStep): void {
@@ -442,7 +470,8 @@ export class ManagedConnection implements LinkOwner {
     this.#state = "admitted";
     this.#emptySince = clock.monotonic();
     this.#deadline.cancel();
-    this.#liveness = new Liveness({ now: clock.monotonic(), isDialler, ...options });
+    const scheduleAt = this.#environment.pingSchedule();
+    this.#liveness = new Liveness({ now: clock.monotonic(), isDialler, scheduleAt, ...options });
     this.connection.admitted();
     this.showTickets(); // they may have changed during the handshake
     this.#environment.admitted(this);
@@ -457,7 +486,10 @@ export class ManagedConnection implements LinkOwner {
     const now = clock.monotonic();
     if (this.#hasReceived()) this.#liveness?.heard(now);
     const { ping, dead } = this.#liveness?.tick(now) ?? {};
-    if (ping !== undefined) this.#control?.send({ kind: "ping", id: ping });
+    if (ping !== undefined) {
+      const coordinate = this.#tellCoordinate();
+      this.#control?.send({ kind: "ping", id: ping, previous: this.#previousPing, coordinate });
+    }
     if (dead || this.#state === "retired") {
       this.#timedOut("local", dead ? (this.#liveness?.silentMs(now) ?? 0) : 0);
       if (this.#state === "retired") this.#awaitTick();
@@ -502,11 +534,8 @@ export class ManagedConnection implements LinkOwner {
 
   #awaitTick(): void {
     const { clock } = this.#environment;
-    const waitMs = (): number => (this.#liveness?.dueAt ?? 0) - clock.monotonic();
-    this.#timer = clock.after(Math.max(0, waitMs()), () => {
-      if (waitMs() > 0) this.#awaitTick();
-      else this.#tick();
-    });
+    const waitMs = (this.#liveness?.dueAt ?? 0) - clock.monotonic();
+    this.#timer = clock.after(Math.max(0, waitMs), () => this.#tick());
   }
 
   /**
@@ -596,6 +625,8 @@ export interface ConnectionEnvironment {
   readonly signal: AbortSignal;
   /** True if another peer can be admitted. An unused connection may be closed to make room. */
   makeRoom(): boolean;
+  /** A monotonic time on the schedule of pings that a new connection joins. */
+  pingSchedule(): number;
   /** The peer was admitted. */
   admitted(session: ManagedConnection): void;
   /** The admitted connection to a peer that needs no relay, if any. */

@@ -1,4 +1,5 @@
-import { defineMessage } from "@mosaik/primitives";
+import { defineMessage, ok } from "@mosaik/primitives";
+import { decodeTotal, layout } from "@mosaik/primitives/binary";
 import * as v from "valibot";
 import { controlBytesMax, coordinateBytesMax, revocationsAtOnce, ticketLimits } from "../config.ts";
 import { defineProtocol } from "../protocol.ts";
@@ -10,10 +11,26 @@ const tickets = v.pipe(
   v.maxLength(ticketLimits.countMax),
 );
 /** A time in milliseconds, up to the year 10889. */
-const time = v.pipe(count, v.maxValue(2 ** 48));
+const time = layout.uint(0, 2 ** 48);
+/** The sender's network coordinate, if that has moved. */
+const coordinate = layout.optional(layout.bytes(coordinateBytesMax));
+
+/** Pings are nearly all that an idle node sends, so they are binary. */
+const pingOrPong = layout.variant("kind", {
+  ping: {
+    id: layout.uint(),
+    /** The round trip of the dialler's previous ping, and its wall clock when the pong arrived. */
+    previous: layout.optional(layout.struct({ roundTripMicros: layout.uint(), answeredAt: time })),
+    coordinate,
+  },
+  /** `now` is the sender's wall clock. */
+  pong: { id: layout.uint(), now: time, coordinate },
+});
 
 /** A message of {@link ControlProtocol}. */
-export type ControlMessage =
+export type ControlMessage = CborMessage | layout.ValueOf<typeof pingOrPong>;
+
+type CborMessage =
   /** The dialler begins. */
   | { readonly kind: "hello"; readonly network: Uint8Array; readonly nonce: Uint8Array }
   /** The acceptor answers with its own nonce. */
@@ -37,18 +54,24 @@ export type ControlMessage =
   /** The answer: how many of them are in force at the sender. */
   | { readonly kind: "revoked"; readonly count: number }
   /** The sender has timed out the connection, and keeps it only for links that are finishing their work. */
-  | { readonly kind: "retire" }
-  | { readonly kind: "ping"; readonly id: number }
-  /**
-   * `now` is the sender's wall clock in milliseconds. `coordinate` is its network coordinate, if
-   * that has moved.
-   */
-  | {
-      readonly kind: "pong";
-      readonly id: number;
-      readonly now: number;
-      readonly coordinate?: Uint8Array | undefined;
-    };
+  | { readonly kind: "retire" };
+
+const cborMessage = defineMessage<CborMessage>("mosaik/control", {
+  bytesMax: controlBytesMax,
+  schema: v.variant("kind", [
+    v.object({ kind: v.literal("hello"), network: bytes32, nonce: bytes32 }),
+    v.object({ kind: v.literal("challenge"), network: bytes32, nonce: bytes32 }),
+    v.object({ kind: v.literal("proof"), proof: bytes32, tickets: v.optional(tickets) }),
+    v.object({ kind: v.literal("welcome"), proof: bytes32, tickets: v.optional(tickets) }),
+    v.object({ kind: v.literal("tickets"), tickets }),
+    v.object({
+      kind: v.literal("revocations"),
+      revocations: v.pipe(v.array(v.instance(Uint8Array)), v.maxLength(revocationsAtOnce)),
+    }),
+    v.object({ kind: v.literal("revoked"), count }),
+    v.object({ kind: v.literal("retire") }),
+  ]),
+});
 
 /**
  * The control protocol handles admission and pings. Each connection has one such link, which the
@@ -57,27 +80,16 @@ export type ControlMessage =
 export const ControlProtocol = defineProtocol<ControlMessage>("control", {
   version: 1,
   runOnLimitedConnection: true,
-  message: defineMessage<ControlMessage>("mosaik/control", {
-    bytesMax: controlBytesMax,
-    schema: v.variant("kind", [
-      v.object({ kind: v.literal("hello"), network: bytes32, nonce: bytes32 }),
-      v.object({ kind: v.literal("challenge"), network: bytes32, nonce: bytes32 }),
-      v.object({ kind: v.literal("proof"), proof: bytes32, tickets: v.optional(tickets) }),
-      v.object({ kind: v.literal("welcome"), proof: bytes32, tickets: v.optional(tickets) }),
-      v.object({ kind: v.literal("tickets"), tickets }),
-      v.object({
-        kind: v.literal("revocations"),
-        revocations: v.pipe(v.array(v.instance(Uint8Array)), v.maxLength(revocationsAtOnce)),
-      }),
-      v.object({ kind: v.literal("revoked"), count }),
-      v.object({ kind: v.literal("retire") }),
-      v.object({ kind: v.literal("ping"), id: count }),
-      v.object({
-        kind: v.literal("pong"),
-        id: count,
-        now: time,
-        coordinate: v.optional(v.pipe(v.instance(Uint8Array), v.maxLength(coordinateBytesMax))),
-      }),
-    ]),
-  }),
+  message: {
+    ...cborMessage,
+    encode: (message) =>
+      message.kind === "ping" || message.kind === "pong"
+        ? layout.encode(pingOrPong, message)
+        : cborMessage.encode(message),
+    decode(bytes) {
+      // The first byte tells the two formats apart, because no map in CBOR begins with 0 or 1.
+      const message = decodeTotal(bytes, pingOrPong.read, "ignored");
+      return message === undefined ? cborMessage.decode(bytes) : ok(message);
+    },
+  },
 });

@@ -1,5 +1,24 @@
 import { busyMs } from "../config.ts";
 
+/** Options of {@link Liveness}. Times are on the monotonic clock, in milliseconds. */
+interface LivenessInit {
+  readonly now: number;
+  readonly pingIntervalMs: number;
+  readonly silenceMaxMs: number;
+  /** True at the end that has dialled. */
+  readonly isDialler: boolean;
+  /** Any time on the schedule of ticks, which repeats at the ping interval. */
+  readonly scheduleAt: number;
+}
+
+/** A ping that has not been answered. */
+interface Ping {
+  readonly id: number;
+  readonly sentAt: number;
+  /** Since when the peer has owed a sign of life. */
+  readonly owedSince: number;
+}
+
 /**
  * Tracks the liveness of a connection. It decides when to send a ping, when the peer has been
  * silent for unusually long, and when the peer counts as dead.
@@ -10,66 +29,82 @@ import { busyMs } from "../config.ts";
  *    restarts the timeout.
  * 2. At most one ping is outstanding.
  * 3. Nothing ends just because a peer is silent, since it may only be busy.
- * 4. The ends take turns, because one ping shows both of them that the other is alive. The end that
- *    has answered a ping sends the next ping.
+ * 4. The dialler pings at every tick, which shows both ends that the other is alive. The acceptor
+ *    pings once at the start, and then only when the dialler's ping is missing.
+ * 5. While the peer answers, ticks keep to a schedule that other connections share. Waking an idle
+ *    process costs more than a ping does.
  */
 export class Liveness {
-  readonly #pingIntervalMs: number;
-  readonly #silenceMaxMs: number;
-  readonly #turnMs: number;
+  readonly #init: LivenessInit;
+  /** Timers are not exact, so a moment that is this near counts as reached. */
+  readonly #slackMs: number;
   #heardAt: number;
+  /** When the peer's last ping or pong arrived. */
+  #exchangedAt: number;
+  #pingedAt = Number.NEGATIVE_INFINITY;
   #dueAt: number;
   #isBusy = false;
-  #outstanding: { readonly id: number; readonly at: number } | undefined;
+  #outstanding: Ping | undefined;
   #nextId = 1;
 
-  constructor(init: {
-    readonly now: number;
-    readonly pingIntervalMs: number;
-    readonly silenceMaxMs: number;
-    /** True at the end that has dialled. */
-    readonly isDialler: boolean;
-  }) {
+  constructor(init: LivenessInit) {
+    this.#init = init;
+    this.#slackMs = init.pingIntervalMs / 20;
     this.#heardAt = init.now;
+    this.#exchangedAt = init.now;
     this.#dueAt = init.now + init.pingIntervalMs;
-    this.#pingIntervalMs = init.pingIntervalMs;
-    // The delay differs between the ends. Otherwise two ends that have pinged at the same moment
-    // would keep doing so.
-    this.#turnMs = init.pingIntervalMs * (init.isDialler ? 0.1 : 0.05);
-    this.#silenceMaxMs = init.silenceMaxMs;
   }
 
-  /** The time of the next `tick`. It moves when the peer is heard. */
+  /** The time of the next `tick`. */
   get dueAt(): number {
     return this.#dueAt;
   }
 
   /** Checks the peer; called when it is due. */
   tick(now: number): { readonly ping?: number; readonly dead?: true } {
+    const { pingIntervalMs, silenceMaxMs, isDialler, scheduleAt } = this.#init;
     const lateMs = now - this.#dueAt;
     this.#isBusy = lateMs > busyMs;
-    if (lateMs > this.#pingIntervalMs) this.#heardAt = now;
-    this.#dueAt = now + this.#pingIntervalMs;
-    if (now >= this.#heardAt + this.#silenceMaxMs) return { dead: true };
+    if (lateMs > pingIntervalMs) this.#heardAt = now;
+    this.#dueAt = this.#nextTick(this.#outstanding?.owedSince ?? scheduleAt, now);
+    if (now >= this.#heardAt + silenceMaxMs) return { dead: true };
     if (this.#outstanding !== undefined) return {};
-    this.#outstanding = { id: this.#nextId++, at: now };
+    if (!isDialler && now <= this.#pingedAt + pingIntervalMs) return {};
+
+    let owedSince = now;
+    if (!isDialler && !this.#isBusy) {
+      // The dialler has owed a sign of life since its own ping was due. Counting from this tick would
+      // make the acceptor notice a crash later. Our ping still gets a tenth of an interval.
+      const missedAt = Math.min(now, this.#exchangedAt + pingIntervalMs);
+      owedSince = Math.max(missedAt, now - 0.9 * pingIntervalMs);
+      this.#dueAt = Math.min(this.#dueAt, owedSince + pingIntervalMs);
+    }
+    this.#outstanding = { id: this.#nextId++, sentAt: now, owedSince };
     return { ping: this.#outstanding.id };
+  }
+
+  /** The first time after `now` that is a whole number of intervals away from `origin`. */
+  #nextTick(origin: number, now: number): number {
+    const { pingIntervalMs } = this.#init;
+    const passed = Math.floor((now + this.#slackMs - origin) / pingIntervalMs);
+    return origin + (passed + 1) * pingIntervalMs;
   }
 
   /** Handles a pong. Returns the round-trip time in milliseconds if it answers our ping. */
   pong(id: number, now: number): number | undefined {
     this.#heardAt = now;
     if (this.#outstanding?.id !== id) return undefined;
-    const roundTripMs = now - this.#outstanding.at;
+    const roundTripMs = now - this.#outstanding.sentAt;
     this.#outstanding = undefined;
-    this.#dueAt = now + this.#pingIntervalMs + this.#turnMs;
+    this.#exchangedAt = now;
     return roundTripMs;
   }
 
-  /** Handles a ping from the peer. It is then our turn to send the next ping. */
+  /** Handles a ping from the peer. */
   pinged(now: number): void {
     this.#heardAt = now;
-    this.#dueAt = now + this.#pingIntervalMs;
+    this.#exchangedAt = now;
+    this.#pingedAt = now;
   }
 
   /**
@@ -79,10 +114,8 @@ export class Liveness {
    */
   isSilent(now: number, answerMs: number): boolean {
     if (this.#outstanding === undefined || this.#isBusy) return false;
-    const sinceMs = Math.max(this.#heardAt, this.#outstanding.at);
-    // Compare with a sum, which rounds as `dueAt` does. The floating-point difference of two times
-    // can be less than the interval that has passed.
-    return now >= sinceMs + Math.max(this.#pingIntervalMs, answerMs);
+    const sinceMs = Math.max(this.#heardAt, this.#outstanding.owedSince);
+    return now + this.#slackMs >= sinceMs + Math.max(this.#init.pingIntervalMs, answerMs);
   }
 
   /** How long the peer has been silent while this process was running, in milliseconds. */
