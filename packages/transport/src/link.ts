@@ -347,7 +347,7 @@ export class LinkWriter {
   #drainWanted = false;
   #isClosed = false;
 
-  constructor(channel: Channel, clock: Clock, owner: LinkWriterOwner) {
+  constructor(channel: Channel, clock: Pick<Clock, "soon">, owner: LinkWriterOwner) {
     this.#channel = channel;
     this.#turnEnd = new OncePerTurn(clock, () => this.#endTurn());
     this.#owner = owner;

@@ -186,7 +186,7 @@ export interface ConnectionInfo {
   readonly isResponsive: boolean;
   /** Milliseconds since the peer last sent or answered a ping. At most about 2,000, unless a machine is busy. */
   readonly silentMs: number;
-  /** The smoothed round-trip time (RFC 6298), in milliseconds. */
+  /** The smoothed round-trip time (RFC 6298), in milliseconds. The end that dialled measures it for both. */
   readonly rttMs: number;
   /**
    * How far the peer's wall clock is ahead of this node's clock, in milliseconds, accurate to half

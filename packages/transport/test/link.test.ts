@@ -5,6 +5,7 @@ import { describe, expect, it } from "vitest";
 import { coalesceBytesMax, linkBacklogBytesMax } from "../src/config.ts";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "../src/framing.ts";
 import { type CloseReason, composeNode } from "../src/index.ts";
+import { LinkWriter } from "../src/link.ts";
 import { createMemoryNetwork, type MemoryNetwork } from "../src/memory/index.ts";
 import { type EchoLink, type EchoNode, EchoProtocol, echo } from "./net/echo.ts";
 
@@ -196,6 +197,26 @@ describe("a link", () => {
     expect(reasons).toEqual(["internal"]);
     expect(ada.connections.value.has(ben.peer)).toBe(true);
   });
+});
+
+it("a link's writer answers without waiting for the end of a turn, and still joins a burst", () => {
+  const writes: number[][] = [];
+  const turnEnds: (() => void)[] = [];
+  const ignore = (): void => {};
+  const write = (bytes: Uint8Array): boolean => writes.push([...bytes]) > 0;
+  const writer = new LinkWriter(
+    { protocol: "", full: false, write, listen: ignore, end: ignore, abort: ignore },
+    { soon: (run) => turnEnds.push(run) },
+    { drained: ignore, overloaded: ignore },
+  );
+  writer.received();
+  writer.push(Uint8Array.of(1));
+  expect(turnEnds).toEqual([]);
+  for (const byte of [2, 3, 4]) writer.push(Uint8Array.of(byte));
+  writer.received();
+  writer.push(Uint8Array.of(5));
+  for (const run of turnEnds) run();
+  expect(writes).toEqual([[1], [2], [3, 4, 5]]);
 });
 
 describe("a connection", () => {

@@ -52,6 +52,20 @@ test("ids of entries that say nothing new are collected for longer, but not held
   expect(broadcast.dueAtMs).toBe(100 + gossipLimits.lazyDelayMs);
 });
 
+test("ids of repeated entries wait long, except while a suspicion may be refuted", () => {
+  const { repeatedDelayMs, refutationMs } = gossipLimits;
+  const broadcast = new Broadcast(9_000);
+  broadcast.neighbourUp(a);
+  broadcast.pruned(a);
+  broadcast.published(id(1), "repeated", 0);
+  broadcast.suspected(0);
+  expect(broadcast.tick(repeatedDelayMs, always)).toHaveLength(1);
+  broadcast.published(id(2), "repeated", 1_000);
+  expect(broadcast.tick(1_000 + repeatedDelayMs, always)).toHaveLength(1);
+  broadcast.published(id(3), "repeated", refutationMs);
+  expect(broadcast.dueAtMs).toBe(refutationMs + 9_000);
+});
+
 test("of several versions only the newest is told", () => {
   const broadcast = between(a);
   broadcast.pruned(a);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { Liveness } from "./liveness.ts";
 
-const start = (isDialler = true): Liveness =>
-  new Liveness({ now: 0, pingIntervalMs: 1_000, silenceMaxMs: 3_000, isDialler });
+const start = (isDialler = true, scheduleAt = 0): Liveness =>
+  new Liveness({ now: 0, pingIntervalMs: 1_000, silenceMaxMs: 3_000, isDialler, scheduleAt });
 
 describe("liveness", () => {
   it("keeps one ping outstanding", () => {
@@ -37,6 +37,7 @@ describe("liveness", () => {
       pingIntervalMs: 1_000,
       silenceMaxMs: 3_000,
       isDialler: true,
+      scheduleAt: now,
     });
     liveness.tick(now);
     const { dueAt } = liveness;
@@ -68,27 +69,40 @@ describe("liveness", () => {
     expect(liveness.pong(99, 1_100)).toBeUndefined();
   });
 
-  it("takes turns with the other end, also after pings at the same moment", () => {
-    const ends = [start(true), start(false)] as const;
-    const latencyMs = 20;
-    const arriving: { readonly at: number; readonly run: () => void }[] = [];
-    const pings = [0, 0];
-    const tick = (from: 0 | 1, now: number): void => {
-      const [end, other] = from === 0 ? ends : [ends[1], ends[0]];
-      const { ping } = end.tick(now);
-      if (ping === undefined) return;
-      pings[from] = (pings[from] ?? 0) + 1;
-      const [there, back] = [now + latencyMs, now + 2 * latencyMs];
-      arriving.push({ at: there, run: () => other.pinged(there) });
-      arriving.push({ at: back, run: () => end.pong(ping, back) });
-    };
-    for (let now = 0; now < 60_000; now++) {
-      for (const { at, run } of arriving) if (at === now) run();
-      for (const from of [0, 1] as const) if (now === 0 || now >= ends[from].dueAt) tick(from, now);
-    }
-    for (const count of pings) {
-      expect(count).toBeGreaterThan(28);
-      expect(count).toBeLessThan(32);
-    }
+  it("returns to its schedule after ticks that came early or late", () => {
+    const liveness = start(true, 300);
+    const dueAts = [0, 299.5, 1_340, 2_700].map((now) => {
+      liveness.pong(liveness.tick(now).ping ?? 0, now);
+      return liveness.dueAt;
+    });
+    expect(dueAts).toEqual([300, 1_300, 2_300, 3_300]);
+  });
+
+  it.each([0, 1, 20, 21, 60, 500, 950, 999])(
+    "leaves the pings to the dialler, and notices its crash after two intervals, with ticks at %i ms",
+    (scheduleAt) => {
+      const acceptor = start(false, scheduleAt);
+      acceptor.pong(acceptor.tick(0).ping ?? 0, 10);
+      const lastPingAt = 10_020;
+      let now = 20;
+      for (; now < 20_000; now++) {
+        if (now <= lastPingAt && now % 1_000 === 20) acceptor.pinged(now);
+        if (now < acceptor.dueAt) continue;
+        const { ping } = acceptor.tick(now);
+        if (now <= lastPingAt + 1_000) expect(ping).toBeUndefined();
+        if (acceptor.isSilent(now, 20)) break;
+      }
+      expect(now - lastPingAt).toBeGreaterThanOrEqual(2_000);
+      expect(now - lastPingAt).toBeLessThanOrEqual(2_100);
+    },
+  );
+
+  it("gives the dialler a whole interval to answer after a pause of the acceptor", () => {
+    const acceptor = start(false);
+    acceptor.pinged(0);
+    expect(acceptor.tick(1_900)).toEqual({ ping: 1 });
+    acceptor.tick(2_000);
+    expect(acceptor.isSilent(2_000, 20)).toBe(false);
+    expect(acceptor.dueAt).toBe(2_900);
   });
 });

@@ -66,7 +66,10 @@ export class Liveness {
     const lateMs = now - this.#dueAt;
     this.#isBusy = lateMs > busyMs;
     if (lateMs > pingIntervalMs) this.#heardAt = now;
-    this.#dueAt = this.#nextTick(this.#outstanding?.owedSince ?? scheduleAt, now);
+    if (this.#outstanding === undefined) this.#dueAt = this.#nextTick(scheduleAt, now);
+    // The peer may be on the same busy machine, so it gets a whole interval more.
+    else if (this.#isBusy) this.#dueAt = now + pingIntervalMs;
+    else this.#dueAt = this.#nextTick(this.#outstanding.owedSince, now);
     if (now >= this.#heardAt + silenceMaxMs) return { dead: true };
     if (this.#outstanding !== undefined) return {};
     if (!isDialler && now <= this.#pingedAt + pingIntervalMs) return {};
