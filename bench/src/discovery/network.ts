@@ -36,7 +36,7 @@ const transport = connectionDefaults;
 /** Bytes before each message: of a frame, and of yamux. */
 const headBytes = 4 + 12;
 /** A ping and its pong. */
-const pingBytes = headBytes + 20 + headBytes + 30;
+const pingBytes = headBytes + 14 + headBytes + 10;
 
 /** A simulated wide-area network of hosts, with connections, links and losses, but without bytes. */
 export class SimulatedHosts {
@@ -211,14 +211,17 @@ export class Host {
   }
 
   /**
-   * Sends pings from the next one on that is due, as the last one was answered. It is the turn of the end that was
+   * Sends pings from the next one on that is due, as the last one was answered. It is the turn of the end that has
    * dialled, and the other one waits a little longer.
    */
   #ping(other: Host, wire: Wire, dueMs: number): void {
     const { world } = this.#net;
     const { pingIntervalMs } = transport;
     const isDialler = wire.ends[0] === this;
-    const liveness = new Liveness({ ...transport, now: world.elapsedMs, isDialler });
+    const waitMs = dueMs + (isDialler ? 0 : 0.1 * pingIntervalMs);
+    const scheduleAt = world.elapsedMs + waitMs;
+    const now = scheduleAt - pingIntervalMs;
+    const liveness = new Liveness({ ...transport, now, isDialler, scheduleAt });
     const tick = (): void => {
       if (this.#wires.get(other) !== wire || this.state !== "up") return;
       const nowMs = world.elapsedMs;
@@ -227,9 +230,9 @@ export class Host {
         return this.#cut(wire, { code: 5, name: "timeout", text: "", by: "local" });
       }
       this.#setSilent(other, liveness.isSilent(nowMs, 2 * latency.farMs));
-      world.clock().after(pingIntervalMs, tick);
+      world.clock().after(liveness.dueAt - nowMs, tick);
     };
-    world.clock().after(dueMs + (isDialler ? 0.1 * pingIntervalMs : 0), tick);
+    world.clock().after(waitMs, tick);
   }
 
   #setSilent(other: Host, isSilent: boolean): void {
@@ -239,7 +242,7 @@ export class Host {
     this.#publish();
   }
 
-  /** Closes connections that this host dialled and that have had no link for a minute. */
+  /** Closes connections that this host dialled and that have had no link for `idleMs`. */
   endIdle(): void {
     const nowMs = this.#net.world.elapsedMs;
     for (const [other, wire] of this.#wires) {

@@ -18,8 +18,8 @@ test("both ends of an idle connection follow each other's clock", async () => {
   const cluster = new Cluster({ seed: 1, latencyMs: [20, 20] });
   const [a, b] = [await cluster.start("a"), await cluster.start("b")];
   await cluster.world.run(10_000);
-  a.clock.jump(2_000);
-  b.clock.jump(5_000);
+  a.clock.step(2_000);
+  b.clock.step(5_000);
   await cluster.world.run(3_300);
   expect(a.network.connections.value.get(b.peer)?.clockAheadMs).toBeCloseTo(3_000, -1);
   expect(b.network.connections.value.get(a.peer)?.clockAheadMs).toBeCloseTo(-3_000, -1);

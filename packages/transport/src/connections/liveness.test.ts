@@ -13,11 +13,12 @@ describe("liveness", () => {
     expect(liveness.tick(3_000)).toEqual({ ping: 2 });
   });
 
-  it("gives a silent peer up", () => {
+  it("gives a peer up that has owed an answer for the longest silence", () => {
     const liveness = start();
     liveness.tick(1_000);
     liveness.tick(2_000);
-    expect(liveness.tick(3_000)).toEqual({ dead: true });
+    expect(liveness.tick(3_000)).toEqual({});
+    expect(liveness.tick(4_000)).toEqual({ dead: true });
   });
 
   it("takes a peer for silent that owes an answer for a ping interval, and a distant one later", () => {

@@ -66,12 +66,17 @@ export class Liveness {
     const lateMs = now - this.#dueAt;
     this.#isBusy = lateMs > busyMs;
     if (lateMs > pingIntervalMs) this.#heardAt = now;
-    if (this.#outstanding === undefined) this.#dueAt = this.#nextTick(scheduleAt, now);
-    // The peer may be on the same busy machine, so it gets a whole interval more.
-    else if (this.#isBusy) this.#dueAt = now + pingIntervalMs;
-    else this.#dueAt = this.#nextTick(this.#outstanding.owedSince, now);
-    if (now >= this.#heardAt + silenceMaxMs) return { dead: true };
-    if (this.#outstanding !== undefined) return {};
+    if (this.#outstanding !== undefined) {
+      const { owedSince } = this.#outstanding;
+      // The peer may be on the same busy machine, so after a late tick it gets a whole interval more.
+      this.#dueAt = this.#nextTick(this.#isBusy ? now : owedSince, now);
+      // The quiet time before a ping does not count, since the peer may have run until then.
+      const deadAt = Math.max(this.#heardAt, owedSince) + silenceMaxMs;
+      if (deadAt - now < 1) return { dead: true }; // timers count whole milliseconds
+      this.#dueAt = Math.min(this.#dueAt, deadAt);
+      return {};
+    }
+    this.#dueAt = this.#nextTick(scheduleAt, now);
     if (!isDialler && now <= this.#pingedAt + pingIntervalMs) return {};
 
     let owedSince = now;
