@@ -63,6 +63,11 @@ describe("executing", () => {
     inCluster(async (cluster) => {
       const machine = { ...Counter, sharesPositions: true };
       const { members } = await cluster.group(3, { machine });
+      // The entry in which the members agree on a version must not be counted.
+      await cluster.until(() => {
+        const { version, commit, lastIndex } = leaderOf(members).status.value;
+        return version > 0 && commit === lastIndex;
+      });
       const before = leaderOf(members).status.value.commit;
       const commands = Array.from({ length: 40 }, (_, at) =>
         at === 7 ? { fail: "x" } : { add: 1 },
