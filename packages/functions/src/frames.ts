@@ -1,10 +1,5 @@
-import {
-  concatBytes,
-  decodeUtf8,
-  encodeUtf8,
-  type TraceContext,
-  traceBytesMax,
-} from "@mosaik/primitives";
+import { encodeUtf8, type TraceContext, traceBytesMax } from "@mosaik/primitives";
+import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/advanced";
 
 /**
@@ -136,72 +131,64 @@ const allocateNew: Allocate = (bytes) => new Uint8Array(bytes);
 
 /** Encodes a frame with the header that the transport expects. */
 export function encodeCallFrame(frame: CallFrame, allocate: Allocate = allocateNew): Uint8Array {
+  const length = headBytes + bodyBytes(frame);
+  const bytes = allocate(frameHeaderBytes + length);
+  const writer = new ByteWriter(bytes);
+  writeFrameHeader(bytes, writer.beginBytes(), frameKinds.data, length);
+  writeBody(writer.u8(kindNumbers[frame.kind]).u32(frame.call), frame);
+  return bytes;
+}
+
+/** The size of what {@link writeBody} writes. It is needed in advance, so that a value is copied only once. */
+function bodyBytes(frame: CallFrame): number {
   switch (frame.kind) {
     case "call":
-      return encodeCall(frame, allocate);
+      return callFieldsBytes + (frame.trace?.length ?? 0) + frame.value.length;
     case "answer":
     case "item":
-      return write(frame, 0, frame.value, allocate);
-    case "error": {
-      const code = encodeUtf8(frame.code);
-      const bytes = write(frame, 2, concatBytes(code, frame.value), allocate);
-      writeUint16(bytes, fieldsAt, code.byteLength);
-      return bytes;
-    }
-    case "refused": {
-      const bytes = write(frame, 1, none, allocate);
-      bytes[fieldsAt] = refusals.indexOf(frame.reason);
-      return bytes;
-    }
-    case "failed": {
-      const bytes = write(frame, 1, none, allocate);
-      bytes[fieldsAt] = callFailures.indexOf(frame.reason);
-      return bytes;
-    }
-    case "credit": {
-      const bytes = write(frame, 4, none, allocate);
-      writeUint32(bytes, fieldsAt, frame.bytes);
-      return bytes;
-    }
+      return frame.value.length;
+    case "error":
+      return 2 + encodeUtf8(frame.code).length + frame.value.length;
+    case "refused":
+    case "failed":
+      return 1;
+    case "credit":
+      return 4;
     case "cancel":
     case "timed-out":
     case "begin":
     case "end":
-      return write(frame, 0, none, allocate);
+      return 0;
   }
 }
 
-const none = new Uint8Array(0);
-/** The offset of the fields of a frame, which follow its head. */
-const fieldsAt = frameHeaderBytes + headBytes;
-
-function encodeCall(frame: CallFrame & { readonly kind: "call" }, allocate: Allocate): Uint8Array {
-  const { trace, value, timeoutMs } = frame;
-  const traceBytes = trace === undefined ? 0 : trace.byteLength;
-  const bytes = write(frame, callFieldsBytes + traceBytes, value, allocate);
-  if (trace !== undefined) bytes.set(trace, fieldsAt + callFieldsBytes);
-  const ms = timeoutMs === Number.POSITIVE_INFINITY ? noDeadline : Math.ceil(timeoutMs);
-  writeUint16(bytes, fieldsAt, frame.slot);
-  writeUint32(bytes, fieldsAt + 2, ms);
-  writeFloat64(bytes, fieldsAt + 6, frame.deadline);
-  writeUint16(bytes, fieldsAt + 14, traceBytes);
-  return bytes;
-}
-
-/** Writes the head of a frame and its tail; the caller fills the `fields` bytes between them. */
-function write(
-  { kind, call }: CallFrame,
-  fields: number,
-  tail: Uint8Array,
-  allocate: Allocate,
-): Uint8Array {
-  const length = headBytes + fields + tail.byteLength;
-  const bytes = allocate(frameHeaderBytes + length);
-  writeFrameHeader(bytes, 0, frameKinds.data, length);
-  bytes[frameHeaderBytes] = kindNumbers[kind];
-  writeUint32(bytes, frameHeaderBytes + 1, call);
-  if (tail.byteLength > 0) bytes.set(tail, fieldsAt + fields);
-  return bytes;
+function writeBody(writer: ByteWriter, frame: CallFrame): ByteWriter {
+  switch (frame.kind) {
+    case "call": {
+      const { slot, timeoutMs, deadline, trace, value } = frame;
+      const ms = timeoutMs === Number.POSITIVE_INFINITY ? noDeadline : Math.ceil(timeoutMs);
+      writer.u16(slot).u32(ms).f64(deadline);
+      writer.u16(trace?.length ?? 0);
+      if (trace !== undefined) writer.raw(trace);
+      return writer.raw(value);
+    }
+    case "answer":
+    case "item":
+      return writer.raw(frame.value);
+    case "error":
+      return writer.text(frame.code).raw(frame.value);
+    case "refused":
+      return writer.u8(refusals.indexOf(frame.reason));
+    case "failed":
+      return writer.u8(callFailures.indexOf(frame.reason));
+    case "credit":
+      return writer.u32(frame.bytes);
+    case "cancel":
+    case "timed-out":
+    case "begin":
+    case "end":
+      return writer;
+  }
 }
 
 /**
@@ -213,117 +200,51 @@ export function decodeCallFrame(
   from = 0,
   end: number = bytes.byteLength,
 ): CallFrame | undefined {
-  const at = from + headBytes;
-  const left = end - at;
-  if (left < 0) return undefined;
-  const kind = kinds[bytes[from] ?? -1];
-  const call = readUint32(bytes, from + 1);
-  switch (kind) {
-    case "call":
-      return left < callFieldsBytes ? undefined : decodeCall(call, bytes, at, end);
-    case "answer":
-    case "item":
-      return { kind, call, value: bytes.subarray(at, end) };
-    case "error": {
-      const textAt = at + 2;
-      const textEnd = left < 2 ? Number.POSITIVE_INFINITY : textAt + readUint16(bytes, at);
-      const code = readText(bytes, textAt, textEnd, end);
-      if (code === undefined) return undefined;
-      return { kind, call, code, value: bytes.subarray(textEnd, end) };
-    }
-    case "refused": {
-      const reason = left === 1 ? refusals[bytes[at] ?? -1] : undefined;
-      return reason && { kind, call, reason };
-    }
-    case "failed": {
-      const reason = left === 1 ? callFailures[bytes[at] ?? -1] : undefined;
-      return reason && { kind, call, reason };
-    }
-    case "credit":
-      return left === 4 ? { kind, call, bytes: readUint32(bytes, at) } : undefined;
-    case "cancel":
-    case "timed-out":
-    case "begin":
-    case "end":
-      return left === 0 ? { kind, call } : undefined;
-    default:
-      return undefined;
-  }
-}
-
-function decodeCall(
-  call: number,
-  bytes: Uint8Array,
-  at: number,
-  end: number,
-): CallFrame | undefined {
-  const slot = readUint16(bytes, at);
-  const ms = readUint32(bytes, at + 2);
-  const deadline = readFloat64(bytes, at + 6);
-  const textAt = at + callFieldsBytes;
-  const textEnd = textAt + readUint16(bytes, at + 14);
-  if (textEnd > end || Number.isNaN(deadline)) return undefined;
-  const timeoutMs = ms === noDeadline ? Number.POSITIVE_INFINITY : ms;
-  const value = bytes.subarray(textEnd, end);
-  return {
-    kind: "call",
-    call,
-    slot,
-    timeoutMs,
-    deadline,
-    trace: readTrace(bytes, textAt, textEnd),
-    value,
-  };
-}
-
-/** Returns a copy, because a view would keep all that was read with it for as long as the call runs. */
-function readTrace(bytes: Uint8Array, from: number, to: number): TraceContext | undefined {
-  if (to === from || to - from > traceBytesMax) return undefined;
-  const trace = new Uint8Array(to - from);
-  for (let at = from; at < to; at++) trace[at - from] = bytes[at] ?? 0;
-  return trace;
-}
-
-function readText(bytes: Uint8Array, from: number, to: number, end: number): string | undefined {
-  if (to > end || to - from > textBytesMax) return undefined;
   try {
-    return decodeUtf8(bytes.subarray(from, to));
+    const reader = new ByteReader(bytes, from, end);
+    const frame = readFrame(reader);
+    return reader.left === 0 ? frame : undefined;
   } catch {
     return undefined;
   }
 }
 
-// Numbers are read and written by hand, because creating a DataView costs more than the rest of the
-// frame.
-
-function writeUint16(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value >>> 8;
-  bytes[at + 1] = value;
+function readFrame(reader: ByteReader): CallFrame {
+  const kind = reader.oneOf(kinds);
+  const call = reader.u32();
+  switch (kind) {
+    case "call": {
+      const slot = reader.u16();
+      const ms = reader.u32();
+      const timeoutMs = ms === noDeadline ? Number.POSITIVE_INFINITY : ms;
+      const deadline = reader.f64();
+      if (Number.isNaN(deadline)) reader.refuse();
+      const trace = readTrace(reader);
+      return { kind, call, slot, timeoutMs, deadline, trace, value: reader.raw(reader.left) };
+    }
+    case "answer":
+    case "item":
+      return { kind, call, value: reader.raw(reader.left) };
+    case "error":
+      return { kind, call, code: reader.text(textBytesMax), value: reader.raw(reader.left) };
+    case "refused":
+      return { kind, call, reason: reader.oneOf(refusals) };
+    case "failed":
+      return { kind, call, reason: reader.oneOf(callFailures) };
+    case "credit":
+      return { kind, call, bytes: reader.u32() };
+    case "cancel":
+    case "timed-out":
+    case "begin":
+    case "end":
+      return { kind, call };
+  }
 }
 
-function writeUint32(bytes: Uint8Array, at: number, value: number): void {
-  writeUint16(bytes, at, value >>> 16);
-  writeUint16(bytes, at + 2, value);
-}
-
-function readUint16(bytes: Uint8Array, at: number): number {
-  return ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
-}
-
-function readUint32(bytes: Uint8Array, at: number): number {
-  return readUint16(bytes, at) * 0x1_0000 + readUint16(bytes, at + 2);
-}
-
-const float = new DataView(new ArrayBuffer(8));
-
-function writeFloat64(bytes: Uint8Array, at: number, value: number): void {
-  float.setFloat64(0, value);
-  writeUint32(bytes, at, float.getUint32(0));
-  writeUint32(bytes, at + 4, float.getUint32(4));
-}
-
-function readFloat64(bytes: Uint8Array, at: number): number {
-  float.setUint32(0, readUint32(bytes, at));
-  float.setUint32(4, readUint32(bytes, at + 4));
-  return float.getFloat64(0);
+/** Returns a copy, because a view would keep all that was read with it for as long as the call runs. */
+function readTrace(reader: ByteReader): TraceContext | undefined {
+  const length = reader.u16();
+  if (length === 0) return undefined;
+  const trace = reader.raw(length);
+  return length > traceBytesMax ? undefined : trace.slice();
 }

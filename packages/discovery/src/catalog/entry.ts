@@ -15,6 +15,7 @@ import {
   type Result,
   signMessage,
 } from "@mosaik/primitives";
+import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import {
   decodeCoordinate,
   encodeCoordinate,
@@ -47,40 +48,22 @@ export function compareVersions(left: EntryVersion, right: EntryVersion): number
 
 /** Encodes ids, one after the other. */
 export function encodeEntryIds(ids: readonly EntryId[]): Uint8Array {
-  const bytes = new Uint8Array(ids.length * entryIdBytes);
-  const view = new DataView(bytes.buffer);
-  ids.forEach(({ peer, version }, index) => {
-    const offset = index * entryIdBytes;
-    bytes.set(encodeId(peer), offset);
-    writeUint48(view, offset + 32, version.epoch);
-    writeUint48(view, offset + 38, version.sequence);
-  });
-  return bytes;
+  const writer = new ByteWriter(ids.length * entryIdBytes);
+  for (const { peer, version } of ids) {
+    writer.raw(encodeId(peer)).u48(version.epoch).u48(version.sequence);
+  }
+  return writer.finish();
 }
 
 /** Decodes ids, and ignores an incomplete id at the end. It never throws. */
 export function decodeEntryIds(bytes: Uint8Array): EntryId[] {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const reader = new ByteReader(bytes);
   const ids: EntryId[] = [];
-  for (let offset = 0; offset + entryIdBytes <= bytes.byteLength; offset += entryIdBytes) {
-    ids.push({
-      peer: decodeId<PeerId>(bytes.subarray(offset, offset + 32)),
-      version: {
-        epoch: readUint48(view, offset + 32),
-        sequence: readUint48(view, offset + 38),
-      },
-    });
+  while (reader.left >= entryIdBytes) {
+    const peer = decodeId<PeerId>(reader.raw(32));
+    ids.push({ peer, version: { epoch: reader.u48(), sequence: reader.u48() } });
   }
   return ids;
-}
-
-function writeUint48(view: DataView, offset: number, value: number): void {
-  view.setUint16(offset, Math.floor(value / 2 ** 32));
-  view.setUint32(offset + 2, value % 2 ** 32);
-}
-
-function readUint48(view: DataView, offset: number): number {
-  return view.getUint16(offset) * 2 ** 32 + view.getUint32(offset + 2);
 }
 
 /** A peer's entry or leave message with a valid signature, and the bytes to store and pass on. */

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, inject, test } from "vitest";
 import { encodeHex, encodeUtf8 } from "../bytes.ts";
-import { ByteWriter, type Layout, LayoutError, layout, writeBytes } from "./index.ts";
+import { ByteReader, ByteWriter, type Layout, LayoutError, layout, writeBytes } from "./index.ts";
 
 const numRuns = inject("fuzzCases");
 const order = layout.struct({
@@ -50,6 +50,14 @@ test.each<[string, Layout<unknown>, unknown, number[]]>([
 ])("neither writes nor reads %s", (_name, subject, value, bytes) => {
   expect(() => layout.encode(subject, value)).toThrow(LayoutError);
   expect(() => layout.decode(subject, Uint8Array.from(bytes))).toThrow(LayoutError);
+});
+
+test("reads nothing outside the range that it was given", () => {
+  const bytes = new ByteWriter().u8(1).u48(0xfedc_ba98_7654).u8(2).finish();
+  expect(encodeHex(bytes)).toBe("01fedcba98765402");
+  const reader = new ByteReader(bytes, 1, 7);
+  expect(reader.u48()).toBe(0xfedc_ba98_7654);
+  expect(() => reader.u8()).toThrow(LayoutError);
 });
 
 test("names the field that is wrong", () => {

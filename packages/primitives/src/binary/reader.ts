@@ -21,9 +21,13 @@ const argumentsMax = 4_096;
  */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  #at = 0;
+  readonly #end: number;
+  #at: number;
 
-  constructor(bytes: Uint8Array) {
+  /** Reads the bytes between two offsets, which costs less than making a view of them. */
+  constructor(bytes: Uint8Array, from = 0, end: number = bytes.length) {
+    this.#at = from;
+    this.#end = Math.min(end, bytes.length);
     // The views of a Buffer would be Buffers, which are slow to make and whose `slice` does not copy.
     this.#bytes =
       bytes.constructor === Uint8Array
@@ -33,7 +37,7 @@ export class ByteReader {
 
   /** Bytes not yet read. */
   get left(): number {
-    return this.#bytes.length - this.#at;
+    return this.#end - this.#at;
   }
 
   u8(): number {
@@ -47,6 +51,10 @@ export class ByteReader {
 
   u32(): number {
     return this.#word(this.#take(4));
+  }
+
+  u48(): number {
+    return this.u16() * 2 ** 32 + this.u32();
   }
 
   /** A safe integer that is not negative. */

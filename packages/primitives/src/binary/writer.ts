@@ -44,6 +44,11 @@ export class ByteWriter {
     return this;
   }
 
+  /** An integer of 48 bits, such as a time in milliseconds. */
+  u48(value: number): this {
+    return this.u16(Math.floor(value / 2 ** 32)).u32(value);
+  }
+
   /** A safe integer that is not negative: eight bytes. */
   position(value: number): this {
     const at = this.#reserve(8);

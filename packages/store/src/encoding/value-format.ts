@@ -10,7 +10,7 @@ import {
   superjsonCodec,
   writeSuperjson,
 } from "@mosaik/primitives";
-import { writeBytes } from "@mosaik/primitives/binary";
+import { ByteReader, ByteWriter, writeBytes } from "@mosaik/primitives/binary";
 
 /**
  * The first byte of a stored value says what follows: the bytes of the collection's codec, or a float of 64 bits.
@@ -18,22 +18,18 @@ import { writeBytes } from "@mosaik/primitives/binary";
  */
 const tags = { codec: 0, number: 1 } as const;
 const numberBytes = 9;
-const scratch = new DataView(new ArrayBuffer(8));
 
 /** The stored form of a finite number. */
 export function encodeNumberValue(value: number): Uint8Array {
   const bytes = new Uint8Array(numberBytes);
-  bytes[0] = tags.number;
-  scratch.setFloat64(0, value);
-  for (let at = 1; at < numberBytes; at++) bytes[at] = scratch.getUint8(at - 1);
+  new ByteWriter(bytes).u8(tags.number).f64(value);
   return bytes;
 }
 
 /** The number that a stored value holds, or `undefined` if it holds anything else. */
 export function decodeNumberValue(bytes: Uint8Array): number | undefined {
   if (bytes[0] !== tags.number || bytes.byteLength !== numberBytes) return undefined;
-  for (let at = 1; at < numberBytes; at++) scratch.setUint8(at - 1, bytes[at] ?? 0);
-  return scratch.getFloat64(0);
+  return new ByteReader(bytes, 1).f64();
 }
 
 /** The stored form of bytes that a codec has written. */

@@ -1,4 +1,4 @@
-import { layout } from "@mosaik/primitives/binary";
+import { ByteReader, layout, writeBytes } from "@mosaik/primitives/binary";
 import { encodedKeyBytesMax, pageEntriesMax } from "../config.ts";
 import { encodeKey } from "../encoding/key-format.ts";
 import {
@@ -46,7 +46,6 @@ import {
 /** The keys of the items of a priority queue begin with this, and go on with the encoded key of the item. */
 export const itemPrefix: Key = "i";
 const rankPrefix: Key = "r";
-const priorityBytes = 8;
 /** The length of a rank without the key of its item. Every number is encoded with the same length. */
 const rankHeadBytes = 10;
 const nothing = new Uint8Array();
@@ -59,8 +58,8 @@ export function decodeRankedItem({ value }: Entry): {
   readonly priority: number;
   readonly value: Uint8Array;
 } {
-  const priority = new DataView(value.buffer, value.byteOffset, priorityBytes).getFloat64(0);
-  return { priority, value: value.subarray(priorityBytes) };
+  const reader = new ByteReader(value);
+  return { priority: reader.f64(), value: reader.raw(reader.left) };
 }
 
 /** The encoded key of the item that has a rank. */
@@ -120,9 +119,7 @@ function store(table: Table, key: Key, priority: number, value: Uint8Array, expi
   const rankBefore = before && rankOf(decodeRankedItem(before).priority, key);
   if (rankBefore !== undefined && rankBefore !== rank) table.delete(rankBefore);
   table.put(rank, nothing, expiresAt);
-  const item = new Uint8Array(priorityBytes + value.byteLength);
-  new DataView(item.buffer).setFloat64(0, priority === 0 ? 0 : priority);
-  item.set(value, priorityBytes);
+  const item = writeBytes((writer) => writer.f64(priority === 0 ? 0 : priority).raw(value));
   table.put(itemPrefix + key, item, expiresAt);
 }
 

@@ -1,4 +1,5 @@
 import { concatBytes } from "@mosaik/primitives";
+import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import type { Directory, OpenFile } from "@mosaik/primitives/storage";
 import { openChunk, type Sha256, type StoredCheckpoint, sealChunk } from "./checkpoint-storage.ts";
 
@@ -43,8 +44,7 @@ export class CheckpointFile implements StoredCheckpoint {
       const chunks: Uint8Array[] = [];
       for (let at = 0; at < size; ) {
         const head = await file.read(at, 4);
-        const length =
-          head.byteLength < 4 ? 0 : new DataView(head.buffer, head.byteOffset).getUint32(0);
+        const length = head.byteLength < 4 ? 0 : new ByteReader(head).u32();
         chunks.push(await file.read(at + 4, length));
         if (length === 0) break; // it is damaged, and what follows has no meaning
         at += 4 + length;
@@ -61,9 +61,7 @@ export class CheckpointFile implements StoredCheckpoint {
       let at = 0;
       for (const chunk of chunks) {
         const sealed = sealChunk(chunk, this.#hash);
-        const length = new Uint8Array(4);
-        new DataView(length.buffer).setUint32(0, sealed.byteLength);
-        await file.write(at, concatBytes(length, sealed));
+        await file.write(at, new ByteWriter().bytes(sealed).finish());
         at += 4 + sealed.byteLength;
       }
       await file.sync();

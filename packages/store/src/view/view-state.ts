@@ -1,12 +1,5 @@
-import {
-  type Codec,
-  concatBytes,
-  decodeUtf8,
-  digest,
-  encodeUtf8,
-  type PeerId,
-  superjsonCodec,
-} from "@mosaik/primitives";
+import { type Codec, digest, type PeerId, superjsonCodec } from "@mosaik/primitives";
+import { decodeTotal, writeBytes } from "@mosaik/primitives/binary";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
@@ -56,9 +49,8 @@ export function encodeEntry<Value>(
   { key, value }: ViewEntry<Value>,
   codec: Codec<Value>,
 ): Uint8Array {
-  const name = encodeUtf8(key);
-  const head = Uint8Array.of(name.byteLength >>> 8, name.byteLength);
-  return frame(frameKinds.data, concatBytes(head, name, codec.encode(value)));
+  const payload = writeBytes((writer) => writer.text(key).raw(codec.encode(value)));
+  return frame(frameKinds.data, payload);
 }
 
 /** Decodes the payload of an entry's frame; `undefined` if it is invalid. Never throws. */
@@ -66,19 +58,14 @@ export function decodeEntry<Value>(
   bytes: Uint8Array,
   codec: Codec<Value>,
 ): ViewEntry<Value> | undefined {
-  const length = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
-  if (length > viewKeyBytesMax || bytes.byteLength < 2 + length) return undefined;
-  let key: string;
-  try {
-    key = decodeUtf8(bytes.subarray(2, 2 + length));
-  } catch {
-    return undefined;
-  }
-  const rest = bytes.subarray(2 + length);
-  // Other codecs may return views of their input. One entry would then keep its whole checkpoint in memory.
-  const decoded = codec.decode(codec === superjsonCodec ? rest : new Uint8Array(rest));
-  if (!decoded.ok || decoded.value === undefined) return undefined;
-  return { key, value: decoded.value };
+  return decodeTotal(bytes, (reader) => {
+    const key = reader.text(viewKeyBytesMax);
+    const rest = reader.raw(reader.left);
+    // Other codecs may return views of their input. One entry would then keep its whole checkpoint in memory.
+    const decoded = codec.decode(codec === superjsonCodec ? rest : new Uint8Array(rest));
+    if (!decoded.ok || decoded.value === undefined) return undefined;
+    return { key, value: decoded.value };
+  });
 }
 
 /*

@@ -1,4 +1,5 @@
-import { decodeHex, decodeUtf8, encodeHex, encodeUtf8 } from "@mosaik/primitives";
+import { decodeHex, encodeHex, encodeUtf8 } from "@mosaik/primitives";
+import { decodeTotal, writeBytes } from "@mosaik/primitives/binary";
 import { firstWildcard, matches } from "../topics/subjects.ts";
 
 /** An entry as its owner keeps and sends it. An update replaces the whole object. */
@@ -19,34 +20,24 @@ export interface Announcement {
 /** The length of an id on the wire, in bytes. */
 export const idBytes = 12;
 const kinds = ["set", "snapshot", "removed"] as const;
-const headerBytes = 1 + idBytes + 2;
 
 /** Encodes an announcement: its kind, the id, the length of the key in two bytes, the key and the metadata. */
 export function encodeAnnouncement({ kind, entry }: Announcement): Uint8Array {
-  const key = encodeUtf8(kind === "removed" ? "" : entry.key);
-  const metadata = kind === "removed" ? [] : entry.metadata;
-  const bytes = new Uint8Array(headerBytes + key.length + metadata.length);
-  bytes[0] = kinds.indexOf(kind);
-  bytes.set(decodeHex(entry.id), 1);
-  new DataView(bytes.buffer).setUint16(1 + idBytes, key.length);
-  bytes.set(key, headerBytes);
-  bytes.set(metadata, headerBytes + key.length);
-  return bytes;
+  return writeBytes((writer) => {
+    writer.u8(kinds.indexOf(kind)).raw(decodeHex(entry.id));
+    if (kind === "removed") writer.text("");
+    else writer.text(entry.key).raw(entry.metadata);
+  });
 }
 
 /** Decodes an announcement into objects that do not refer to `bytes`. Returns `undefined` if it is malformed. */
 export function decodeAnnouncement(subject: string, bytes: Uint8Array): Announcement | undefined {
-  const kind = kinds[bytes[0] ?? -1];
-  if (kind === undefined || bytes.length < headerBytes) return undefined;
-  const keyEnd = headerBytes + new DataView(bytes.buffer, bytes.byteOffset).getUint16(1 + idBytes);
-  if (keyEnd > bytes.length) return undefined;
-  try {
-    const id = encodeHex(bytes.subarray(1, 1 + idBytes));
-    const key = decodeUtf8(bytes.subarray(headerBytes, keyEnd));
-    return { kind, entry: { id, subject, key, metadata: new Uint8Array(bytes.subarray(keyEnd)) } };
-  } catch {
-    return undefined;
-  }
+  return decodeTotal(bytes, (reader) => {
+    const kind = reader.oneOf(kinds);
+    const id = encodeHex(reader.raw(idBytes));
+    const key = reader.utf8(reader.u16());
+    return { kind, entry: { id, subject, key, metadata: reader.raw(reader.left).slice() } };
+  });
 }
 
 /** What an entry counts against the limit of its owner: a little more than its size on the wire. */

@@ -1,4 +1,5 @@
 import { type Clock, compareBytes, type Random, TokenBucket } from "@mosaik/primitives";
+import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { newRunsLimit } from "../config.ts";
 
 /**
@@ -57,16 +58,10 @@ export class ProducerRun {
  * does, consumers that know a later run tell the producer.
  */
 export function newIncarnation(nowMs: number, random: Random): Uint8Array {
-  const bytes = new Uint8Array(8);
-  const view = new DataView(bytes.buffer);
-  view.setUint32(0, Math.floor(nowMs / 0x1_0000));
-  view.setUint16(4, nowMs % 0x1_0000);
-  bytes.set(random.bytes(2), 6);
-  return bytes;
+  return new ByteWriter(8).u48(nowMs).raw(random.bytes(2)).finish();
 }
 
 /** The time in the id of a run. */
 function timeOf(incarnation: Uint8Array): number {
-  const view = new DataView(incarnation.buffer, incarnation.byteOffset);
-  return view.getUint32(0) * 0x1_0000 + view.getUint16(4);
+  return new ByteReader(incarnation).u48();
 }
