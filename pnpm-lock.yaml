@@ -266,6 +266,9 @@ importers:
       reflect-metadata:
         specifier: 0.2.2
         version: 0.2.2
+      rolldown:
+        specifier: 1.2.19
+        version: 1.2.19
       socket.io:
         specifier: 4.8.4
         version: 4.8.4(supports-color@10.2.2)

@@ -15,8 +15,7 @@ export function compareSides<Name extends string>(
     const runs = found[index] ?? [];
     const names = Object.keys(runs[0] ?? {}) as Name[]; // the runs have no other fields
     for (const name of names) {
-      const figure = `${side}${name.charAt(0).toUpperCase()}${name.slice(1)}`;
-      figures[figure] = Math.round(median(runs.map((run) => run[name])));
+      figures[prefixed(side, name)] = Math.round(median(runs.map((run) => run[name])));
     }
     const [first] = names;
     if (side === "ours" || ours === undefined || first === undefined) continue;
@@ -25,4 +24,9 @@ export function compareSides<Name extends string>(
     figures[`${side}Ratio`] = Math.round(ratio * 1_000) / 1_000;
   }
   return figures;
+}
+
+/** The name of a side's figure, such as `natsP99us`. */
+export function prefixed(side: string, figure: string): string {
+  return side + figure.charAt(0).toUpperCase() + figure.slice(1);
 }

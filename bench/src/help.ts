@@ -10,7 +10,7 @@ export const help = `Measures mosaik and other systems side by side on this mach
 Usage:
   pnpm bench BENCHMARK [options]   Run a benchmark
   pnpm bench list                  List the cases of all benchmarks
-  pnpm bench pages                 Regenerate the pages in docs/ from bench/results
+  pnpm bench pages                 Regenerate the README and docs/ from bench/results
 
 Benchmarks:
 ${benchmarks.join("\n")}
@@ -20,10 +20,12 @@ Options:
                     less than three minutes on two cores.
   --case NAME       Run only the cases with this name or prefix. Can be repeated.
   --side NAME       Run only this side, such as "ours" or "nats". Can be repeated.
+  --baseline DIR    Also measure the built checkout in this folder (speed only).
   --json            Print one JSON object per case instead of tables.
   --profile FOLDER  Write a CPU profile of each process to this folder.
   --page            Publish the run: store it in bench/results, and update its report
-                    in docs/benchmarks and the table in docs/compare.md.
+                    in docs/benchmarks and the tables in docs/compare.md and the README.
+                    With --case, the other published cases are kept.
 
 If the server of another side is not installed, that side is skipped with a note on stderr.
 Figures differ between machines and between runs, so only compare figures from the same run.

@@ -1,7 +1,8 @@
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { help } from "./help.ts";
 import { writePages } from "./report/pages.ts";
-import { withVersion, writeResults } from "./report/results.ts";
+import { resultsToExtend, withVersion, writeResults } from "./report/results.ts";
 import { caseSection } from "./report/tables.ts";
 import type { Figures } from "./run-cases.ts";
 import { selectNamed } from "./select.ts";
@@ -17,6 +18,7 @@ function parseArguments() {
       quick: { type: "boolean", default: false },
       case: { type: "string", multiple: true, default: [] },
       side: { type: "string", multiple: true, default: [] },
+      baseline: { type: "string" },
       profile: { type: "string" },
       page: { type: "boolean", default: false },
       help: { type: "boolean", short: "h", default: false },
@@ -49,28 +51,37 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   const { json, quick, side: sides, profile, page } = flags;
   const subject = subjects[name];
   if (subject === undefined) throw new RangeError(`there is no benchmark '${name}'`);
-  if (page && (flags.case.length > 0 || sides.length > 0 || profile !== undefined)) {
-    throw new RangeError(
-      "--page replaces the whole report, so it cannot be combined with --case, --side or --profile",
-    );
+  if (page && (sides.length > 0 || profile !== undefined)) {
+    throw new RangeError("--page cannot be combined with --side or --profile");
   }
+  if (flags.baseline !== undefined && name !== "speed") {
+    throw new RangeError("only the benchmark 'speed' has the option --baseline");
+  }
+  const baseline = flags.baseline && resolve(flags.baseline);
+  const earlier = page && flags.case.length > 0 ? resultsToExtend(name, quick) : undefined;
   const cases = quick && flags.case.length === 0 ? subject.quick : flags.case;
   const found: Record<string, Figures | null> = {};
-  for (const one of selectNamed(subject.cases, cases)) found[one.name] = null;
+  const chosen = selectNamed(subject.cases, cases);
   const servers = new Set<string>();
   const met = (program: string): void => void servers.add(program);
+  const save = (): void => {
+    const peers = [...servers, ...subject.packages.map(withVersion)];
+    writeResults(name, { quick, peers, cases: found }, earlier);
+  };
 
-  const hasPassed = await subject.run({ quick, cases, sides, profile, met }, (outcome) => {
+  const options = { quick, cases, sides, profile, baseline, met };
+  const hasPassed = await subject.run(options, (outcome) => {
     found[outcome.case] = outcome.figures;
     const line = JSON.stringify({ bench: name, case: outcome.case, ...outcome.figures });
     console.log(json ? line : caseSection(subject, outcome));
+    if (page) save(); // A run that is interrupted keeps what it has measured.
   });
   if (servers.size > 0) console.error(`Compared with ${[...servers].join(", ")}.`);
   if (page) {
-    const peers = [...servers, ...subject.packages.map(withVersion)].join(", ");
-    writeResults(name, { quick, peers, cases: found });
+    for (const one of chosen) found[one.name] ??= null;
+    save();
     writePages();
-    console.error(`Updated docs/benchmarks/${name}.md and docs/compare.md.`);
+    console.error(`Updated docs/benchmarks/${name}.md, docs/compare.md and README.md.`);
   }
   return hasPassed;
 }

@@ -1,6 +1,6 @@
 import type { BenchOptions } from "./options.ts";
 import type { CallTable } from "./processes/calls.ts";
-import { Child, killChildren } from "./processes/child.ts";
+import { Child, type ChildInit, killChildren } from "./processes/child.ts";
 import { endWithSignals } from "./processes/signals.ts";
 import { selectNamed } from "./select.ts";
 
@@ -37,7 +37,16 @@ export class Seats {
     role: string,
     flags: readonly string[] = [],
   ): Child<Table> {
-    const child = new Child<Table>({ program, side: "ours", role, flags, profile: this.#profile });
+    return this.#start({ program, role, flags });
+  }
+
+  /** Starts a process that runs a compiled program on the built packages. */
+  startBuilt<Table extends CallTable<Table>>(program: URL, role: string): Child<Table> {
+    return this.#start({ program, role, isBuilt: true });
+  }
+
+  #start<Table extends CallTable<Table>>(init: Omit<ChildInit, "side">): Child<Table> {
+    const child = new Child<Table>({ ...init, side: "ours", profile: this.#profile });
     this.#started.push(child);
     return child;
   }

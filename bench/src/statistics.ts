@@ -17,8 +17,7 @@ export function fitLine(points: readonly (readonly [x: number, y: number])[]): {
   readonly slope: number;
   readonly start: number;
 } {
-  const mean = (values: readonly number[]): number =>
-    values.reduce((sum, value) => sum + value, 0) / values.length;
+  const mean = (values: readonly number[]): number => sum(values) / values.length;
   const [x, y] = [mean(points.map(([at]) => at)), mean(points.map(([, value]) => value))];
   const spread = mean(points.map(([at]) => (at - x) ** 2));
   const slope = mean(points.map(([at, value]) => (at - x) * (value - y))) / spread;
@@ -28,4 +27,9 @@ export function fitLine(points: readonly (readonly [x: number, y: number])[]): {
 /** The median of one side's figures, each divided by the other side's of the same round. */
 export function medianRatio(figures: readonly number[], others: readonly number[]): number {
   return median(figures.map((figure, round) => figure / (others[round] ?? Number.NaN)));
+}
+
+/** The sum of the values. */
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
 }

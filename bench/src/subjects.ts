@@ -9,6 +9,7 @@ import type { BenchOptions } from "./options.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
+import { benchCases as speedCases, sideTitles as speedSides } from "./speed/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
 import { benchCases as streamCases } from "./streams/cases.ts";
 import { benchCases as topicCases } from "./topics/bench.ts";
@@ -40,13 +41,44 @@ const nats = "@nats-io/transport-node";
 
 /** All benchmarks by name. */
 export const subjects: Readonly<Record<string, Subject>> = {
+  speed: {
+    summary: "Writes, reads and jobs, compared with Redis, BullMQ and etcd (Linux only)",
+    ...eachOf(speedCases),
+    quick: speedCases.map(({ name }) => name).filter((name) => /^(set|get|counter|job)/.test(name)),
+    titles: {
+      "set-N": "Writes, N at a time",
+      "set-N-replicated": "Writes to three data nodes, N at a time",
+      "set-N-embedded": "Writes inside the data node, N at a time",
+      "get-N": "Reads, N at a time",
+      "get-N-replicated": "Reads from three data nodes, N at a time",
+      "get-N-embedded": "Reads inside the data node, N at a time",
+      counter: "Sixteen processes increment one counter",
+      "job-add-N": "Adding jobs, N at a time",
+      "jobs-N": "Adding and running jobs, N added at a time",
+      "jobs-N-replicated": "Jobs on three data nodes, N added at a time",
+      "job-drain": "Running jobs from a backlog",
+      "job-latency": "From adding a job to its start",
+      "with-keys": "Jobs with keys",
+      "with-priorities": "Jobs with priorities",
+      "with-delays": "Jobs with delays",
+      "with-steps": "Jobs with three steps",
+      "with-tickets": "Writes in a network with tickets",
+      transactions: "Transactions on two keys",
+      "first-writes": "The first writes after a start",
+      idle: "Three idle servers and ten idle clients",
+      "workers-N": "Jobs with N worker processes",
+      "growth-keys": "Writes to a large map",
+      "growth-jobs": "Running jobs from a large backlog",
+    },
+    sides: speedSides,
+    packages: ["ioredis", "bullmq", "etcd3"],
+  },
   data: {
     summary: "Maps, locks and transactions, compared with etcd",
     ...eachOf(dataCases),
-    quick: ["writes-128", "writes-single", "reads-16", "usual-lock", "transfers"],
+    quick: ["writes-128", "reads-16", "usual-lock", "transfers"],
     titles: {
       "writes-N": "Writes, N at a time",
-      "writes-single": "Writes, one at a time",
       "reads-N": "Linearizable reads, N at a time",
       lock: "Taking and releasing a lock, if etcd reuses one lease",
       "usual-lock": "Taking and releasing a lock",
@@ -73,12 +105,10 @@ export const subjects: Readonly<Record<string, Subject>> = {
     packages: [],
   },
   jobs: {
-    summary: "Job queues, compared with BullMQ",
+    summary: "Fair queues, short scripts and killed workers, compared with BullMQ",
     ...eachOf(jobCases),
-    quick: ["pending-1", "pending-64"],
+    quick: ["keys-10000", "script"],
     titles: {
-      "pending-N": "Adding and running jobs, N added at a time",
-      "workers-N": "Adding and running jobs with N worker processes",
       "keys-N": "Jobs with N different keys",
       "keys-backlog": "A backlog of jobs with keys",
       script: "A script that adds one job",

@@ -25,7 +25,6 @@ const write: Workload = { kind: "write", collections: 1 };
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
   besideEtcd("writes-128", write, 128),
-  besideEtcd("writes-single", write, 1),
   besideEtcd("reads-16", { kind: "read" }, 16),
   besideEtcd("lock", { kind: "lock", leaseBeforehand: true }, 1),
   besideEtcd("usual-lock", { kind: "lock", leaseBeforehand: false }, 1),

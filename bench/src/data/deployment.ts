@@ -1,11 +1,8 @@
-import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/processes";
-import { BareEtcdClient } from "../etcd/bare-client.ts";
-import { planEtcdMembers } from "../etcd/members.ts";
+import { startEtcd } from "../etcd/members.ts";
 import type { Child } from "../processes/child.ts";
 import type { Seats } from "../run-cases.ts";
 import type { Access, ClientCalls, DataNodeCalls, SideName } from "./calls.ts";
@@ -13,7 +10,6 @@ import type { Access, ClientCalls, DataNodeCalls, SideName } from "./calls.ts";
 /** Both systems keep their data on the disk that this repository is on. */
 const diskFolder = join(import.meta.dirname, "../../node_modules/.cache/data");
 const membersCount = 3;
-const etcdStartTimeoutMs = 30_000;
 
 /** The servers and clients of one case. Disposing of it ends them and removes their data. */
 export class Deployment implements AsyncDisposable {
@@ -22,7 +18,7 @@ export class Deployment implements AsyncDisposable {
   readonly #reaper: ProcessReaper;
   readonly #dataNodes: Child<DataNodeCalls>[] = [];
   #access: Promise<Access> | undefined;
-  #etcdLeader: Promise<string> | undefined;
+  #etcd: ReturnType<typeof startEtcd> | undefined;
 
   private constructor(seats: Seats, directory: string) {
     this.#seats = seats;
@@ -48,8 +44,8 @@ export class Deployment implements AsyncDisposable {
     const client = this.#seats.start<ClientCalls>(program, `client-${side}`);
     if (side === "ours") await client.call("open", { side, ...(await this.access()) });
     else {
-      this.#etcdLeader ??= this.#startEtcd();
-      await client.call("open", { side, secret: "", seeds: [await this.#etcdLeader] });
+      this.#etcd ??= startEtcd(membersCount, join(this.#directory, "etcd"), this.#reaper);
+      await client.call("open", { side, secret: "", seeds: [(await this.#etcd).leaderUrl] });
     }
     return client;
   }
@@ -83,23 +79,4 @@ export class Deployment implements AsyncDisposable {
     }
     return { secret, seeds };
   }
-
-  /** Starts the members of etcd, and returns the URL of their leader. */
-  async #startEtcd(): Promise<string> {
-    const members = await planEtcdMembers(membersCount, join(this.#directory, "etcd"));
-    for (const { flags } of members) {
-      this.#reaper.add(spawn("etcd", flags, { stdio: "ignore" }).pid ?? 0);
-    }
-    for (const endMs = Date.now() + etcdStartTimeoutMs; Date.now() < endMs; await sleep(50)) {
-      const roles = await Promise.all(members.map(({ clientUrl }) => roleOf(clientUrl)));
-      const leader = members[roles.indexOf("leader")];
-      if (leader !== undefined && !roles.includes("none")) return leader.clientUrl;
-    }
-    throw new Error(`etcd did not elect a leader within ${etcdStartTimeoutMs} ms`);
-  }
-}
-
-function roleOf(url: string): ReturnType<BareEtcdClient["role"]> {
-  const client = new BareEtcdClient(url);
-  return client.role().finally(() => client.close());
 }

@@ -1,8 +1,13 @@
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ProcessReaper } from "@mosaik/testing/processes";
 import type { BenchOptions } from "../options.ts";
+import { BareEtcdClient } from "./bare-client.ts";
+
+const startTimeoutMs = 30_000;
 
 /** Whether there is an etcd on the PATH. It reports the version to `met`, or says on stderr that there is none. */
 export function hasEtcd(met: BenchOptions["met"]): boolean {
@@ -39,6 +44,29 @@ export async function planEtcdMembers(count: number, directory: string): Promise
       `--initial-cluster=${cluster}`,
     ],
   }));
+}
+
+/** Starts a cluster, which the reaper ends, and waits until it has a leader. */
+export async function startEtcd(
+  count: number,
+  directory: string,
+  reaper: ProcessReaper,
+): Promise<{ pids: number[]; leaderUrl: string }> {
+  const members = await planEtcdMembers(count, directory);
+  const pids = members.map(({ flags }) => spawn("etcd", flags, { stdio: "ignore" }).pid ?? 0);
+  for (const pid of pids) reaper.add(pid);
+  for (const endMs = Date.now() + startTimeoutMs; Date.now() < endMs; await sleep(50)) {
+    const roles = await Promise.all(members.map(({ clientUrl }) => roleOf(clientUrl)));
+    const leader = members[roles.indexOf("leader")];
+    if (leader !== undefined && !roles.includes("none"))
+      return { pids, leaderUrl: leader.clientUrl };
+  }
+  throw new Error(`etcd did not elect a leader within ${startTimeoutMs} ms`);
+}
+
+function roleOf(url: string): ReturnType<BareEtcdClient["role"]> {
+  const client = new BareEtcdClient(url);
+  return client.role().finally(() => client.close());
 }
 
 async function freePorts(count: number): Promise<number[]> {

@@ -1,10 +1,11 @@
-import { execFile, execFileSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createProcessReaper } from "@mosaik/testing/processes";
+import { buildPackages } from "../build.ts";
 import { compareSides } from "../compare-sides.ts";
 import type { BenchOptions } from "../options.ts";
 import { type Child, compileCache } from "../processes/child.ts";
@@ -17,11 +18,6 @@ import { hasRedis, startRedis } from "./redis.ts";
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
-  ...[1, 64].map((pending) => ({
-    name: `pending-${pending}`,
-    run: (options: BenchOptions, seats: Seats) => measureRate(options, seats, pending, 2),
-  })),
-  { name: "workers-20", run: (options, seats) => measureRate(options, seats, 64, 20) },
   { name: "keys-10000", run: (options, seats) => measureKeys(options, seats, false) },
   { name: "keys-backlog", run: (options, seats) => measureKeys(options, seats, true) },
   { name: "script", run: measureScript },
@@ -92,42 +88,6 @@ async function startTeam(
   }
 }
 
-/** Jobs that one process adds and others run; the sides take turns. */
-async function measureRate(
-  options: BenchOptions,
-  seats: Seats,
-  pending: number,
-  workers: number,
-): Promise<Figures> {
-  // The processes of all sides run at the same time, and a third side with 20 workers would need gigabytes more.
-  const sides = sidesOf(options, [
-    "ours",
-    "bullmqAlways",
-    ...(workers > 2 ? [] : ["bullmqEverysec" as const]),
-  ]);
-  const teams = new Map<SideName, Team>();
-  try {
-    for (const side of sides) teams.set(side, await startTeam(side, seats, workers, concurrency));
-    const rate = async (side: SideName, ms: number) => {
-      const team = teams.get(side);
-      if (team === undefined) throw new Error(`${side} has not started`);
-      const { jobs, tookMs } = await team.adder.call("load", { pending, ms });
-      const runs = await Promise.all(team.workers.map((worker) => worker.call("ran", null)));
-      const ran = runs.reduce((sum, count) => sum + count, 0);
-      if (ran < jobs) throw new Error(`${side}: ${jobs} jobs were added, and only ${ran} ran`);
-      if (ran > jobs) console.error(`${side}: ${ran - jobs} of ${jobs} jobs ran again`);
-      return { jobsPerSecond: (jobs * 1_000) / tookMs };
-    };
-    // Until V8 has optimized the code of all processes, which takes seconds, the rates mostly measure its compiler.
-    const [warmUpMs, rounds, ms] = options.quick ? [6_000, 3, 1_000] : [10_000, 7, 2_000];
-    for (const side of sides) await rate(side, warmUpMs);
-    const found = await inTurns(sides, rounds, (side) => rate(side, ms));
-    return compareSides(sides, found);
-  } finally {
-    for (const team of teams.values()) await team.close();
-  }
-}
-
 /** The same processes run jobs with 10,000 keys and jobs without keys in turns, as they are added or from a backlog. */
 async function measureKeys(
   options: BenchOptions,
@@ -164,6 +124,7 @@ async function measureScript(options: BenchOptions, seats: Seats): Promise<Figur
   const sides = sidesOf(options, ["ours", "bullmqAlways"]);
   const backlog = options.quick ? 50_000 : 1_000_000;
   const teams: Team[] = [];
+  // A script loads the built packages, as it does for users. Loading 700 source files would be most of its work.
   buildPackages();
   try {
     for (const side of sides) {
@@ -183,13 +144,6 @@ async function measureScript(options: BenchOptions, seats: Seats): Promise<Figur
   } finally {
     for (const team of teams) await team.close();
   }
-}
-
-/** A script loads the built packages, as it does for users. Loading 700 source files would be most of its work. */
-function buildPackages(): void {
-  const root = fileURLToPath(new URL("../../..", import.meta.url));
-  const turbo = join(root, "node_modules", ".bin", "turbo");
-  execFileSync(turbo, ["run", "build", "--filter=mosaik"], { cwd: root, stdio: "ignore" });
 }
 
 async function addOnce({ place }: Team): Promise<{ cpuMs: number; megabytes: number }> {

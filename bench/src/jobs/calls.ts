@@ -20,8 +20,6 @@ export interface Calls {
   readonly cpuUs: { readonly ask: null; readonly answer: number };
   /** Adds a number of jobs in bulk. */
   readonly fill: { readonly ask: { readonly jobs: number }; readonly answer: null };
-  /** Returns the number of jobs that this process has run, and starts again at 0. */
-  readonly ran: { readonly ask: null; readonly answer: number };
   /** Adds a job that never ends. */
   readonly addEndless: { readonly ask: null; readonly answer: null };
   /** Waits until this process runs such a job. */

@@ -7,7 +7,6 @@ import { type Calls, endless, type JobSide, type Load, type Mail } from "./calls
 import { openSide } from "./open-side.ts";
 
 let side: JobSide | undefined;
-let ran = 0;
 const endlessRun = Promise.withResolvers<null>();
 
 function opened(): JobSide {
@@ -16,7 +15,6 @@ function opened(): JobSide {
 }
 
 async function run({ number }: Mail): Promise<void> {
-  ran++;
   if (number !== endless) return;
   endlessRun.resolve(null);
   await new Promise(() => {});
@@ -38,11 +36,6 @@ const answers: Answers<Calls> = {
   fill: async ({ jobs }) => {
     await opened().addMany(mailsOf(jobs));
     return null;
-  },
-  ran: async () => {
-    const count = ran;
-    ran = 0;
-    return count;
   },
   addEndless: async () => {
     await opened().add({ to: "customer 0000001", number: endless });

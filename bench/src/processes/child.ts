@@ -40,6 +40,8 @@ export interface ChildInit {
   readonly role: string;
   /** Flags of Node.js beside those of this process. */
   readonly flags?: readonly string[];
+  /** Runs it as users run a program: on the built packages, without the flags of this process or a compile cache. */
+  readonly isBuilt?: boolean;
   /** Where it writes a CPU profile when it ends. */
   readonly profile?: string | undefined;
 }
@@ -52,12 +54,12 @@ export class Child<Table extends CallTable<Table>> {
   readonly #alive: NodeJS.Timeout;
   #lastId = 0;
 
-  constructor({ program, side, role, flags = [], profile }: ChildInit) {
+  constructor({ program, side, role, flags = [], isBuilt = false, profile }: ChildInit) {
     this.#name = `${side} ${role}`;
     const profilePath = profile === undefined ? [] : [join(profile, `${side}-${role}.cpuprofile`)];
     this.#process = fork(fileURLToPath(program), [side, ...profilePath], {
-      env: { ...process.env, NODE_COMPILE_CACHE: compileCache },
-      execArgv: [...process.execArgv, ...flags],
+      env: isBuilt ? process.env : { ...process.env, NODE_COMPILE_CACHE: compileCache },
+      execArgv: [...(isBuilt ? [] : process.execArgv), ...flags],
     });
     running.add(this.#process);
     this.#alive = setInterval(() => this.#tell({ kind: "alive" }), aliveIntervalMs);

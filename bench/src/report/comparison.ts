@@ -10,39 +10,62 @@ interface Row {
   readonly rate: string;
   /** The side to compare with, and what the table calls it. */
   readonly peer: readonly [side: string, title: string];
+  readonly isInReadme?: boolean;
 }
 
 const etcd = ["etcd", "etcd"] as const;
 const nats = ["nats", "NATS"] as const;
-const bullmq = ["bullmqAlways", "BullMQ, fsync always"] as const;
+const redis = ["redis", "Redis"] as const;
+const bullmq = ["bullmq", "BullMQ"] as const;
 
 const data = { subject: "data", rate: "PerSecond" };
-const jobs = { subject: "jobs", rate: "JobsPerSecond" };
+const speed = { subject: "speed", rate: "PerSecond" };
 const calls = { subject: "functions", rate: "CallsPerSecond" };
 const topics = { subject: "topics", rate: "MessagesPerSecond", case: "rate-objects" };
 const streams = { subject: "streams", rate: "ItemsPerSecond" };
 const confirmed = { subject: "confirmed", rate: "ItemsPerSecond" };
 
 const rows: readonly Row[] = [
-  { task: "Map writes, 128 at a time", ...data, case: "writes-128", peer: etcd },
-  { task: "Map writes, one at a time", ...data, case: "writes-single", peer: etcd },
-  { task: "Map reads, 16 at a time", ...data, case: "reads-16", peer: etcd },
-  { task: "Taking and releasing a lock", ...data, case: "usual-lock", peer: etcd },
+  { task: "Jobs, added 64 at a time", ...speed, case: "jobs-64", peer: bullmq, isInReadme: true },
+  { task: "Jobs, run from a backlog", ...speed, case: "job-drain", peer: bullmq },
+  { task: "Adding jobs, one at a time", ...speed, case: "job-add-1", peer: bullmq },
   {
-    task: "Map writes on one server, 128 at a time",
-    subject: "size",
-    rate: "SmallWritesPerSecond",
-    case: "entries",
-    peer: ["redis", "Redis, fsync always"],
+    task: "Replicated jobs, added 64 at a time",
+    ...speed,
+    case: "jobs-64-replicated",
+    peer: bullmq,
+    isInReadme: true,
   },
-  { task: "Jobs, added 64 at a time", ...jobs, case: "pending-64", peer: bullmq },
   {
-    task: "Jobs, added 64 at a time",
-    ...jobs,
-    case: "pending-64",
+    task: "Replicated jobs, added 64 at a time",
+    ...speed,
+    case: "jobs-64-replicated",
     peer: ["bullmqEverysec", "BullMQ, fsync every second"],
   },
-  { task: "Jobs, added one at a time", ...jobs, case: "pending-1", peer: bullmq },
+  {
+    task: "Replicated jobs, added one at a time",
+    ...speed,
+    case: "jobs-1-replicated",
+    peer: bullmq,
+    isInReadme: true,
+  },
+  { task: "Map writes, 128 at a time", ...speed, case: "set-128", peer: redis, isInReadme: true },
+  { task: "Map writes, one at a time", ...speed, case: "set-1", peer: redis, isInReadme: true },
+  { task: "Map writes inside the data node", ...speed, case: "set-1-embedded", peer: redis },
+  { task: "Map reads, 16 at a time", ...speed, case: "get-16", peer: redis },
+  { task: "Map reads, one at a time", ...speed, case: "get-1", peer: redis, isInReadme: true },
+  { task: "Map reads inside the data node", ...speed, case: "get-1-embedded", peer: redis },
+  { task: "One counter, 16 processes", ...speed, case: "counter", peer: redis },
+  { task: "Replicated map writes, 128 at a time", ...data, case: "writes-128", peer: etcd },
+  {
+    task: "Replicated map writes, one at a time",
+    ...speed,
+    case: "set-1-replicated",
+    peer: etcd,
+    isInReadme: true,
+  },
+  { task: "Replicated map reads, 16 at a time", ...data, case: "reads-16", peer: etcd },
+  { task: "Taking and releasing a replicated lock", ...data, case: "usual-lock", peer: etcd },
   {
     task: "Workflows of five steps",
     subject: "workflows",
@@ -50,10 +73,10 @@ const rows: readonly Row[] = [
     case: "five-steps",
     peer: ["dbosQueue", "DBOS"],
   },
-  { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: nats },
+  { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: nats, isInReadme: true },
   { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: ["moleculer", "Moleculer"] },
   { task: "Calls, one at a time", ...calls, case: "pending-1", peer: ["moleculer", "Moleculer"] },
-  { task: "Pub/sub, objects of 100 bytes", ...topics, peer: ["redis", "Redis"] },
+  { task: "Pub/sub, objects of 100 bytes", ...topics, peer: redis, isInReadme: true },
   { task: "Pub/sub, objects of 100 bytes", ...topics, peer: nats },
   {
     task: "Socket.IO broadcasts to rooms",
@@ -90,17 +113,26 @@ export function comparisonTable(): string {
   return [header, ...rows.map(lineOf)].join("\n");
 }
 
-function lineOf({ task, subject, case: name, rate, peer: [side, title] }: Row): string {
-  const figures = readResults(subject)?.cases[name];
-  const ours = figures?.[`ours${rate}`];
-  const ratio = figures?.[`${side}${rate}Ratio`] ?? figures?.[`${side}Ratio`];
-  // Two digits are all that runs on one machine agree on.
-  const shownRate = ours === undefined ? "" : formatNumber(Number(ours.toPrecision(2)));
-  const shownRatio = ratio === undefined ? "not measured" : formatRatio(ratio);
-  return `| ${task} | ${shownRate} | ${title} | ${shownRatio} | [${subject}](benchmarks/${subject}.md) |`;
+/** The shorter table of the README. */
+export function readmeTable(): string {
+  const lines = rows
+    .filter(({ isInReadme }) => isInReadme)
+    .map((row) => `| ${row.task} | ${row.peer[1]} | ${ratioOf(row)} |`);
+  return ["| Task | Compared with | Ratio |\n|---|---|--:|", ...lines].join("\n");
 }
 
-function formatRatio(ratio: number): string {
+function lineOf(row: Row): string {
+  const { task, subject, rate, peer } = row;
+  const ours = readResults(subject)?.cases[row.case]?.[`ours${rate}`];
+  // Two digits are all that runs on one machine agree on.
+  const shownRate = ours === undefined ? "" : formatNumber(Number(ours.toPrecision(2)));
+  return `| ${task} | ${shownRate} | ${peer[1]} | ${ratioOf(row)} | [${subject}](benchmarks/${subject}.md) |`;
+}
+
+function ratioOf({ subject, case: name, rate, peer: [side] }: Row): string {
+  const figures = readResults(subject)?.cases[name];
+  const ratio = figures?.[`${side}${rate}Ratio`] ?? figures?.[`${side}Ratio`];
+  if (ratio === undefined) return "not measured";
   const digits = ratio.toPrecision(2);
   return Number(digits) < 1 ? `${digits}× (slower)` : `${digits}×`;
 }

@@ -10,6 +10,16 @@ export const labels: Readonly<Record<string, string>> = {
   megabytes: "Memory (MB)",
   entries: "Entries",
 
+  // speed
+  allCpuUs: "CPU time of all processes per operation (µs)",
+  serverMegabytes: "Resident memory of a server (MB)",
+  clientMegabytes: "Resident memory of a client (MB)",
+  restartMs: "Time from SIGKILL until it answers again (ms)",
+  restartedMegabytes: "Resident memory after that restart (MB)",
+  firstWritesMs: "Time for 1,000 writes (ms)",
+  corePercent: "CPU use of all processes (% of a core)",
+  serversCorePercent: "CPU use of the servers (% of a core)",
+
   // data
   clientCpuUs: "Client CPU time per operation (µs)",
   dataNodesCpuUs: "CPU time of all data nodes per operation (µs)",
@@ -42,9 +52,6 @@ export const labels: Readonly<Record<string, string>> = {
   crashRestartCpuMs: "CPU time of a restart after SIGKILL (ms)",
   largeEntries: "Entries in the large map",
   largeMegabytes: "Memory with the large map (MB)",
-  smallWritesPerSecond: "Writes per second with 10,000 entries",
-  largeWritesPerSecond: "Writes per second with the large map",
-  largeToSmallRate: "Rate with the large map ÷ rate with 10,000 entries",
   dataMegabytes: "Data (MB)",
   seconds: "Time until it has caught up (s)",
   writesPerSecond: "Writes per second in the meantime",

@@ -5,7 +5,7 @@ import type { Figures } from "../run-cases.ts";
 
 /** The published run of a benchmark, from which its report and its rows in docs/compare.md are generated. */
 export interface Results {
-  /** The day of the run, such as `2026-12-27`. */
+  /** The day of the run, such as `2026-12-27`. If cases were measured again later, it lists all days. */
   readonly date: string;
   readonly machine: string;
   readonly quick: boolean;
@@ -24,13 +24,39 @@ export function readResults(name: string): Results | undefined {
   return existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : undefined;
 }
 
-/** Stores a run that has just ended on this machine, in place of the previous run. */
-export function writeResults(name: string, run: Omit<Results, "date" | "machine">): void {
+/**
+ * Reads the published run to which single cases are about to be added.
+ *
+ * @throws `RangeError` if it had another machine or length, because its report states them for all cases.
+ */
+export function resultsToExtend(name: string, quick: boolean): Results | undefined {
+  const results = readResults(name);
+  if (results === undefined || (results.quick === quick && results.machine === thisMachine()))
+    return results;
+  throw new RangeError(
+    `the published results are from a ${results.quick ? "quick" : "full"} run on ${results.machine}: add cases in the same way, or replace them all by leaving out --case`,
+  );
+}
+
+function thisMachine(): string {
   const gibibytes = Math.round(totalmem() / 2 ** 30);
+  return `${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${gibibytes} GiB, ${platform()} ${arch()}, Node.js ${process.versions.node}`;
+}
+
+/** Stores a run on this machine in place of the published run. The other cases of `earlier` are kept. */
+export function writeResults(
+  name: string,
+  run: Pick<Results, "quick" | "cases"> & { readonly peers: readonly string[] },
+  earlier: Results | undefined,
+): void {
+  const extended = (list: string | undefined, items: readonly string[]): string =>
+    [...new Set([...(list ? list.split(", ") : []), ...items])].join(", ");
   const results: Results = {
-    date: new Date().toISOString().slice(0, 10),
-    machine: `${cpus().length} cores of ${cpus()[0]?.model.trim()}, ${gibibytes} GiB, ${platform()} ${arch()}, Node.js ${process.versions.node}`,
-    ...run,
+    date: extended(earlier?.date, [new Date().toISOString().slice(0, 10)]),
+    machine: thisMachine(),
+    quick: run.quick,
+    peers: extended(earlier?.peers, run.peers),
+    cases: { ...earlier?.cases, ...run.cases },
   };
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, `${name}.json`), `${JSON.stringify(results, null, 2)}\n`);

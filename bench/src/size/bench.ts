@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createProcessReaper } from "@mosaik/testing/processes";
+import { prefixed } from "../compare-sides.ts";
 import { hasRedis } from "../jobs/redis.ts";
-import { keepPending } from "../keep-pending.ts";
 import type { BenchOptions } from "../options.ts";
 import { rounded } from "../rounded.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
@@ -34,13 +34,7 @@ export const benchCases: readonly BenchCase[] = [
   besideRedis("overwrite", { run: overwrite }),
   besideRedis("entries", {
     run: entries,
-    ratios: [
-      "mediumMegabytes",
-      "largeMegabytes",
-      "restartCpuMs",
-      "smallWritesPerSecond",
-      "largeWritesPerSecond",
-    ],
+    ratios: ["mediumMegabytes", "largeMegabytes", "restartCpuMs"],
   }),
   besideRedis("catch-up", { run: catchUp, ratios: ["seconds"] }),
   besideRedis("small-heap", { run: smallHeap, heapMegabytes: 256 }),
@@ -106,14 +100,11 @@ async function overwrite(side: Side, quick: boolean): Promise<Figures> {
   };
 }
 
-/** One map grows to a small, a medium and a large number of entries of 100 bytes. */
+/** One map grows to a medium and then a large number of entries of 100 bytes. */
 async function entries(side: Side, quick: boolean): Promise<Figures> {
-  const [small, medium, large] = quick ? [10_000, 100_000, 300_000] : [10_000, 1e6, 3e6];
+  const [medium, large] = quick ? [100_000, 300_000] : [1e6, 3e6];
   const restMs = quick ? 200 : 2_000;
-  await fill(side, 0, small, smallBytes);
-  const smallWritesPerSecond = await writeRate(side, small, quick);
-
-  await fill(side, small, medium, smallBytes);
+  await fill(side, 0, medium, smallBytes);
   await sleep(restMs);
   const mediumMegabytes = await privateMegabytes(side.pid);
   const crashRestartCpuMs = await restartCpuMs(side, "crash", medium, smallBytes);
@@ -123,7 +114,6 @@ async function entries(side: Side, quick: boolean): Promise<Figures> {
   await sleep(restMs);
   const largeMegabytes = await privateMegabytes(side.pid);
   const diskMegabytes = await folderMegabytes(side.folder);
-  const largeWritesPerSecond = await writeRate(side, large, quick);
   const scanned = Math.floor(medium / 5);
   expectEqual("the number of entries in a range", await side.scan(scanned), scanned);
   expectEqual("the number of entries", await side.storedEntries(), large);
@@ -135,9 +125,6 @@ async function entries(side: Side, quick: boolean): Promise<Figures> {
     largeEntries: large,
     largeMegabytes,
     diskMegabytes,
-    smallWritesPerSecond,
-    largeWritesPerSecond,
-    largeToSmallRate: rounded(largeWritesPerSecond / smallWritesPerSecond),
   };
 }
 
@@ -235,18 +222,6 @@ async function fill(
   await Promise.all(Array.from({ length: 4 }, writeBatches));
 }
 
-/** Single writes to random existing keys, with 128 pending, after a warm-up of the same length. */
-async function writeRate(side: Side, count: number, quick: boolean): Promise<number> {
-  const write = () => {
-    const number = randomInt(count);
-    return side.set(keyOf(number), textOf(number, smallBytes));
-  };
-  const durationMs = quick ? 3_000 : 5_000;
-  await keepPending(128, durationMs, write);
-  const { seconds, timesUs } = await keepPending(128, durationMs, write);
-  return Math.round(timesUs.length / seconds);
-}
-
 /** The processor time of a new server process until it has answered a read of the entry that was stored last. */
 async function restartCpuMs(
   side: Side,
@@ -275,8 +250,4 @@ function keyOf(number: number): string {
 function textOf(number: number, bytes: number): string {
   const start = (number * 7_919) % (randomText.length - bytes);
   return randomText.slice(start, start + bytes);
-}
-
-function prefixed(side: string, figure: string): string {
-  return side + figure.charAt(0).toUpperCase() + figure.slice(1);
 }

@@ -18,7 +18,7 @@ interface Server {
 /** Starts a Redis that syncs its log before each answer. It uses TCP, because a replica cannot use a Unix socket. */
 export async function startRedisSide(root: string, reaper: ProcessReaper): Promise<Side> {
   const folder = join(root, "redis");
-  let server = await startServer(folder, reaper);
+  let server = await startRedisServer(folder, reaper);
   let replica: Server | undefined;
   return {
     folder,
@@ -44,13 +44,13 @@ export async function startRedisSide(root: string, reaper: ProcessReaper): Promi
     storedEntries: () => server.client.dbsize(),
     async restart(how) {
       await stopServer(server, how === "clean" ? "SIGTERM" : "SIGKILL");
-      server = await startServer(folder, reaper);
+      server = await startRedisServer(folder, reaper);
     },
     async addReplica() {
       // By default Redis waits five seconds for further replicas before it begins, which would flatter us.
       await server.client.config("SET", "repl-diskless-sync-delay", "0");
       const flags = ["--replicaof", "127.0.0.1", String(server.port)];
-      replica = await startServer(join(root, "redis-new"), reaper, flags);
+      replica = await startRedisServer(join(root, "redis-new"), reaper, flags);
       const { client } = replica;
       await waitUntil(
         "the replica has its copy",
@@ -71,7 +71,8 @@ export async function startRedisSide(root: string, reaper: ProcessReaper): Promi
   };
 }
 
-async function startServer(
+/** Starts a server on a free port, which syncs each write unless the flags say otherwise. */
+export async function startRedisServer(
   dir: string,
   reaper: ProcessReaper,
   flags: string[] = [],

@@ -1,0 +1,37 @@
+import { execFileSync } from "node:child_process";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { pathToFileURL } from "node:url";
+
+/** The root of this checkout. */
+export const root: string = join(import.meta.dirname, "../..");
+
+let isBuilt = false;
+
+/** Builds `mosaik` and the packages below it, once in a run. */
+export function buildPackages(): void {
+  if (isBuilt) return;
+  const turbo = join(root, "node_modules/.bin/turbo");
+  execFileSync(turbo, ["run", "build", "--filter=mosaik"], {
+    cwd: root,
+    stdio: "pipe",
+    encoding: "utf8",
+  });
+  isBuilt = true;
+}
+
+/**
+ * Compiles a program into a folder from which it imports the built packages of a checkout. A process that
+ * loads even one file of TypeScript keeps the compiler in its memory, which the processes of users do not.
+ */
+export async function compileProgram(
+  source: string,
+  folder: string,
+  checkout: string,
+): Promise<URL> {
+  const { build } = await import("rolldown"); // slow to load
+  await build({ input: source, platform: "node", external: /^[^./]/, output: { dir: folder } });
+  writeFileSync(join(folder, "package.json"), JSON.stringify({ type: "module" }));
+  symlinkSync(join(checkout, "bench/node_modules"), join(folder, "node_modules"));
+  return pathToFileURL(join(folder, `${basename(source, ".ts")}.js`));
+}

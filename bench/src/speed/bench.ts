@@ -1,0 +1,127 @@
+import { execFileSync } from "node:child_process";
+import { buildPackages, root } from "../build.ts";
+import { prefixed } from "../compare-sides.ts";
+import { hasEtcd } from "../etcd/members.ts";
+import { hasRedis } from "../jobs/redis.ts";
+import type { BenchOptions } from "../options.ts";
+import { rounded } from "../rounded.ts";
+import type { BenchCase, Figures, Seats } from "../run-cases.ts";
+import { selectSides } from "../select.ts";
+import { median, medianRatio } from "../statistics.ts";
+import { firstWrites, idle, inRounds, type Measure, type Side } from "./measure.ts";
+import { etcd, mosaik, redis, Site, type StartSystem } from "./systems.ts";
+import { calls, counter, drain, jobs, type Samples } from "./workloads.ts";
+
+/** The column headings of the sides other than ours. */
+export const sideTitles = {
+  redis: "Redis",
+  bullmq: "BullMQ",
+  bullmqEverysec: "BullMQ, fsync every second",
+  etcd: "etcd",
+  littleData: "mosaik with little data",
+  twoWorkers: "mosaik with two workers",
+  baseline: "mosaik, baseline",
+} as const;
+
+interface NamedSide extends Omit<Side, "createSite"> {
+  readonly name: "ours" | keyof typeof sideTitles;
+  readonly isInstalled?: (met: BenchOptions["met"]) => boolean;
+}
+
+const single = mosaik(1);
+const replicated = mosaik(3);
+const embedded = mosaik(1, { isEmbedded: true });
+const withRedis: NamedSide = { name: "redis", start: redis("always"), isInstalled: hasRedis };
+const withBullmq: NamedSide = { ...withRedis, name: "bullmq" };
+const withEverysec: NamedSide = { ...withRedis, name: "bullmqEverysec", start: redis("everysec") };
+const withEtcd: NamedSide = { name: "etcd", start: etcd, isInstalled: hasEtcd };
+
+/** The cases, in the order in which they run. */
+export const benchCases: readonly BenchCase[] = [
+  compare("set-1", inRounds(calls("set", 1)), single, withRedis),
+  compare("set-128", inRounds(calls("set", 128)), single, withRedis),
+  compare("set-1-replicated", inRounds(calls("set", 1, 1_000)), replicated, withEtcd),
+  compare("set-1-embedded", inRounds(calls("set", 1)), embedded, withRedis),
+  compare("get-1", inRounds(calls("get", 1)), single, withRedis),
+  compare("get-16", inRounds(calls("get", 16)), single, withRedis),
+  compare("get-1-replicated", inRounds(calls("get", 1)), replicated, withRedis),
+  compare("get-1-embedded", inRounds(calls("get", 1)), embedded, withRedis),
+  compare("counter", inRounds(counter), single, withRedis),
+  compare("job-add-1", inRounds(calls("add", 1, 0)), single, withBullmq),
+  compare("jobs-64", inRounds(jobs(64)), single, withBullmq),
+  compare("jobs-64-replicated", inRounds(jobs(64)), replicated, withBullmq, withEverysec),
+  compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withBullmq),
+  compare("job-drain", inRounds(drain(100_000)), single, withBullmq),
+  compare("job-latency", inRounds(jobs(1, { pauseMs: 5 })), single, withBullmq),
+  compare("with-keys", inRounds(jobs(64, { feature: "keys" })), single),
+  compare("with-priorities", inRounds(jobs(64, { feature: "priorities" })), single),
+  compare("with-delays", inRounds(jobs(64, { feature: "delays" })), single),
+  compare("with-steps", inRounds(jobs(64, { feature: "steps" })), single),
+  compare("with-tickets", inRounds(calls("set", 128)), mosaik(1, { hasTickets: true })),
+  compare("transactions", inRounds(calls("swap", 16)), single),
+  compare("first-writes", firstWrites, replicated),
+  compare("idle", idle, replicated, withEtcd),
+  compare("workers-20", inRounds(jobs(64, { workers: 20 })), single, {
+    name: "twoWorkers",
+    start: single,
+    workload: jobs(64, { workers: 2 }),
+  }),
+  compare("growth-keys", inRounds(calls("set", 128, 1_000_000)), single, {
+    name: "littleData",
+    start: single,
+    workload: calls("set", 128, 1_000),
+  }),
+  compare("growth-jobs", inRounds(drain(1_000_000)), single, {
+    name: "littleData",
+    start: single,
+    workload: drain(30_000),
+  }),
+];
+
+/** A case in which our build runs beside other sides, and beside the baseline if there is one. */
+function compare(
+  name: string,
+  measure: Measure,
+  start: StartSystem,
+  ...others: NamedSide[]
+): BenchCase {
+  const run = async (options: BenchOptions, seats: Seats): Promise<Figures> => {
+    const { baseline, met, quick } = options;
+    buildPackages();
+    const wanted = selectSides(["ours", ...Object.keys(sideTitles)], options.sides);
+    const sides: (NamedSide & Side)[] = [];
+    const add = (side: NamedSide, checkout: string): void => {
+      if (!wanted.includes(side.name)) return;
+      if (side.isInstalled?.(met) === false)
+        console.error(`${name}: ${side.name} is left out, because its server is not on the PATH`);
+      else sides.push({ ...side, createSite: () => Site.create(side.name, checkout, seats) });
+    };
+    add({ name: "ours", start }, root);
+    for (const side of others) add(side, root);
+    if (baseline !== undefined) {
+      met(`mosaik at commit ${commitOf(baseline)} as the baseline`);
+      add({ name: "baseline", start }, baseline);
+    }
+    return figuresOf(sides, await measure(sides, quick));
+  };
+  return { name, run };
+}
+
+function commitOf(cwd: string): string {
+  return execFileSync("git", ["rev-parse", "--short", "HEAD"], { cwd, encoding: "utf8" }).trim();
+}
+
+/** The median of each figure, and for the other sides the median of the ratios within the rounds. */
+function figuresOf(sides: readonly NamedSide[], found: readonly Samples[]): Figures {
+  const figures: Record<string, number> = {};
+  const ours = found[sides.findIndex(({ name }) => name === "ours")];
+  for (const [index, { name }] of sides.entries()) {
+    for (const [figure, values] of Object.entries(found[index] ?? {})) {
+      if (values.length === 0) continue;
+      figures[prefixed(name, figure)] = rounded(median(values));
+      if (name === "ours" || ours?.[figure] === undefined) continue;
+      figures[prefixed(name, `${figure}Ratio`)] = rounded(medianRatio(ours[figure], values));
+    }
+  }
+  return figures;
+}

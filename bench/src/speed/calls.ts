@@ -1,0 +1,92 @@
+/** The value of every key and job, which takes about 100 bytes. */
+export interface Mail {
+  readonly to: string;
+  readonly note: string;
+  readonly sentAtMs: number;
+}
+
+/** What the jobs of a case use. Only mosaik is measured with these features. */
+export type JobFeature = "keys" | "priorities" | "delays" | "steps";
+
+/** How a node of mosaik joins its network. */
+export interface NodePlace {
+  readonly network: string;
+  readonly seeds: readonly string[];
+  /** Makes it a data node. */
+  readonly data?: { readonly dir: string; readonly founders: number };
+  /** The secret key in hexadecimal that signs the tickets, if the network has tickets. */
+  readonly issuerKey: string | undefined;
+}
+
+/** What the workloads need from a system. */
+export interface Store {
+  set(key: string, mail: Mail): Promise<unknown>;
+  setMany(entries: readonly (readonly [string, Mail])[]): Promise<unknown>;
+  get(key: string): Promise<Mail | undefined>;
+  /** Exchanges the values of two keys in a transaction. */
+  swap(one: string, other: string): Promise<unknown>;
+  increment(): Promise<number>;
+  add(mail: Mail, feature?: JobFeature): Promise<unknown>;
+  addMany(mails: readonly Mail[]): Promise<unknown>;
+  work(onStart: (mail: Mail) => void, feature?: JobFeature): { close(): Promise<unknown> };
+  unfinishedJobs(): Promise<number>;
+}
+
+/** Stands for a method of {@link Store} that no case calls on a system. */
+export function notCompared(): never {
+  throw new Error("this system is not compared in this operation");
+}
+
+/** How many jobs a worker runs at the same time. */
+export const concurrency = 64;
+
+/** A random whole number from 0 to `count - 1`. It is cheaper than `randomInt`, and runs for every operation. */
+export function pick(count: number): number {
+  return Math.floor(Math.random() * count);
+}
+
+/** What a client does again and again. */
+export interface Load {
+  readonly operation: "set" | "get" | "swap" | "increment" | "add";
+  readonly pending: number;
+  /** Each operation chooses at random among this many keys. */
+  readonly keys?: number;
+  readonly feature?: JobFeature | undefined;
+  /** The pause after each operation. */
+  readonly pauseMs?: number;
+}
+
+/** The number of operations in a round, and a sample of their latencies. */
+export interface Round {
+  readonly count: number;
+  readonly timesUs: readonly number[];
+}
+
+interface Call<Ask, Answer = void> {
+  readonly ask: Ask;
+  readonly answer: Answer;
+}
+
+/** The calls to a process, which is a data node or a client of any system. */
+export interface Calls {
+  /** Starts a node of mosaik, and returns its invite. */
+  readonly join: Call<NodePlace, string>;
+  /** Opens the maps and the queue on that node. */
+  readonly openOurs: Call<null>;
+  readonly openRedis: Call<{ readonly port: number }>;
+  readonly openEtcd: Call<{ readonly url: string }>;
+  readonly fillKeys: Call<{ readonly keys: number }>;
+  /** Adds jobs until this many are unfinished. */
+  readonly fillJobs: Call<{ readonly jobs: number }>;
+  readonly load: Call<Load & { readonly ms: number }, Round>;
+  /** Writes keys one at a time, and returns how long that took in milliseconds. */
+  readonly timeWrites: Call<{ readonly keys: number }, number>;
+  readonly increment: Call<null, number>;
+  /** Starts a worker that stays. */
+  readonly work: Call<Pick<Load, "feature">>;
+  /** Returns the jobs that this worker has started since the last call, with the times since they were added. */
+  readonly takeStarted: Call<null, Round>;
+  readonly unfinishedJobs: Call<null, number>;
+  /** Runs a worker until the time is over or it has started `jobsMax` jobs, and closes it. */
+  readonly drain: Call<{ readonly ms: number; readonly jobsMax: number }, Round>;
+}

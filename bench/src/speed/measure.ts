@@ -1,0 +1,126 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { processCpuMs, residentMegabytes, threadsCpuMs } from "../size/measure.ts";
+import { quantile, sum } from "../statistics.ts";
+import { inTurns } from "../turns.ts";
+import type { Site, StartSystem } from "./systems.ts";
+import type { Samples, Workload } from "./workloads.ts";
+
+/** A side of a case, which has not started yet. */
+export interface Side {
+  readonly createSite: () => Promise<Site>;
+  readonly start: StartSystem;
+  /** Replaces the workload of the case. */
+  readonly workload?: Workload;
+}
+
+/** Measures the sides of a case, and returns their samples in the same order. */
+export type Measure = (sides: readonly Side[], quick: boolean) => Promise<Samples[]>;
+
+/** Warms all sides up at the same time, and then lets them take turns. */
+export function inRounds(workload: Workload): Measure {
+  return async (sides, quick) => {
+    const [warmUpMs, rounds, ms, scale] = quick ? [1_000, 3, 300, 0.1] : [4_000, 5, 1_000, 1];
+    await using sites = new AsyncDisposableStack();
+    const ready = await Promise.all(
+      (await startAll(sides, sites)).map(async ({ side, site, system }) => ({
+        ...(await (side.workload ?? workload)(system, scale)),
+        serverPids: system.serverPids,
+        pids: [...system.serverPids, ...site.clientPids],
+      })),
+    );
+
+    // The sides share the cores, so more sides need a longer warm-up.
+    const warmAtMs = performance.now() + warmUpMs * sides.length;
+    await Promise.all(
+      ready.map(async ({ refill, round }) => {
+        while (performance.now() < warmAtMs) {
+          await refill?.();
+          await round(ms, true);
+        }
+      }),
+    );
+
+    const found = await inTurns(ready, rounds, async ({ refill, round, pids, serverPids }) => {
+      await refill?.();
+      const cpuBeforeMs = await total(pids, processCpuMs);
+      const beganMs = performance.now();
+      const { count, timesUs } = await round(ms, false);
+      const perSecond = (count * 1e3) / (performance.now() - beganMs);
+      // Work that a side has put off counts as its processor time, and must not disturb the next side.
+      await sleep(100);
+      const cpuMs = (await total(pids, processCpuMs)) - cpuBeforeMs;
+      const megabytes = Math.max(...(await Promise.all(serverPids.map(residentMegabytes))));
+      return { count, timesUs, perSecond, cpuMs, megabytes };
+    });
+
+    const samples: Samples[] = [];
+    for (const [index, runs] of found.entries()) {
+      const timed = runs.filter(({ timesUs }) => timesUs.length > 0);
+      const operations = sum(runs.map(({ count }) => count));
+      samples.push({
+        perSecond: runs.map(({ perSecond }) => perSecond),
+        p50us: timed.map(({ timesUs }) => quantile(timesUs, 0.5)),
+        p99us: timed.map(({ timesUs }) => quantile(timesUs, 0.99)),
+        allCpuUs: [(sum(runs.map(({ cpuMs }) => cpuMs)) * 1e3) / operations],
+        serverMegabytes: [Math.max(...runs.map(({ megabytes }) => megabytes))],
+        ...(await ready[index]?.finish?.()),
+      });
+    }
+    return samples;
+  };
+}
+
+/** The first 1,000 writes, one at a time. Every round starts new servers and a new client. */
+export const firstWrites: Measure = async (sides, quick) => {
+  const found = await inTurns(sides, quick ? 1 : 3, async ({ createSite, start }) => {
+    await using site = await createSite();
+    const client = await (await start(site)).connect();
+    await client.call("timeWrites", { keys: 1 }); // This write may wait for the first election.
+    return await client.call("timeWrites", { keys: 1_000 });
+  });
+  return found.map((firstWritesMs) => ({ firstWritesMs }));
+};
+
+/** The servers and ten connected clients do nothing. All sides are measured at the same time. */
+export const idle: Measure = async (sides, quick) => {
+  const [settleMs, ms] = quick ? [3_000, 3_000] : [15_000, 12_000];
+  await using sites = new AsyncDisposableStack();
+  const started = await startAll(sides, sites);
+  for (const { system } of started) await Promise.all(Array.from({ length: 10 }, system.connect));
+  await sleep(settleMs);
+  const percentOfCore = async (pids: readonly number[]): Promise<number> => {
+    const beforeMs = await total(pids, threadsCpuMs);
+    await sleep(ms);
+    return (100 * ((await total(pids, threadsCpuMs)) - beforeMs)) / ms;
+  };
+  return await Promise.all(
+    started.map(async ({ system: { serverPids }, site: { clientPids } }) => {
+      const [servers, clients] = await Promise.all([
+        percentOfCore(serverPids),
+        percentOfCore(clientPids),
+      ]);
+      return {
+        corePercent: [servers + clients],
+        serversCorePercent: [servers],
+        serverMegabytes: [(await total(serverPids, residentMegabytes)) / serverPids.length],
+        clientMegabytes: [(await total(clientPids, residentMegabytes)) / clientPids.length],
+      };
+    }),
+  );
+};
+
+async function startAll(sides: readonly Side[], sites: AsyncDisposableStack) {
+  const started = [];
+  for (const side of sides) {
+    const site = sites.use(await side.createSite());
+    started.push({ side, site, system: await side.start(site) });
+  }
+  return started;
+}
+
+async function total(
+  pids: readonly number[],
+  read: (pid: number) => Promise<number>,
+): Promise<number> {
+  return sum(await Promise.all(pids.map(read)));
+}

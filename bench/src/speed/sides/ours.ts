@@ -1,0 +1,89 @@
+import { createNode, defineMap, defineQueue, type Node } from "mosaik";
+import { z } from "zod";
+import { concurrency, type NodePlace, pick, type Store } from "../calls.ts";
+
+const schema = z.object({ to: z.string(), note: z.string(), sentAtMs: z.number() });
+const Users = defineMap("users", { schema });
+const Counters = defineMap("counters", { schema: z.number() });
+const Mails = defineQueue("mails", { schema });
+
+const jobOptions = {
+  keys: () => ({ key: `customer ${pick(10_000)}` }),
+  priorities: () => ({ priority: pick(10) }),
+  delays: () => ({ delayMs: 10 + pick(10) }),
+  steps: () => undefined,
+};
+
+/** Starts a client or a data node on loopback. */
+export async function join(place: NodePlace): Promise<Node> {
+  const { network, seeds, data } = place;
+  const admission = await admissionOf(place);
+  return createNode({
+    network,
+    seeds,
+    listen: ["127.0.0.1:0"],
+    mdns: false,
+    ...data,
+    ...admission,
+  });
+}
+
+async function admissionOf({ network, data, issuerKey }: NodePlace) {
+  if (issuerKey === undefined) return undefined;
+  const { issueTicket, jwtTickets } = await import("mosaik/tickets");
+  // Grants need a ticket that names its holder. Signing with the node's own key tells us its peer id.
+  const secretKey = crypto.getRandomValues(new Uint8Array(32));
+  const { issuer: peer } = await issueTicket({ secretKey, network, peer: "any" });
+  const { ticket, issuer } = await issueTicket({
+    secretKey: Buffer.from(issuerKey, "hex"),
+    network,
+    peer,
+    class: "join",
+    grants: data
+      ? ["keep:data"]
+      : ["write:collection:users", "write:collection:counters", "manage:queue:mails"],
+  });
+  return {
+    secretKey,
+    tickets: [ticket],
+    admit: jwtTickets({ issuer, class: "join" }),
+    authorities: [issuer],
+  };
+}
+
+/** Two maps and a queue, through the public API with default options. */
+export async function openOurs(node: Node): Promise<Store> {
+  const users = await node.open(Users);
+  const counters = await node.open(Counters);
+  const queue = await node.open(Mails);
+  return {
+    set: (key, mail) => users.set(key, mail),
+    setMany: (entries) => users.setMany(entries),
+    get: (key) => users.get(key),
+    swap: (one, other) =>
+      node.transaction(async (tx) => {
+        const view = tx.open(Users);
+        const [first, second] = await Promise.all([view.get(one), view.get(other)]);
+        if (!first || !second) throw new Error(`${one} or ${other} is missing`);
+        await view.set(one, second);
+        await view.set(other, first);
+      }),
+    increment: () => counters.increment("hits", 1),
+    add: (mail, feature) => queue.add(mail, feature && jobOptions[feature]()),
+    addMany: (mails) => queue.addMany(mails.map((value) => ({ value }))),
+    work: (onStart, feature) =>
+      queue.work(
+        async (mail, run) => {
+          onStart(mail);
+          if (feature !== "steps") return;
+          for (const step of ["render", "send", "record"]) await run.step(step, () => mail.to);
+        },
+        { concurrency },
+      ),
+    async unfinishedJobs() {
+      const { waiting, delayed, running, failed } = await queue.counts();
+      if (failed > 0) throw new Error(`${failed} jobs have failed`);
+      return waiting + delayed + running;
+    },
+  };
+}

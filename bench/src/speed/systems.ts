@@ -1,0 +1,129 @@
+import { randomBytes, randomUUID } from "node:crypto";
+import { mkdir, mkdtemp } from "node:fs/promises";
+import { join } from "node:path";
+import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/processes";
+import { compileProgram, root } from "../build.ts";
+import { startEtcd } from "../etcd/members.ts";
+import type { Child } from "../processes/child.ts";
+import type { Seats } from "../run-cases.ts";
+import { startRedisServer } from "../size/redis.ts";
+import type { Calls } from "./calls.ts";
+
+/** All systems keep their data on the disk that this repository is on. */
+const diskFolder = join(root, "bench/node_modules/.cache/speed");
+const worker = join(import.meta.dirname, "worker.ts");
+
+/** The processes and the folder of one side. Disposing of it ends the processes and removes their data. */
+export class Site implements AsyncDisposable {
+  readonly folder: string;
+  readonly reaper: ProcessReaper;
+  readonly clientPids: number[] = [];
+  readonly #side: string;
+  readonly #seats: Seats;
+  readonly #program: URL;
+  readonly #children: Child<Calls>[] = [];
+
+  private constructor(side: string, program: URL, seats: Seats, folder: string) {
+    this.folder = folder;
+    this.#side = side;
+    this.#seats = seats;
+    this.#program = program;
+    this.reaper = createProcessReaper("bench speed", folder);
+  }
+
+  /** Creates a site whose processes load the built packages of a checkout. */
+  static async create(side: string, checkout: string, seats: Seats): Promise<Site> {
+    await mkdir(diskFolder, { recursive: true });
+    const folder = await mkdtemp(join(diskFolder, "run-"));
+    const program = await compileProgram(worker, join(folder, "program"), checkout);
+    return new Site(side, program, seats, folder);
+  }
+
+  start(role: "client" | "data-node"): Child<Calls> {
+    const name = `${this.#side}-${role}-${this.#children.length}`;
+    const child = this.#seats.startBuilt<Calls>(this.#program, name);
+    this.#children.push(child);
+    if (role === "client") this.clientPids.push(child.pid);
+    return child;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.#children.map((child) => child.stop()));
+    await this.reaper.close();
+  }
+}
+
+/** The running servers of one side. */
+export interface System {
+  readonly serverPids: readonly number[];
+  /** Starts the process of a client, and waits until it is ready. */
+  connect(): Promise<Child<Calls>>;
+  /** Kills the first data node, and starts it again as its own client. Only mosaik has this method. */
+  restart?(): Promise<Child<Calls>>;
+}
+
+/** Starts the servers of a system. */
+export type StartSystem = (site: Site) => Promise<System>;
+
+/** With `isEmbedded`, the first data node is also the client. */
+export function mosaik(
+  founders: number,
+  { isEmbedded = false, hasTickets = false } = {},
+): StartSystem {
+  return async (site) => {
+    const issuerKey = hasTickets ? randomBytes(32).toString("hex") : undefined;
+    const seeds: string[] = [];
+    const place = { network: `speed-${randomUUID()}`, seeds, issuerKey };
+    const dataOf = (number: number) => ({ dir: join(site.folder, String(number)), founders });
+    const first = site.start("data-node");
+    const nodes = [first, ...Array.from({ length: founders - 1 }, () => site.start("data-node"))];
+    for (const [number, node] of nodes.entries()) {
+      seeds.push(await node.call("join", { ...place, data: dataOf(number) }));
+    }
+    return {
+      serverPids: nodes.map(({ pid }) => pid),
+      async connect() {
+        const client = isEmbedded ? first : site.start("client");
+        if (!isEmbedded) await client.call("join", place);
+        await client.call("openOurs", null);
+        return client;
+      },
+      async restart() {
+        await first.kill();
+        const node = site.start("data-node");
+        await node.call("join", { ...place, seeds: seeds.slice(1), data: dataOf(0) });
+        await node.call("openOurs", null);
+        return node;
+      },
+    };
+  };
+}
+
+/** One server, which syncs its log before each answer or once a second. */
+export function redis(sync: "always" | "everysec"): StartSystem {
+  return async (site) => {
+    const server = await startRedisServer(site.folder, site.reaper, ["--appendfsync", sync]);
+    server.client.disconnect();
+    return {
+      serverPids: [server.process.pid ?? 0],
+      async connect() {
+        const client = site.start("client");
+        await client.call("openRedis", { port: server.port });
+        return client;
+      },
+    };
+  };
+}
+
+/** Three members. Clients call the leader, which is the fastest way to use etcd. */
+export const etcd: StartSystem = async (site) => {
+  const { pids, leaderUrl } = await startEtcd(3, site.folder, site.reaper);
+  return {
+    serverPids: pids,
+    async connect() {
+      const client = site.start("client");
+      await client.call("openEtcd", { url: leaderUrl });
+      return client;
+    },
+  };
+};

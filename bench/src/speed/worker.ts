@@ -1,0 +1,100 @@
+// A data node, or a client of any system. It loads only the libraries of its own side.
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Node } from "mosaik";
+import { keepPending } from "../keep-pending.ts";
+import type { Answers } from "../processes/calls.ts";
+import { nowUs } from "../processes/clock.ts";
+import { serveCalls } from "../processes/serve.ts";
+import { type Calls, type Load, type Mail, pick, type Round, type Store } from "./calls.ts";
+
+const note = "x".repeat(50);
+const newMail = (): Mail => ({ to: "ann@example.com", note, sentAtMs: nowUs() / 1e3 });
+const keyOf = (number: number): string => `user:${number}`;
+
+let node: Node;
+let store: Store;
+const startedAfterUs: number[] = [];
+
+function operationOf({ operation, keys = 1, feature }: Load): () => Promise<unknown> {
+  const anyKey = (): string => keyOf(pick(keys));
+  switch (operation) {
+    case "set":
+      return () => store.set(anyKey(), newMail());
+    case "get":
+      return async () => {
+        const key = anyKey();
+        if ((await store.get(key))?.note !== note) throw new Error(`${key} has a wrong value`);
+      };
+    case "swap":
+      return () => store.swap(anyKey(), anyKey());
+    case "increment":
+      return () => store.increment();
+    case "add":
+      return () => store.add(newMail(), feature);
+  }
+}
+
+/** Sending all latencies to the coordinator would take a noticeable part of a fast round. */
+function roundOf(timesUs: readonly number[]): Round {
+  const step = Math.ceil(timesUs.length / 2_000);
+  return { count: timesUs.length, timesUs: timesUs.filter((_, at) => at % step === 0) };
+}
+
+/** Calls `write` for the numbers below `count` in parts of 250, four parts at a time. */
+async function inParts(count: number, write: (part: number[]) => Promise<unknown>): Promise<void> {
+  let next = 0;
+  const writeParts = async (): Promise<void> => {
+    while (next < count)
+      await write(Array.from({ length: Math.min(250, count - next) }, () => next++));
+  };
+  await Promise.all(Array.from({ length: 4 }, writeParts));
+}
+
+const answers: Answers<Calls> = {
+  async join(place) {
+    node = await (await import("./sides/ours.ts")).join(place);
+    return node.invite();
+  },
+  async openOurs() {
+    store = await (await import("./sides/ours.ts")).openOurs(node);
+  },
+  async openRedis({ port }) {
+    store = await (await import("./sides/redis.ts")).openRedis(port);
+  },
+  async openEtcd({ url }) {
+    store = await (await import("./sides/etcd.ts")).openEtcd(url);
+  },
+  fillKeys: ({ keys }) =>
+    inParts(keys, (part) => store.setMany(part.map((number) => [keyOf(number), newMail()]))),
+  fillJobs: async ({ jobs }) =>
+    inParts(jobs - (await store.unfinishedJobs()), (part) => store.addMany(part.map(newMail))),
+  async load(load) {
+    const { pending, ms, pauseMs } = load;
+    const operate = operationOf(load);
+    const call = pauseMs ? () => operate().then(() => sleep(pauseMs)) : operate;
+    return roundOf((await keepPending(pending, ms, call)).timesUs);
+  },
+  async timeWrites({ keys }) {
+    const beganMs = performance.now();
+    for (let number = 0; number < keys; number++) await store.set(keyOf(number), newMail());
+    return performance.now() - beganMs;
+  },
+  increment: () => store.increment(),
+  async work({ feature }) {
+    store.work(({ sentAtMs }) => void startedAfterUs.push(nowUs() - sentAtMs * 1e3), feature);
+  },
+  takeStarted: async () => roundOf(startedAfterUs.splice(0)),
+  unfinishedJobs: () => store.unfinishedJobs(),
+  async drain({ ms, jobsMax }) {
+    const enough = Promise.withResolvers<void>();
+    let count = 0;
+    const worker = store.work(() => {
+      if (++count === jobsMax) enough.resolve();
+    });
+    await Promise.race([enough.promise, sleep(ms)]);
+    await worker.close();
+    return { count, timesUs: [] };
+  },
+};
+
+serveCalls<Calls>(async () => answers, ["join", "load", "work", "drain"]);

@@ -1,0 +1,122 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { residentMegabytes } from "../size/measure.ts";
+import { sum } from "../statistics.ts";
+import type { Load, Round } from "./calls.ts";
+import type { System } from "./systems.ts";
+
+/** The values that one side has for each figure: one for each round, or one for the whole case. */
+export type Samples = Readonly<Record<string, readonly number[]>>;
+
+/** A workload whose clients are connected, and whose data is stored. */
+export interface Prepared {
+  /** Runs before each round, and is not timed. */
+  refill?(): Promise<void>;
+  round(ms: number, isWarmUp: boolean): Promise<Round>;
+  /** Runs after the last round. It checks the state, and returns further figures. */
+  finish?(): Promise<Samples>;
+}
+
+/** Prepares a system. The numbers of keys and jobs that it stores are multiplied by `scale`. */
+export type Workload = (system: System, scale: number) => Promise<Prepared>;
+
+const fillTimeoutMs = 600_000;
+
+/** One process keeps calls pending, on keys that exist. */
+export function calls(operation: Load["operation"], pending: number, keysCount = 10_000): Workload {
+  return async (system, scale) => {
+    const keys = keysCount * scale;
+    const client = await system.connect();
+    await client.call("fillKeys", { keys }, fillTimeoutMs);
+    return { round: (ms) => client.call("load", { operation, pending, keys, ms }) };
+  };
+}
+
+/** Sixteen processes increment one key, each with one call at a time. */
+export const counter: Workload = async (system) => {
+  const clients = await Promise.all(Array.from({ length: 16 }, system.connect));
+  let total = 0;
+  return {
+    async round(ms) {
+      const load = { operation: "increment", pending: 1, ms } as const;
+      const round = await together(clients.map((client) => client.call("load", load)));
+      total += round.count;
+      return round;
+    },
+    async finish() {
+      expectCount("increments", await clients[0]?.call("increment", null), total + 1);
+      return {};
+    },
+  };
+};
+
+/** One process adds jobs and others run them. A round ends when all its jobs are completed. */
+export function jobs(
+  pending: number,
+  {
+    feature,
+    pauseMs = 0,
+    workers = 1,
+  }: Pick<Load, "feature" | "pauseMs"> & { workers?: number } = {},
+): Workload {
+  return async (system) => {
+    const others = Array.from({ length: workers }, system.connect);
+    const [producer, ...consumers] = await Promise.all([system.connect(), ...others]);
+    for (const consumer of consumers) await consumer.call("work", { feature });
+    return {
+      async round(ms, isWarmUp) {
+        const added = await producer.call("load", {
+          operation: "add",
+          pending,
+          feature,
+          // A job with steps takes several times as long to run as to add.
+          ms: feature === "steps" ? ms / 3 : ms,
+          pauseMs: isWarmUp ? 0 : pauseMs,
+        });
+        const deadline = AbortSignal.timeout(120_000);
+        while ((await producer.call("unfinishedJobs", null)) > 0)
+          await sleep(10, null, { signal: deadline });
+        const started = await together(consumers.map((one) => one.call("takeStarted", null)));
+        expectCount("started jobs", started.count, added.count);
+        return started;
+      },
+    };
+  };
+}
+
+/** A worker runs jobs from a backlog. At the end, a data node is killed and starts again with that backlog. */
+export function drain(backlog: number): Workload {
+  return async (system, scale) => {
+    const jobs = backlog * scale;
+    const [producer, consumer] = await Promise.all([system.connect(), system.connect()]);
+    const refill = () => producer.call("fillJobs", { jobs }, fillTimeoutMs);
+    await refill();
+    return {
+      refill,
+      round: (ms) => consumer.call("drain", { ms, jobsMax: Math.min(jobs / 2, 50_000) }),
+      async finish() {
+        if (system.restart === undefined) return {};
+        await refill();
+        await Promise.all([producer.stop(), consumer.stop()]);
+        const beganMs = performance.now();
+        const node = await system.restart();
+        expectCount("jobs after the restart", await node.call("unfinishedJobs", null), jobs);
+        return {
+          restartMs: [performance.now() - beganMs],
+          restartedMegabytes: [await residentMegabytes(node.pid)],
+        };
+      },
+    };
+  };
+}
+
+async function together(parts: readonly Promise<Round>[]): Promise<Round> {
+  const rounds = await Promise.all(parts);
+  return {
+    count: sum(rounds.map(({ count }) => count)),
+    timesUs: rounds.flatMap(({ timesUs }) => timesUs),
+  };
+}
+
+function expectCount(what: string, found: number | undefined, expected: number): void {
+  if (found !== expected) throw new Error(`there are ${found} ${what} instead of ${expected}`);
+}
