@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { processCpuMs, residentMegabytes, threadsCpuMs } from "../size/measure.ts";
 import { quantile, sum } from "../statistics.ts";
 import { inTurns } from "../turns.ts";
-import type { Site, StartSystem } from "./systems.ts";
+import { connectMany, type Site, type StartSystem } from "./systems.ts";
 import type { Samples, Workload } from "./workloads.ts";
 
 /** A side of a case, which has not started yet. */
@@ -86,7 +86,7 @@ export const idle: Measure = async (sides, quick) => {
   const [settleMs, ms] = quick ? [3_000, 3_000] : [15_000, 12_000];
   await using sites = new AsyncDisposableStack();
   const started = await startAll(sides, sites);
-  for (const { system } of started) await Promise.all(Array.from({ length: 10 }, system.connect));
+  await Promise.all(started.map(({ system }) => connectMany(system, 10)));
   await sleep(settleMs);
   const percentOfCore = async (pids: readonly number[]): Promise<number> => {
     const beforeMs = await total(pids, threadsCpuMs);

@@ -62,6 +62,13 @@ export interface System {
   restart?(): Promise<Child<Calls>>;
 }
 
+/** Connects clients one after the other, because many processes that load at once can miss their timeouts. */
+export async function connectMany(system: System, count: number): Promise<Child<Calls>[]> {
+  const clients: Child<Calls>[] = [];
+  while (clients.length < count) clients.push(await system.connect());
+  return clients;
+}
+
 /** Starts the servers of a system. */
 export type StartSystem = (site: Site) => Promise<System>;
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { residentMegabytes } from "../size/measure.ts";
 import { sum } from "../statistics.ts";
 import type { Load, Round } from "./calls.ts";
-import type { System } from "./systems.ts";
+import { connectMany, type System } from "./systems.ts";
 
 /** The values that one side has for each figure: one for each round, or one for the whole case. */
 export type Samples = Readonly<Record<string, readonly number[]>>;
@@ -33,7 +33,7 @@ export function calls(operation: Load["operation"], pending: number, keysCount =
 
 /** Sixteen processes increment one key, each with one call at a time. */
 export const counter: Workload = async (system) => {
-  const clients = await Promise.all(Array.from({ length: 16 }, system.connect));
+  const clients = await connectMany(system, 16);
   let total = 0;
   return {
     async round(ms) {
@@ -59,8 +59,8 @@ export function jobs(
   }: Pick<Load, "feature" | "pauseMs"> & { workers?: number } = {},
 ): Workload {
   return async (system) => {
-    const others = Array.from({ length: workers }, system.connect);
-    const [producer, ...consumers] = await Promise.all([system.connect(), ...others]);
+    const producer = await system.connect();
+    const consumers = await connectMany(system, workers);
     for (const consumer of consumers) await consumer.call("work", { feature });
     return {
       async round(ms, isWarmUp) {

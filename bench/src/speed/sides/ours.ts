@@ -31,7 +31,7 @@ export async function join(place: NodePlace): Promise<Node> {
 async function admissionOf({ network, data, issuerKey }: NodePlace) {
   if (issuerKey === undefined) return undefined;
   const { issueTicket, jwtTickets } = await import("mosaik/tickets");
-  // Grants need a ticket that names its holder. Signing with the node's own key tells us its peer id.
+  // A ticket must name its holder. Signing with the node's own key tells us its peer id.
   const secretKey = crypto.getRandomValues(new Uint8Array(32));
   const { issuer: peer } = await issueTicket({ secretKey, network, peer: "any" });
   const { ticket, issuer } = await issueTicket({
