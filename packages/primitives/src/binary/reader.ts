@@ -53,6 +53,7 @@ export class ByteReader {
     return this.#word(this.#take(4));
   }
 
+  /** An integer of 48 bits. */
   u48(): number {
     return this.u16() * 2 ** 32 + this.u32();
   }
