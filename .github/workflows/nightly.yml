@@ -29,11 +29,11 @@ jobs:
           - name: streams
             run: pnpm sim streams --seeds 20000 --from "$FROM"
           - name: planted bugs in streams
-            run: pnpm sim streams --mutants
+            run: pnpm sim streams --planted
           - name: topics and presence
             run: pnpm sim topics --seeds 10000 --from "$FROM"
           - name: planted bugs in topics and presence
-            run: pnpm sim topics --mutants
+            run: pnpm sim topics --planted
           - name: workflows
             run: pnpm sim workflows --seeds 10000 --from "$FROM"
           - name: planted bugs in workflows

@@ -21,8 +21,8 @@ export const withSources = (): NodeJS.ProcessEnv => ({ ...process.env, NODE_OPTI
  * its text, in whichever file that is. Returns a check to call once all is loaded: it throws unless
  * each patch fitted in exactly one place.
  */
-export function plant(patches: readonly Patch[], folders = plantable): () => void {
-  const roots = folders.map((folder) => pathToFileURL(folder).href);
+export function plant(patches: readonly Patch[]): () => void {
+  const roots = plantable.map((folder) => pathToFileURL(folder).href);
   const places = patches.map((patch) => ({ patch, files: [] as string[] }));
   registerHooks({
     load: (url, context, nextLoad) => {

@@ -8,8 +8,6 @@ import type { Workload } from "./workload.ts";
 /** The simulations that have a harness and options of their own. */
 const separate: Readonly<Record<string, string>> = {
   raft: "../../../packages/groups/test/sim/main.ts",
-  streams: "../../../packages/store/src/history/simulation/main.ts",
-  topics: "../../../packages/streams/src/topics/simulation/main.ts",
   verdict: "../../../packages/cli/test/plant/main.ts",
 };
 

@@ -36,6 +36,7 @@ export class Fold<Item, Value> {
     for (const { run } of unknown) this.#leave(run);
     this.#entries = entries.clone();
     this.#version = copyPosition(version);
+    PLANTED: if (globalThis.plantedBug === "view-folds-twice") this.#version = new Map();
     this.#missed = missed;
   }
 

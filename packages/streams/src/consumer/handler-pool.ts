@@ -284,6 +284,7 @@ export class HandlerPool<Item> implements MemberListener {
     parcel.run = undefined;
     if (settlements.isOver) return;
     if (outcome === "unreadable") return this.#giveBack(parcel, { reason: "unreadable" });
+    PLANTED: if (globalThis.plantedBug === "throw-acknowledges") outcome = "done";
     if (outcome === "failed") {
       const { backoff } = this.#settings;
       const delayMs = Math.ceil(backoffMs(backoff, parcel.failures + 1, this.#context.random));

@@ -515,6 +515,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
       // gap.
       const waitedMs =
         this.#consumer.environment.context.clock.monotonic() - this.#events.waitingSinceMs;
+      PLANTED: if (globalThis.plantedBug === "first-items-no-gap") return 0;
       return waitedMs >= ageMs ? sequence : 0;
     }
     // Whatever a group member missed since its last subscription went to the other members.

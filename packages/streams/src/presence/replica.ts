@@ -88,6 +88,8 @@ export class PresenceReplica implements SubscriberListener {
     readers.add(reader);
     for (const held of this.matching(pattern))
       reader.change(entryId(held.peer, held), undefined, held);
+    PLANTED: if (globalThis.plantedBug === "stale-list" && readers.size > 1)
+      return Promise.resolve();
     // Even if the pattern is not new, changes that were made before this call may still be on their way.
     return this.subscriber.roundTrip();
   }
@@ -183,6 +185,7 @@ export class PresenceReplica implements SubscriberListener {
     }
     owner.expiry?.cancel();
     this.#owners.delete(peer);
+    PLANTED: if (globalThis.plantedBug === "ghost-of-crash" && reason.name === "lost") return;
     this.#drop(owner, ">", () => true);
   }
 

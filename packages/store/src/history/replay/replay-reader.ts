@@ -131,6 +131,7 @@ export class ReplayReader implements RawListener {
     this.#rightsListener = this.#histories.onReview(() => this.#nextReview.schedule());
     // `peers` was called for all producers in the catalog that may produce, so each one has a cursor now.
     context.clock.soon(() => this.#advanceAll());
+    PLANTED: if (globalThis.plantedBug === "closed-producer") return;
     this.#pollLater(1);
   }
 

@@ -350,6 +350,8 @@ export class RetainedHistory {
     const { producer, incarnation, sequence } = origin;
     if (incarnation === undefined) return;
     this.#history.append(producer, { incarnation, sequence }, batch, atMs);
+    PLANTED: if (globalThis.plantedBug === "confirmed-early")
+      this.#confirming.get(producer)?.source.confirm?.({ from: 0, to: sequence + batch.items });
     if (this.#confirming.has(producer)) this.#history.syncSoon();
     const cost = framesCost(batch.frames, batch.items);
     this.#history.whenWritten(() => origin.acknowledge(cost));

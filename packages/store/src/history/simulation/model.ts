@@ -149,7 +149,7 @@ export class Model {
 
   #open({ run: id, peer, process }: Extract<Event, { kind: "opened" }>, role: Role): undefined {
     if (role.is !== "producer") throw new Error("only a producer opens a run");
-    this.truth.count("runs");
+    this.truth.count("producerRuns");
     this.truth.runs.set(id, {
       id,
       peer,

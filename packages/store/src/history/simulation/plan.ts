@@ -1,4 +1,4 @@
-import { type Random, randomInteger } from "@mosaik/primitives";
+import type { Dice } from "@mosaik/simulator";
 import type { HistoryStart } from "@mosaik/store/history";
 
 export interface ProducerRole {
@@ -83,28 +83,8 @@ export interface Plan {
   /** True if all processes crash once more when everything is done. */
   readonly endsInBlackout: boolean;
   readonly processes: readonly ProcessPlan[];
-}
-
-/** Random choices. */
-export class Dice {
-  readonly #random: Random;
-
-  constructor(random: Random) {
-    this.#random = random;
-  }
-
-  chance(probability: number): boolean {
-    return this.#random.next() < probability;
-  }
-
-  /** An integer from `min` to `max`, both included. */
-  between(min: number, max: number): number {
-    return randomInteger(this.#random, min, max);
-  }
-
-  pick<const Value>(values: readonly Value[]): Value {
-    return values[this.between(0, values.length - 1)] as Value; // in range
-  }
+  /** True if a simulated network breaks connections, fails dials and splits messages. */
+  readonly isLossy: boolean;
 }
 
 /**
@@ -211,5 +191,6 @@ export function drawPlan(dice: Dice, weather: Plan["weather"], size?: "all-roles
       roles: own,
       keepsId: own.some(mustReturn) || dice.chance(0.7),
     })),
+    isLossy: weather === "faults" && dice.chance(0.6),
   };
 }

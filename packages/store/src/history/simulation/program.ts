@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { abortable, type Clock, isMosaikError, sleep } from "@mosaik/primitives";
+import type { Dice } from "@mosaik/simulator";
 import type {
   BlockStorage,
   CheckpointStorage,
@@ -23,7 +24,6 @@ import {
 } from "./orders.ts";
 import type {
   ConsumerRole,
-  Dice,
   KeeperRole,
   MemberRole,
   ProducerRole,

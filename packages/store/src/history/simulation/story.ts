@@ -1,7 +1,16 @@
+import type { Dice } from "@mosaik/simulator";
 import type { Run } from "./checks/truth.ts";
 import type { Command, Found } from "./events.ts";
 import type { Model } from "./model.ts";
-import type { Dice, Plan } from "./plan.ts";
+import type { Plan } from "./plan.ts";
+
+/** How a process is restarted. */
+export interface Restart {
+  readonly how: "close" | "crash";
+  readonly downMs: number;
+  /** Called when the model has all events of the process, and knows that it has ended. */
+  whenDown(): Promise<void>;
+}
 
 /** The machines on which a story plays: simulated ones, or real processes. They pass all events to the model. */
 export interface Stage {
@@ -9,14 +18,11 @@ export interface Stage {
   now(): number;
   sleep(ms: number): Promise<void>;
   start(process: number): Promise<void>;
-  /** Ends a process, and resolves when the model has all of its events. */
-  stop(process: number, how: "close" | "crash"): Promise<void>;
+  restart(process: number, restart: Restart): Promise<void>;
   /** Suspends a process for some time. */
   pause(process: number, ms: number): Promise<void>;
   /** Causes a fault that only this stage has, such as one of the network, and resolves when it is over. */
-  disturb?(ms: number): Promise<void>;
-  /** Ends all faults of the stage. */
-  heal?(): void;
+  disturb?(process: number, ms: number): Promise<void>;
   command(command: Command): void;
   /**
    * Copies the disks of some keepers at one moment, and reads the copies. `atCopy` is called just before that moment,
@@ -29,7 +35,7 @@ export interface Stage {
 const stepMs = 120_000;
 
 /**
- * Starts the processes of a plan and harms them for a while. Then it ends all faults, and waits until every reader has
+ * Starts the processes of a plan and harms them for a while. Then it waits until every reader has
  * everything that it is owed. It stops at the first violation.
  */
 export class Story {
@@ -49,11 +55,10 @@ export class Story {
     this.#dice = dice;
   }
 
+  /** Starts the processes and harms them. It resolves when its last fault is over. */
   async play(): Promise<void> {
     await Promise.all(this.#plan.processes.map((_, process) => this.#stage.start(process)));
     await this.#harm();
-    this.#stage.heal?.();
-    await this.#end();
   }
 
   get #hasFailed(): boolean {
@@ -86,7 +91,7 @@ export class Story {
         : dice.pick(["close", "crash", "crash", "crash", "pause", "disturb", "disturb"]);
     // Longer than five seconds, peers give up on each other.
     const ms = dice.between(0, dice.pick([300, 2_000, 2_000, 8_000]));
-    if (kind === "disturb" && this.#stage.disturb) return this.#stage.disturb(ms);
+    if (kind === "disturb" && this.#stage.disturb) return this.#stage.disturb(victim, ms);
     const harm = async (process: number): Promise<void> => {
       if (this.#harmed.has(process)) return;
       this.#harmed.add(process);
@@ -100,15 +105,15 @@ export class Story {
   }
 
   async #restart(process: number, how: "close" | "crash", downMs: number): Promise<void> {
-    await this.#stage.stop(process, how);
-    this.#model.ended(process);
-    if (this.#model.keepers.includes(process) && this.#dice.chance(0.5))
-      await this.#audit([process]);
-    await this.#stage.sleep(downMs);
-    await this.#stage.start(process);
+    const whenDown = async (): Promise<void> => {
+      if (this.#model.keepers.includes(process) && this.#dice.chance(0.5))
+        await this.#audit([process]);
+    };
+    await this.#stage.restart(process, { how, downMs, whenDown });
   }
 
-  async #end(): Promise<void> {
+  /** Waits for everything that readers are owed. No fault may be under way. */
+  async end(): Promise<void> {
     const model = this.#model;
     // Producers may be waiting for a hanging handler, so they can come to rest only after its release.
     this.#stage.command("rest");

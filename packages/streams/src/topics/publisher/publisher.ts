@@ -205,6 +205,7 @@ export class Publisher {
     let wait: Promise<void> | undefined;
     for (const { pattern, links } of this.#interests.match(subject)) {
       for (const link of links) {
+        PLANTED: if (globalThis.plantedBug === "once-per-pattern") link.lastMessage = 0;
         if (link.lastMessage !== number) {
           link.lastMessage = number;
           // Waiting for one link is enough: if another still has a backlog, the next message waits for that.

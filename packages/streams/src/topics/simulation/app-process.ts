@@ -1,29 +1,14 @@
-import { discovery } from "@mosaik/discovery";
-import {
-  type Codec,
-  isMosaikError,
-  ok,
-  type Random,
-  randomInteger,
-  sample,
-  sleep,
-} from "@mosaik/primitives";
-import type {
-  NodeInit,
-  SimulatedNetwork,
-  SimulatedNode,
-} from "../../../../discovery/test/simulated-network.ts";
+import { type Codec, isMosaikError, ok, sleep } from "@mosaik/primitives";
+import type { Dice, Process, Program, Simulation } from "@mosaik/simulator";
 import {
   definePresence,
   defineTopic,
   type Loss,
   type PresenceEntry,
   type PresenceEvent,
-  presence,
   type TopicMessage,
   type TopicSubscription,
   type TrackedEntry,
-  topics,
 } from "../index.ts";
 import type {
   EntryFacts,
@@ -66,32 +51,22 @@ const patterns = [...subjects, "room.*", "room.*", "room.>", "user.>", "*.1", "*
 const floodBytes = 50_000;
 const crowdPadding = "c".repeat(6_000);
 
-/** A flood overflows a queue of this size, unless its publisher waits. */
-const tuning = { queueBytes: 4 * 1024 * 1024 };
-const services = () => ({
-  discovery: discovery(),
-  topics: topics({ tuning }),
-  presence: presence(),
-});
-
 /** What all parts of one seed share. */
 export interface Stage {
-  readonly network: SimulatedNetwork;
+  readonly sim: Simulation;
   readonly plan: Plan;
   readonly journal: Journal;
-  readonly random: Random;
+  readonly dice: Dice;
   /** Resolves when the story is over, and slow readers should catch up. */
   readonly over: Promise<void>;
   isOver: boolean;
-  trace(line: string): void;
 }
 
 /** One run of an application that uses a topic and presence, and writes down what it does and sees. */
-export class AppProcess {
+export class AppProcess implements Program {
   readonly facts: RunFacts;
-  readonly node: SimulatedNode<ReturnType<typeof services>>;
-  readonly init: NodeInit;
-  isPaused = false;
+  readonly node: Process["node"];
+  readonly #process: Process;
   readonly #stage: Stage;
   readonly #closers = new Set<() => Promise<void>>();
   readonly #tracked = new Map<EntryFacts, TrackedEntry<Status>>();
@@ -101,61 +76,54 @@ export class AppProcess {
   #hasFlooded = false;
   #hasCrowd = false;
 
-  private constructor(stage: Stage, node: AppProcess["node"], init: NodeInit) {
+  constructor(stage: Stage, process: Process) {
+    const { machine, node } = process;
     const { runs } = stage.journal;
     this.#stage = stage;
     this.node = node;
-    this.init = init;
-    this.facts = { number: runs.length, peer: node.peer, started: stage.journal.now() };
+    this.#process = process;
+    this.facts = { number: runs.length, machine, peer: node.peer, started: stage.journal.now() };
     runs.push(this.facts);
-    this.#trace(`starts as ${node.peer.slice(0, 8)}`);
-  }
-
-  static async start(stage: Stage, init: NodeInit): Promise<AppProcess> {
-    return new AppProcess(stage, await stage.network.start(services(), init), init);
+    this.#trace(`starts on ${machine.name}`);
   }
 
   /** False while the process cannot run code. */
   get isActive(): boolean {
-    return this.facts.ended === undefined && !this.isPaused;
+    return this.facts.ended === undefined && !this.#process.isPaused;
   }
 
-  kill(): void {
-    this.#trace("is killed");
+  close(): void {
     this.facts.ended = this.#stage.journal.now();
-    this.facts.wasKilled = true;
-    this.#stage.network.kill(this.node);
   }
 
-  async close(): Promise<void> {
-    this.#trace("closes");
-    this.facts.ended = this.#stage.journal.now();
-    await this.node.close();
+  ended(isCrash: boolean): void {
+    this.facts.ended ??= this.#stage.journal.now();
+    this.facts.wasKilled = isCrash;
   }
 
   /** Does one thing, chosen at random. */
   act(): Promise<void> {
-    const { random, plan } = this.#stage;
-    const dice = random.next();
-    if (dice < 0.03 && plan.hasFloods && !this.#hasFlooded) return this.#flood();
-    if (dice < 0.06 && plan.hasCrowds && !this.#hasCrowd) return this.#crowd();
-    if (dice < 0.4) return this.publishSome();
-    if (dice < 0.55) return this.subscribe();
-    if (dice < 0.62) return this.#closeOne();
-    if (dice < 0.74) return this.track();
-    if (dice < 0.86) return this.#changeEntry();
-    return dice < 0.93 ? this.watch() : this.list();
+    const { dice, plan } = this.#stage;
+    const roll = dice.next();
+    if (roll < 0.03 && plan.hasFloods && !this.#hasFlooded) return this.#flood();
+    if (roll < 0.06 && plan.hasCrowds && !this.#hasCrowd) return this.#crowd();
+    if (roll < 0.4) return this.publishSome();
+    if (roll < 0.55) return this.subscribe();
+    if (roll < 0.62) return this.#closeOne();
+    if (roll < 0.74) return this.track();
+    if (roll < 0.86) return this.#changeEntry();
+    return roll < 0.93 ? this.watch() : this.list();
   }
 
   async publishSome(): Promise<void> {
-    const count = randomInteger(this.#stage.random, 1, 6);
+    const count = this.#stage.dice.between(1, 6);
     for (let left = count; left > 0; left--) await this.#publish(this.#pick(subjects));
   }
 
   /** Publishes several megabytes as fast as it can. */
   async #flood(): Promise<void> {
     this.#hasFlooded = true;
-    const isReckless = this.#stage.random.next() < 0.4;
+    const isReckless = this.#stage.dice.chance(0.4);
     if (isReckless) this.facts.recklessMs = this.#stage.journal.now().ms;
     this.#trace(isReckless ? "floods without waiting" : "floods");
     for (let left = 160; left > 0; left--) {
@@ -196,7 +164,7 @@ export class AppProcess {
       if (run === this.facts) return true;
       if (run.ended !== undefined) return false;
       const isNew = run.started.ms > ms - settings.promptMs;
-      if (!isNew && journal.isUndisturbed(journal.runs, ms - settings.promptMs, ms)) return true;
+      if (!isNew && journal.isCalm(ms - settings.promptMs, ms)) return true;
       // The entry in the catalog may be that of an earlier run with the same key.
       return peers.has(run.peer) && journal.runs.find(({ peer }) => peer === run.peer) === run;
     };
@@ -245,7 +213,7 @@ export class AppProcess {
       if (reader === "stuck") await this.#stage.over;
       for await (const message of subscription) {
         this.#noteMessage(facts, message);
-        if (reader === "slow" && !this.#stage.isOver) await sleep(this.node.clock, 400);
+        if (reader === "slow" && !this.#stage.isOver) await sleep(this.#process.clock, 400);
       }
       if (facts.closed === undefined)
         this.#fail(`subscription ${facts.number} has ended by itself`);
@@ -255,7 +223,7 @@ export class AppProcess {
   }
 
   #handle(facts: SubscriptionFacts): Promise<TopicSubscription<Note>> {
-    const { journal, random } = this.#stage;
+    const { journal, dice } = this.#stage;
     const { reader, pattern, number } = facts;
     return this.node.topics.subscribe(Notes, pattern, {
       onMessage: (message) => {
@@ -268,7 +236,7 @@ export class AppProcess {
         this.#noteMessage(facts, message);
         if (reader === "meddles") this.#meddle();
         if (reader !== "throws") return;
-        if (random.next() < 0.5) throw new Error("a hostile handler");
+        if (dice.chance(0.5)) throw new Error("a hostile handler");
         return Promise.reject(new Error("a hostile handler"));
       },
       onMissed: (loss) => {
@@ -279,10 +247,10 @@ export class AppProcess {
   }
 
   #meddle(): void {
-    const dice = this.#stage.random.next();
+    const roll = this.#stage.dice.next();
     if (!this.isActive || this.#stage.isOver || ++this.#meddlings > 12) return;
-    if (dice < 0.5) void this.#publish(this.#pick(subjects));
-    else if (dice < 0.75) void this.subscribe("handler");
+    if (roll < 0.5) void this.#publish(this.#pick(subjects));
+    else if (roll < 0.75) void this.subscribe("handler");
     else void this.#closeOne();
   }
 
@@ -311,7 +279,7 @@ export class AppProcess {
   }
 
   async #closeOne(): Promise<void> {
-    const [close] = sample(this.#stage.random, [...this.#closers], 1);
+    const [close] = this.#stage.dice.sample([...this.#closers], 1);
     if (close === undefined) return;
     this.#closers.delete(close);
     await this.#call("close", close);
@@ -338,11 +306,11 @@ export class AppProcess {
   }
 
   async #changeEntry(): Promise<void> {
-    const { journal, random } = this.#stage;
-    const [[facts, entry] = []] = sample(random, [...this.#tracked], 1);
+    const { journal, dice } = this.#stage;
+    const [[facts, entry] = []] = dice.sample([...this.#tracked], 1);
     if (facts === undefined || entry === undefined) return;
     const { serial, revisions } = facts;
-    if (random.next() < 0.4) {
+    if (dice.chance(0.4)) {
       this.#trace(`closes entry ${serial}`);
       this.#tracked.delete(facts);
       facts.closed = journal.now();
@@ -354,12 +322,12 @@ export class AppProcess {
   }
 
   async watch(pattern = this.#pick(patterns)): Promise<void> {
-    const { journal, plan, random } = this.#stage;
+    const { journal, plan, dice } = this.#stage;
     const facts: WatchFacts = {
       number: journal.watches.length,
       run: this.facts,
       pattern,
-      isSlow: plan.readers.includes("slow") && random.next() < 0.4,
+      isSlow: plan.readers.includes("slow") && dice.chance(0.4),
       view: new Map(),
     };
     journal.watches.push(facts);
@@ -376,7 +344,7 @@ export class AppProcess {
       const read = async (): Promise<void> => {
         for await (const event of watch) {
           this.#noteEvent(facts, event, newest);
-          if (facts.isSlow && !this.#stage.isOver) await sleep(this.node.clock, 700);
+          if (facts.isSlow && !this.#stage.isOver) await sleep(this.#process.clock, 700);
         }
         if (facts.closed === undefined) this.#fail(`watch ${facts.number} has ended by itself`);
       };
@@ -442,7 +410,7 @@ export class AppProcess {
   async #call(what: string, call: () => Promise<void>): Promise<void> {
     const { journal } = this.#stage;
     const { ms } = journal.now();
-    const overdue = this.node.clock.after(settings.callMsMax, () => {
+    const overdue = this.#process.clock.after(settings.callMsMax, () => {
       if (journal.isUndisturbed([this.facts], ms, journal.now().ms))
         this.#fail(`${what} has not resolved after ${settings.callMsMax} ms`);
     });
@@ -450,23 +418,22 @@ export class AppProcess {
       await call();
     } catch (error) {
       const isExpected = this.facts.ended !== undefined && isMosaikError(error, "CLOSED");
-      if (!isExpected) journal.violations.push(`${what} has failed with ${error}`);
+      if (!isExpected) this.#stage.sim.violation(`${what} has failed with ${error}`);
     } finally {
       overdue.cancel();
     }
   }
 
   #pick<Item>(items: readonly Item[]): Item {
-    return sample(this.#stage.random, items, 1)[0] as Item;
+    return this.#stage.dice.pick(items);
   }
 
   #fail(problem: string): void {
     if (this.facts.ended !== undefined) return;
-    this.#trace(`VIOLATION: ${problem}`);
-    this.#stage.journal.violations.push(`run ${this.facts.number}: ${problem}`);
+    this.#stage.sim.violation(`run ${this.facts.number}: ${problem}`);
   }
 
   #trace(what: string): void {
-    this.#stage.trace(`run ${this.facts.number} ${what}`);
+    this.#stage.sim.trace(`run ${this.facts.number} ${what}`);
   }
 }

@@ -1,5 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
-import type { Reader } from "./plan.ts";
+import type { Machine, Period } from "@mosaik/simulator";
+import { type Reader, settings } from "./plan.ts";
 
 /** A point in the story. `step` orders the things that happen at the same virtual time. */
 export interface Moment {
@@ -10,6 +11,7 @@ export interface Moment {
 /** One run of a node. */
 export interface RunFacts {
   readonly number: number;
+  readonly machine: Machine;
   readonly peer: PeerId;
   readonly started: Moment;
   /** When it was killed, or began to close. */
@@ -74,11 +76,13 @@ export interface WatchFacts {
   readonly view: Map<number, number>;
 }
 
-/** A time in which some runs, or all, could not be expected to reach the others. */
-export interface Disturbance {
-  readonly runs: readonly RunFacts[] | "all";
-  readonly fromMs: number;
-  readonly toMs: number;
+/**
+ * A fault during which a machine, or all, could not be expected to reach the others. It also concerns the machine's next
+ * run, because a partition applies to a key, and peers that were cut off may still hold a connection to the earlier run.
+ */
+interface Disturbance {
+  readonly of: Machine | "all";
+  readonly period: Period;
 }
 
 /** Everything that the application did and saw in one seed. */
@@ -89,7 +93,6 @@ export class Journal {
   readonly entries: EntryFacts[] = [];
   readonly watches: WatchFacts[] = [];
   readonly disturbances: Disturbance[] = [];
-  readonly violations: string[] = [];
   presenceEvents = 0;
   lists = 0;
   readonly #clock: () => number;
@@ -105,11 +108,19 @@ export class Journal {
 
   /** True if no fault touched any of these runs between the two times. */
   isUndisturbed(runs: readonly RunFacts[], fromMs: number, toMs: number): boolean {
-    return !this.disturbances.some(
-      (fault) =>
-        fault.fromMs <= toMs &&
-        fault.toMs >= fromMs &&
-        (fault.runs === "all" || fault.runs.some((run) => runs.includes(run))),
+    return !this.#disturbancesIn(fromMs, toMs).some(
+      ({ of }) => of === "all" || runs.some(({ machine }) => machine === of),
+    );
+  }
+
+  /** True if no fault touched any node between the two times. Every node can be a seed or a registrar. */
+  isCalm(fromMs: number, toMs: number): boolean {
+    return this.#disturbancesIn(fromMs, toMs).length === 0;
+  }
+
+  #disturbancesIn(fromMs: number, toMs: number): Disturbance[] {
+    return this.disturbances.filter(
+      ({ period }) => period.from <= toMs && period.to + settings.recoveryMs >= fromMs,
     );
   }
 }

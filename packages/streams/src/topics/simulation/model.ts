@@ -166,7 +166,7 @@ function allowedMs(journal: Journal, { run, called }: Publication): number {
   const isEarly = called.ms < firstMs + settings.callMsMax;
   const attachedMs = firstMs + settings.promptMs;
   const hasAbsentPeers =
-    !journal.isUndisturbed(journal.runs, firstMs, attachedMs) ||
+    !journal.isCalm(firstMs, attachedMs) ||
     journal.runs.some((other) => other !== run && (other.ended?.ms ?? never) < attachedMs);
   return isEarly && hasAbsentPeers ? settings.callMsMax : settings.promptMs;
 }

@@ -1,4 +1,4 @@
-import { type Random, randomInteger, seededRandom } from "@mosaik/primitives";
+import type { Dice, FaultName } from "@mosaik/simulator";
 
 const readers = [
   /** A `for await` loop that keeps up. */
@@ -15,15 +15,18 @@ const readers = [
 /** How a subscription is read. */
 export type Reader = (typeof readers)[number];
 
-const faults = ["kill", "deploy", "pause", "isolate", "mute", "deafen", "stall", "lossy"] as const;
-/** What is done to the processes and their network. */
-export type Fault = (typeof faults)[number];
+const faults = ["pause-client", "isolate-client", "mute", "deafen", "stall", "lossy"] as const;
+
+export const endings = ["kill-client", "restart-client"] as const;
+/** How a process ends. The workload asks for these faults itself, so that they meet messages that are still queued. */
+export type Ending = (typeof endings)[number];
 
 /** What a seed consists of. Each has only some readers and faults, so that those meet often. */
 export interface Plan {
   readonly processes: number;
   readonly readers: readonly Reader[];
-  readonly faults: readonly Fault[];
+  readonly faults: readonly FaultName[];
+  readonly endings: readonly Ending[];
   /** How many more processes join while the story runs. They use the topic and presence at once. */
   readonly newcomers: number;
   /** Whether publishers sometimes send more at once than a link has credit for. */
@@ -48,26 +51,17 @@ export const settings = {
   ghostMsMax: 10_000,
 } as const;
 
-/** How long a fault lasts, in milliseconds. The long ones outlast the timeout of a silent connection. */
-export function faultMs(random: Random): number {
-  return random.next() < 0.35
-    ? randomInteger(random, 5_000, 14_000)
-    : randomInteger(random, 200, 3_500);
-}
-
 /** The plan of a seed. Every hundredth seed replaces 100 processes. */
-export function planOf(seed: number): Plan {
-  const random = seededRandom(seed);
-  const chance = (share: number): boolean => random.next() < share;
-  const some = <Item>(items: readonly Item[], share: number): Item[] =>
-    items.filter(() => chance(share));
+export function planOf(dice: Dice, seed: number): Plan {
+  const faultShare = dice.chance(0.2) ? 0 : 0.25;
   return {
-    processes: randomInteger(random, 2, 4),
-    readers: ["loop", "handler", ...some(readers, 0.35)],
-    faults: chance(0.2) ? [] : some(faults, 0.25),
-    newcomers: randomInteger(random, 0, 2),
-    hasFloods: chance(0.25),
-    hasCrowds: chance(0.1),
+    processes: dice.between(2, 4),
+    readers: ["loop", "handler", ...dice.some(readers, 0.35)],
+    faults: dice.some(faults, faultShare),
+    endings: dice.some(endings, faultShare),
+    newcomers: dice.between(0, 2),
+    hasFloods: dice.chance(0.25),
+    hasCrowds: dice.chance(0.1),
     replacements: seed % 100 === 0 ? 100 : 0,
   };
 }

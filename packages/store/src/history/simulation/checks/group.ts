@@ -54,7 +54,7 @@ export class GroupCheck implements Check {
     if (event.step === "aborted") this.#aborted.push(event);
     // A handler that ignores its signal may overlap with later items of its key. That does not make its item done.
     if (wasAborted && ended === undefined && this.#isBeforeLatest(event)) return undefined;
-    const isGraceful = !this.#isDurable && this.#truth.plan.weather !== "faults";
+    const isGraceful = !this.#isDurable && this.#truth.weather !== "faults";
     if (event.step === "aborted" && ended?.step === "began" && isGraceful) {
       if (this.#truth.run(event.run).isOpen) return `lost ${event.run}#${event.n} in its handler`;
     }
@@ -118,9 +118,7 @@ export class GroupCheck implements Check {
     this.#running.push(event);
     if (this.#passed.get(run)?.has(n)) return `got ${id}#${n} again, long after it was done`;
     // Otherwise a member can be cut off without knowing it, or members may be changing keepers.
-    const isUndisturbed = this.#isDurable
-      ? this.#truth.isCalm
-      : this.#truth.plan.weather !== "faults";
+    const isUndisturbed = this.#isDurable ? this.#truth.isCalm : this.#truth.weather !== "faults";
     if (!isUndisturbed) return undefined;
     if (rival !== undefined) return `began ${id}#${n} while #${rival.n} of its key was running`;
     return this.#done.get(run)?.has(n) ? `got ${id}#${n} again without any failure` : undefined;

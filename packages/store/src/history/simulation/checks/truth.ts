@@ -30,11 +30,14 @@ export class Truth {
   readonly violations: string[] = [];
   readonly counts: Record<string, number> = {};
   readonly strangers: Strangers;
+  /** The weather of the plan, until the faults of another workload make it worse. */
+  weather: Plan["weather"];
   /** The number of the current event. */
   now = 0;
 
   constructor(plan: Plan) {
     this.plan = plan;
+    this.weather = plan.weather;
     const keepers = [...plan.processes.entries()].flatMap(([process, { roles }]) =>
       roles.some((role) => role.is === "keeper" && role.isDurable) ? process : [],
     );
@@ -42,7 +45,7 @@ export class Truth {
   }
 
   get isCalm(): boolean {
-    return this.plan.weather === "calm";
+    return this.weather === "calm";
   }
 
   /** True if keepers may drop items. */

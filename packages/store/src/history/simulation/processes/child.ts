@@ -3,12 +3,13 @@ import { flushCompileCache } from "node:module";
 import { join } from "node:path";
 import { decodeHex, seededRandom } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
+import { Dice } from "@mosaik/simulator/dice";
 import { blockFiles, checkpointFiles } from "@mosaik/store/history/node";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { services } from "../audit.ts";
 import type { Command } from "../events.ts";
-import { Dice, type Role } from "../plan.ts";
+import type { Role } from "../plan.ts";
 import { Program } from "../program.ts";
 
 /*

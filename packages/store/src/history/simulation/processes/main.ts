@@ -3,9 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { seededRandom } from "@mosaik/primitives";
+import { Dice } from "@mosaik/simulator/dice";
 import { createProcessReaper, freePort } from "@mosaik/testing/processes";
 import { Model } from "../model.ts";
-import { Dice, drawPlan } from "../plan.ts";
+import { drawPlan } from "../plan.ts";
 import { Story } from "../story.ts";
 import { ProcessStage } from "./stage.ts";
 
@@ -49,7 +50,13 @@ while (Date.now() < endsAt && violations.length === 0) {
   const folder = join(root, `${seed}`);
   mkdirSync(folder);
   const stage = new ProcessStage(model, folder, [...ports], reaper);
-  await new Story(stage, model, dice).play().finally(() => stage.close());
+  const story = new Story(stage, model, dice);
+  try {
+    await story.play();
+    await story.end();
+  } finally {
+    await stage.close();
+  }
   const { counts } = model.truth;
   note(`seed ${seed}: ${JSON.stringify(counts)}`);
   for (const [name, count] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + count;

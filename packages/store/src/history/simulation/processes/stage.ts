@@ -14,7 +14,7 @@ import { audit, services } from "../audit.ts";
 import type { Command, Event, Found } from "../events.ts";
 import type { Model } from "../model.ts";
 import { Orders } from "../orders.ts";
-import type { Stage } from "../story.ts";
+import type { Restart, Stage } from "../story.ts";
 import type { ChildInit } from "./child.ts";
 
 interface Machine {
@@ -103,7 +103,15 @@ export class ProcessStage implements Stage {
     await Promise.race([once(child, "message"), once(child, "exit")]);
   }
 
-  async stop(index: number, how: "close" | "crash"): Promise<void> {
+  async restart(index: number, { how, downMs, whenDown }: Restart): Promise<void> {
+    await this.#stop(index, how);
+    this.#model.ended(index);
+    await whenDown();
+    await this.sleep(downMs);
+    await this.start(index);
+  }
+
+  async #stop(index: number, how: "close" | "crash"): Promise<void> {
     const machine = this.#machine(index);
     const { child } = machine;
     if (child === undefined) return;
@@ -164,7 +172,7 @@ export class ProcessStage implements Stage {
 
   /** Kills all processes. */
   async close(): Promise<void> {
-    await Promise.all(this.#machines.map((_, index) => this.stop(index, "crash")));
+    await Promise.all(this.#machines.map((_, index) => this.#stop(index, "crash")));
     fs.closeSync(this.#journal);
   }
 

@@ -1,10 +1,9 @@
-// Directed scenarios, for situations that random stories reach too rarely. A seed that reaches one by chance stops doing
-// so with any change of timing. Each scenario takes the place of the story of one seed.
+// The simulation reaches these situations too rarely, and a seed that does stops doing so with any change of timing.
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { defineStream } from "@mosaik/streams";
-import { type Cluster, inCluster, type Node } from "../test/replay/cluster.ts";
-import { on } from "../test/replay/on-disk.ts";
-import { scenarioSeeds } from "./mutants.ts";
+import { expect, it } from "vitest";
+import { type Cluster, inCluster, type Node } from "./cluster.ts";
+import { on } from "./on-disk.ts";
 
 const Orders = defineStream<number>("orders");
 const keyOf = (byte: number) => new Uint8Array(32).fill(byte);
@@ -13,12 +12,6 @@ const keyOf = (byte: number) => new Uint8Array(32).fill(byte);
 interface Received {
   readonly items: number[];
   readonly gaps: number[];
-}
-
-interface Scenario {
-  readonly seed: number;
-  readonly expected: Received;
-  play(cluster: Cluster): Promise<Received>;
 }
 
 /** Starts a member of a group that one keeper coordinates. */
@@ -32,11 +25,8 @@ async function joinAt(cluster: Cluster, keeper: Node): Promise<Received> {
   return received;
 }
 
-/** A new group must wait for a keeper that has received an earlier run and not yet stored it. */
-const earlierRunHeldBack: Scenario = {
-  seed: scenarioSeeds.earlierRunHeldBack,
-  expected: { items: [1, 2], gaps: [] },
-  async play(cluster) {
+it("a new group waits for a keeper that has received an earlier run and not yet stored it", () =>
+  inCluster(async (cluster) => {
     const shop = await cluster.node();
     const [slow, silent, leader] = [
       await cluster.node(),
@@ -59,15 +49,11 @@ const earlierRunHeldBack: Scenario = {
     await sendRunTo(leader, 2);
     const received = await joinAt(cluster, leader);
     await cluster.sleep(40_000);
-    return received;
-  },
-};
+    expect(received).toEqual({ items: [1, 2], gaps: [] });
+  }));
 
-/** A group that continues from a stored position must be told of a run that it has passed without knowing it. */
-const runOfUnknownKeeper: Scenario = {
-  seed: scenarioSeeds.runOfUnknownKeeper,
-  expected: { items: [1, 3], gaps: [1] },
-  async play(cluster) {
+it("a group that continues from a stored position is told of a run that it has passed without knowing it", () =>
+  inCluster(async (cluster) => {
     await cluster.node(); // the seed of all others
     const keeperWith = (secretKey: Uint8Array) => {
       const disk = new MemoryDisk();
@@ -94,18 +80,5 @@ const runOfUnknownKeeper: Scenario = {
     await cluster.sleep(15_000);
     await startStranger();
     await cluster.sleep(15_000);
-    return received;
-  },
-};
-
-export const scenarios: readonly Scenario[] = [earlierRunHeldBack, runOfUnknownKeeper];
-
-/** Plays a scenario, and returns its violations. */
-export async function violationsOf({ play, expected }: Scenario): Promise<string[]> {
-  const violations: string[] = [];
-  await inCluster(async (cluster) => {
-    const [got, wanted] = [JSON.stringify(await play(cluster)), JSON.stringify(expected)];
-    if (got !== wanted) violations.push(`a group got ${got} instead of ${wanted}`);
-  });
-  return violations;
-}
+    expect(received).toEqual({ items: [1, 3], gaps: [1] });
+  }));

@@ -1,8 +1,0 @@
-// `pnpm sim topics`: the simulation of topics and presence. See `runCampaign` for its options.
-import { runCampaign } from "../../../../groups/test/campaign.ts";
-import { mutants, plantable } from "./mutants.ts";
-
-const load = () => import("./simulation.ts");
-process.exitCode = (await runCampaign({ program: import.meta.filename, mutants, plantable, load }))
-  ? 0
-  : 1;
