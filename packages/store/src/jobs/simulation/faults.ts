@@ -1,5 +1,6 @@
 // What the faults of a seed mean for the workloads of queues and workflows.
 import type { FaultRecord, Machine, Simulation } from "@mosaik/simulator";
+import type { KeyspaceMember } from "../../data-node/member.ts";
 
 /** The errors with which a call may fail while there are faults. */
 export const expectedCodes: readonly string[] = ["UNAVAILABLE", "NO_QUORUM", "UNKNOWN_OUTCOME"];
@@ -14,9 +15,19 @@ export function hasDataNodeRestarted(sim: Simulation): boolean {
 }
 
 /**
- * A data node that has restarted knows the changes since its last checkpoint only. If there is no other, a watch with an
- * older position must get a resync.
+ * Whether a watch that has seen everything up to a version may get a resync. A data node that has loaded a checkpoint or
+ * a snapshot knows only the changes since then, and the watch may have turned to that data node.
+ *
+ * The models still need every change of a job. If such a resync hides one, which is rare, their other checks fail.
  */
-export function mayResync(sim: Simulation): boolean {
-  return sim.dataNodes.length === 1 && hasDataNodeRestarted(sim);
+export function mayResync(sim: Simulation, seenVersion: number): boolean {
+  sim.trace(`a watch gets a resync after version ${seenVersion}`);
+  // The data node that sent the resync may have stopped since.
+  return sim.dataNodes
+    .flatMap(({ processes }) => processes)
+    .some(({ node }) => {
+      // The public type of a data node hides its state machine.
+      const { machine } = node.dataNode as unknown as KeyspaceMember;
+      return !machine.store.log.covers(Math.max(seenVersion, machine.head.epoch));
+    });
 }

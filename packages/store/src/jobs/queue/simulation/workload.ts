@@ -180,9 +180,11 @@ class Story implements WorkloadRun {
 
   async #observe(queue: Queue<Task, Outcome>): Promise<void> {
     const { sim, journal } = this.#stage;
+    let seenVersion = 0;
     for await (const event of queue.watch()) {
-      if (event.kind === "resync" && !mayResync(sim))
+      if (event.kind === "resync" && !mayResync(sim, seenVersion))
         journal.violations.push("the watch has missed changes");
+      seenVersion = event.version;
       for (const change of event.kind === "changed" ? event.changes : []) {
         if (change.kind === "set") journal.see(change.job.id, change.job, event.version, sim.now);
         if (change.kind === "removed") journal.see(change.id, undefined, event.version, sim.now);

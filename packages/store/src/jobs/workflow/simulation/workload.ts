@@ -258,10 +258,12 @@ class Story implements WorkloadRun {
   async #observe(queue: Queue<number, number>): Promise<void> {
     const journal = this.#journal;
     const serials = new Map<string, number>();
+    let seenVersion = 0;
     for await (const event of queue.watch()) {
       // Any change that a watch really misses still fails the other checks.
-      if (event.kind === "resync" && !this.#isOver && !mayResync(this.#sim))
+      if (event.kind === "resync" && !this.#isOver && !mayResync(this.#sim, seenVersion))
         journal.violations.push("the watch has missed changes");
+      seenVersion = event.version;
       for (const change of event.kind === "changed" && !this.#isOver ? event.changes : []) {
         if (change.kind !== "set" && change.kind !== "removed") continue;
         const job = change.kind === "set" ? change.job : undefined;
