@@ -57,6 +57,19 @@ describe("a producer", () => {
       expect(noted.reason).toMatchObject({ name: "not-found", by: "remote" });
     }));
 
+  it("lets a consumer that it has taken for dead try again soon", () =>
+    inCluster(async (cluster) => {
+      const { good, node, open } = await rig(cluster);
+      const outdated = subscribe(node);
+      // Without its discovery, the consumer cannot announce a newer entry.
+      await node.discovery.close();
+      await cluster.until(() => !good.discovery.catalog.value.peers.has(node.peer));
+      const noted = await open();
+      noted.link.send(outdated);
+      await cluster.until(() => noted.reason !== undefined);
+      expect(noted.reason).toMatchObject({ name: "going-away", by: "remote" });
+    }));
+
   it("closes a link without a first message after a timeout", () =>
     inCluster(async (cluster) => {
       const { open } = await rig(cluster);

@@ -13,7 +13,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a keeper confirms an item before the sync",
     needs: seedsWith((role) => role.is === "producer" && role.confirm > 0),
   },
-  { name: "closed-producer", bug: "a replay misses the items of a producer that came and went" },
+  {
+    name: "closed-producer",
+    bug: "a replay misses the items of a producer that came and went",
+    seed: 37,
+  },
   {
     name: "throw-acknowledges",
     bug: "a handler that throws acknowledges its item",

@@ -92,8 +92,12 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
   if (handle?.missed !== told)
     return `counts ${handle?.missed} missed messages, but was told of ${told}`;
   // Each message carries what was missed before it, so only a loss after the last message may be left over.
-  const lastStep = subscription.received.at(-1)?.at.step ?? -1;
-  const hasLateLoss = unknownLosses.some(({ step }) => step > lastStep);
+  const last = subscription.received.at(-1)?.at;
+  // A notice comes at once, while a loop is still taking the messages that arrived before it in the same turn.
+  const hasLateLoss = unknownLosses.some(
+    ({ step, ms }) =>
+      step > (last?.step ?? -1) || (subscription.reader === "loop" && ms === last?.ms),
+  );
   const isDropping = !keepsUp(subscription) || absent.some(mayOverflow);
   if (gaps > told || (gaps < told && !hasLateLoss && !isDropping)) {
     return `got messages that tell of ${gaps} missed messages, but was told of ${told}`;

@@ -47,3 +47,13 @@ it("waits only two seconds for a paused registrar if most of the others have ans
     cluster.pause(paused);
     await cluster.within(2_100, collect(node, "a")).finally(() => cluster.resume(paused));
   }));
+
+it("asks the registrars that join while it waits for a paused one", () =>
+  inCluster(async (cluster) => {
+    const [node, paused] = [await cluster.node(), await cluster.node()];
+    await cluster.sleep(1_000);
+    cluster.pause(paused);
+    const subscribing = cluster.within(2_100, collect(node, "a"));
+    await cluster.nodes(2);
+    await subscribing.finally(() => cluster.resume(paused));
+  }));

@@ -25,24 +25,26 @@ async function joinAt(cluster: Cluster, keeper: Node): Promise<Received> {
   return received;
 }
 
+/** Starts a producer's node and two future keepers. The `slow` one stores its first items five seconds late. */
+async function withSlowKeeper(cluster: Cluster) {
+  const shop = await cluster.node();
+  const [slow, silent, leader] = [await cluster.node(), await cluster.node(), await cluster.node()];
+  const sendRunTo = async (keeper: Node, item: number): Promise<void> => {
+    await using producer = shop.streams.produce(Orders, {
+      allow: ({ peer }) => peer === keeper.peer,
+    });
+    await producer.send(item);
+  };
+  await silent.history.retain(Orders, { peers: "own" });
+  await cluster.sleep(1_000);
+  // A keeper holds live items back for five seconds while another history does not say whether it has earlier ones.
+  cluster.memory.stall(silent.peer, slow.peer);
+  return { slow, leader, sendRunTo };
+}
+
 it("a new group waits for a keeper that has received an earlier run and not yet stored it", () =>
   inCluster(async (cluster) => {
-    const shop = await cluster.node();
-    const [slow, silent, leader] = [
-      await cluster.node(),
-      await cluster.node(),
-      await cluster.node(),
-    ];
-    const sendRunTo = async (keeper: Node, item: number): Promise<void> => {
-      await using producer = shop.streams.produce(Orders, {
-        allow: ({ peer }) => peer === keeper.peer,
-      });
-      await producer.send(item);
-    };
-    await silent.history.retain(Orders, { peers: "own" });
-    await cluster.sleep(1_000);
-    // A keeper holds live items back for five seconds while another history does not say whether it has earlier ones.
-    using _ = cluster.memory.stall(silent.peer, slow.peer);
+    const { slow, leader, sendRunTo } = await withSlowKeeper(cluster);
     await slow.history.retain(Orders);
     await sendRunTo(slow, 1);
     await leader.history.retain(Orders);
@@ -50,6 +52,20 @@ it("a new group waits for a keeper that has received an earlier run and not yet 
     const received = await joinAt(cluster, leader);
     await cluster.sleep(40_000);
     expect(received).toEqual({ items: [1, 2], gaps: [] });
+  }));
+
+it("a running group does not pass over a run that a keeper has received and not yet stored", () =>
+  inCluster(async (cluster) => {
+    const { slow, leader, sendRunTo } = await withSlowKeeper(cluster);
+    await leader.history.retain(Orders);
+    await sendRunTo(leader, 1);
+    const received = await joinAt(cluster, leader);
+    await cluster.until(() => received.items.length === 1, 40_000);
+    await slow.history.retain(Orders);
+    await sendRunTo(slow, 2);
+    await sendRunTo(leader, 3);
+    await cluster.sleep(40_000);
+    expect(received).toEqual({ items: [1, 2, 3], gaps: [] });
   }));
 
 it("a group that continues from a stored position is told of a run that it has passed without knowing it", () =>
@@ -81,4 +97,30 @@ it("a group that continues from a stored position is told of a run that it has p
     await startStranger();
     await cluster.sleep(15_000);
     expect(received).toEqual({ items: [1, 3], gaps: [1] });
+  }));
+
+it("a keeper does not restart a group that has come no further at another keeper", () =>
+  inCluster(async (cluster) => {
+    const [shop, near, far] = [await cluster.node(), await cluster.node(), await cluster.node()];
+    const begun: number[] = [];
+    const handle = async (item: number): Promise<void> => {
+      begun.push(item);
+      if (item === 2) await cluster.sleep(3_000);
+    };
+    for (const keeper of [near, far]) {
+      await keeper.history.retain(Orders);
+      keeper.history.work(Orders, handle, {
+        group: "shipping",
+        peers: ({ peer }) => peer === keeper.peer,
+      });
+    }
+    const producer = shop.streams.produce(Orders);
+    await cluster.sleep(5_000);
+    // The far keeper hears of the near keeper's position just before it would save the same position itself.
+    cluster.memory.change({
+      latencyMs: (from, to) => (from === shop.peer && to === far.peer ? 50 : 1),
+    });
+    await Promise.all([producer.send(1), producer.send(2)]);
+    await cluster.sleep(10_000);
+    expect(begun).toEqual([1, 2, 1, 2]);
   }));
