@@ -8,8 +8,10 @@ import { serveMetrics } from "mosaik/operations";
 import { anyOf, flowOf, nameOf, Online, roles, Statuses } from "./contract.ts";
 import { Command, keyVariable, type Notice } from "./messages.ts";
 import { Partition } from "./partition.ts";
+import { cutBy } from "./partitioned-transport.ts";
 import { Reporter } from "./reporter.ts";
-import { type Work, work } from "./roles/role.ts";
+import type { Work } from "./roles/role.ts";
+import { work } from "./roles/work.ts";
 import { dataFounders, inBackground } from "./shared-data.ts";
 
 /** The deadline for closing the node, in milliseconds. */
@@ -42,7 +44,7 @@ async function run(): Promise<void> {
     ...(values.data === undefined ? {} : { dir: values.data }),
     // Aggregators are the data nodes. Recorders have a folder only for their identity and their history.
     ...(role === "aggregator" ? { founders: dataFounders } : { data: false }),
-    transport: partition.wrap(libp2pTransport({ listen: [values.listen] })),
+    transport: cutBy(partition, libp2pTransport({ listen: [values.listen] })),
     log: stderrLog(values.log),
   });
   if (values.metrics !== undefined) {

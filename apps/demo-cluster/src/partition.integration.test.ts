@@ -2,6 +2,7 @@ import { createNode, defineStream } from "mosaik";
 import { libp2pTransport } from "mosaik/advanced";
 import { expect, test } from "vitest";
 import { Partition } from "./partition.ts";
+import { cutBy } from "./partitioned-transport.ts";
 
 const Count = defineStream<number>("count");
 
@@ -9,7 +10,7 @@ function start(partition: Partition, seeds: readonly string[] = []) {
   return createNode({
     network: "partition",
     seeds,
-    transport: partition.wrap(libp2pTransport({ listen: ["127.0.0.1:0"] })),
+    transport: cutBy(partition, libp2pTransport({ listen: ["127.0.0.1:0"] })),
   });
 }
 

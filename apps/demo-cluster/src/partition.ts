@@ -1,6 +1,4 @@
 import { MosaikError } from "mosaik";
-import type { TransportFactory } from "mosaik/advanced";
-import { PartitionedTransport } from "./partitioned-transport.ts";
 
 /**
  * Cuts a node off from the network, like a pulled cable: nothing arrives, nothing leaves, and no
@@ -10,11 +8,6 @@ export class Partition {
   #cut = false;
   #held: (() => void)[] = [];
   #healed: (() => void)[] = [];
-
-  /** A transport that this switch cuts. */
-  wrap(factory: TransportFactory): TransportFactory {
-    return async (context) => new PartitionedTransport(await factory(context), this);
-  }
 
   /** True if the node is cut off. */
   get active(): boolean {

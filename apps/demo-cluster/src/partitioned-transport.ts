@@ -6,10 +6,16 @@ import type {
   Transport,
   TransportListener,
 } from "@mosaik/transport/advanced";
+import type { TransportFactory } from "mosaik/advanced";
 import type { Partition } from "./partition.ts";
 
+/** A transport that a partition cuts. */
+export function cutBy(partition: Partition, factory: TransportFactory): TransportFactory {
+  return async (context) => new PartitionedTransport(await factory(context), partition);
+}
+
 /** A transport whose every crossing of the line goes through a {@link Partition}. */
-export class PartitionedTransport implements Transport {
+class PartitionedTransport implements Transport {
   readonly peer: Transport["peer"];
   readonly addresses: Transport["addresses"];
   readonly #inner: Transport;

@@ -6,6 +6,7 @@ import { nowUs } from "../processes/clock.ts";
 import type { Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { median } from "../statistics.ts";
+import type { Members } from "./members.ts";
 import type { Calls } from "./process-calls.ts";
 import { buildSerf, SerfMembers } from "./serf.ts";
 
@@ -16,21 +17,6 @@ const loadsMax = 4;
 const settlingMs = 5_000;
 /** Time of the kernel's counters of processor time, microseconds. */
 const tickUs = 10_000;
-
-/** Members of a network, each a process on this machine. All times are milliseconds. */
-export interface Members {
-  /** Loads the code of processes that need that. */
-  load(): Promise<void>;
-  /** The processes. */
-  readonly processIds: readonly number[];
-  /** The time from the moment at which all others start and join the first one until each knows all. */
-  start(): Promise<number>;
-  /** The time until all others know a changed tag of one. */
-  change(): Promise<number>;
-  /** The time until all others have removed one that was killed. */
-  kill(): Promise<number>;
-  close(): Promise<void>;
-}
 
 /** So many real processes with a node each, with full catalogs and with partial ones, and as many of `serf`. */
 export async function measureProcesses(

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createProcessReaper, freePort, type ProcessReaper } from "@mosaik/testing/processes";
 import { nowUs } from "../processes/clock.ts";
-import type { Members } from "./processes.ts";
+import type { Members } from "./members.ts";
 
 const folder = fileURLToPath(new URL("../../node_modules/.cache/serf", import.meta.url));
 const run = promisify(execFile);

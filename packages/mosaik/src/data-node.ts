@@ -16,11 +16,10 @@ import {
   dataNode,
   quotaBytesMin,
 } from "@mosaik/store";
-import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { ComposeNodeOptions, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
-import { usesMdns } from "@mosaik/transport/libp2p";
+import { type Libp2pTransportOptions, usesMdns } from "@mosaik/transport/libp2p";
 import { diskQuotaBytes, memoryQuotaBytes } from "./default-quota.ts";
-import type { NodeOptions } from "./node.ts";
 
 /** The options of `createNode` that make a node a data node. */
 export interface DataOptions {
@@ -105,8 +104,19 @@ const foundersDefault = 3;
 /** How long a starting data node tries to reach the others on its machine, in milliseconds. */
 const neighbourWaitMs = 5_000;
 
+/** The options of `createNode` that decide whether a node keeps data, and how it finds the other data nodes. */
+interface HostOptions
+  extends DataOptions,
+    Pick<ComposeNodeOptions, "network" | "secret">,
+    Omit<Libp2pTransportOptions, "tuning"> {
+  readonly dir?: string | undefined;
+  readonly seeds?: string | readonly string[] | undefined;
+  readonly transport?: ComposeNodeOptions["transport"] | undefined;
+  readonly tuning?: { readonly data?: DataTuning | undefined } | undefined;
+}
+
 /** @throws `TypeError` or `RangeError` if `data`, `founders`, `quotaBytes` or `tuning.data` is not valid. */
-export function checkDataOptions(options: NodeOptions): void {
+export function checkDataOptions(options: HostOptions): void {
   const { data, founders, quotaBytes, tuning } = options;
   if (data !== undefined && data !== false && data !== "memory") {
     const got = typeof data === "string" ? `"${data}"` : String(data);
@@ -136,7 +146,7 @@ export function checkDataOptions(options: NodeOptions): void {
   }
 }
 
-function isDataNode({ data, dir }: NodeOptions): boolean {
+function isDataNode({ data, dir }: HostOptions): boolean {
   return data === "memory" || (data === undefined && dir !== undefined);
 }
 
@@ -148,7 +158,7 @@ const diskEngine: DataEngine = async (files) => (await import("#platform")).sqli
  * @param diskBytes - the size of the disk of `dir`.
  */
 export function dataNodeOf(
-  options: NodeOptions,
+  options: HostOptions,
   diskBytes: number | undefined,
 ): ServiceFactory<DataNode, Dependencies> | undefined {
   if (!isDataNode(options)) return undefined;

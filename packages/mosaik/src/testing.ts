@@ -15,10 +15,10 @@ export {
   type DisturbOptions,
   type TestCluster,
 } from "./testing/cluster.ts";
-export type { TestNode } from "./testing/machine.ts";
 export type {
   AddNodeOptions,
   TestClusterOptions,
   TestNodeOptions,
 } from "./testing/options.ts";
+export type { TestNode } from "./testing/test-node.ts";
 export type { AdvanceUntilOptions, TestTime } from "./testing/test-time.ts";

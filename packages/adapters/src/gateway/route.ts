@@ -1,10 +1,8 @@
 import type { Functions } from "@mosaik/functions";
-import type { Clock } from "@mosaik/primitives";
 import type { CollectionDefinition, KeyspaceServices } from "@mosaik/store";
 import type { Streams } from "@mosaik/streams";
 import type { ServerEvents } from "./event-stream.ts";
-import type { Idempotency } from "./idempotency.ts";
-import type { Components, JsonSchema } from "./json-schema.ts";
+import type { JsonSchema } from "./json-schema.ts";
 import { formatJson } from "./json-values.ts";
 import { type HttpReply, invalidRequest } from "./problem.ts";
 
@@ -16,14 +14,6 @@ export interface GatewayNode extends Pick<KeyspaceServices, "data" | "open" | "t
   readonly streams: Streams;
   /** Aborts when the node starts to close. The gateway then ends its event streams. */
   readonly closing: AbortSignal;
-}
-
-/** What the routes of one gateway share. */
-export interface RouteContext {
-  readonly node: GatewayNode;
-  readonly clock: Clock;
-  readonly components: Components;
-  readonly idempotency: Idempotency;
 }
 
 /** A parameter as OpenAPI describes it. */

@@ -7,7 +7,7 @@ import { createMemoryNetwork } from "@mosaik/transport/memory";
 import type { ServiceFactories, ServicesOf } from "mosaik/advanced";
 import { announceMs, disturbance, joinMs, skipping, startUpMs, waitLimitsMs } from "./config.ts";
 import { Driver, describeMs } from "./driver.ts";
-import { Machine, type MachineInit, type Surroundings, type TestNode } from "./machine.ts";
+import { Machine, type MachineInit, type Surroundings } from "./machine.ts";
 import { whileTrue } from "./node-process.ts";
 import {
   type AddNodeOptions,
@@ -19,6 +19,7 @@ import {
   testClusterNames,
   testNodeNames,
 } from "./options.ts";
+import type { TestNode } from "./test-node.ts";
 import { checkDuration, checkOpen, type TestTime, testTime } from "./test-time.ts";
 
 /**

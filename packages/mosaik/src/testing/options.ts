@@ -9,7 +9,7 @@ import {
 import type { ServiceFactories } from "mosaik/advanced";
 import type { NodeOptions } from "../node.ts";
 import { patienceMsDefault, startMsDefault } from "./config.ts";
-import type { TestNode } from "./machine.ts";
+import type { TestNode } from "./test-node.ts";
 
 /** Options of the simulation in which a test runs. */
 interface SimulationOptions {

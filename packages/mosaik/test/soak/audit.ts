@@ -11,7 +11,7 @@ import {
   checkSchedule,
   isCopyOf,
 } from "../../../store/src/simulation/checks.ts";
-import type { Step } from "../../../store/src/simulation/final-log.ts";
+import type { Step } from "../../../store/src/simulation/events.ts";
 import { Journal } from "../../../store/src/simulation/journal.ts";
 import type { Role } from "../../../store/src/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";

@@ -1,6 +1,5 @@
 import { createNode, isMosaikError, type Node, type SharedMap } from "mosaik";
-import type { Values } from "../../../store/src/simulation/events.ts";
-import type { Step } from "../../../store/src/simulation/final-log.ts";
+import type { Step, Values } from "../../../store/src/simulation/events.ts";
 import { Book, Cache } from "../../../store/src/simulation/program.ts";
 import type { Cluster } from "./cluster.ts";
 

@@ -1,6 +1,6 @@
 import { overlaps } from "@mosaik/simulator";
-import type { Operation, Values } from "./events.ts";
-import type { FinalLog, Step } from "./final-log.ts";
+import type { Operation, Step, Values } from "./events.ts";
+import type { FinalLog } from "./final-log.ts";
 import type { Holding, Journal } from "./journal.ts";
 import { accounts, centsOf, openingCents, seatsMax, tickEveryMs } from "./program.ts";
 

@@ -1,6 +1,17 @@
 /** The content of some keys, by `collection/key`. A key that has no value is `null`. */
 export type Values = Readonly<Record<string, string | number | null>>;
 
+/** The application's data after one write of the log. */
+export interface Step {
+  readonly version: number;
+  /** When a data node first applied it. */
+  readonly at: number;
+  /** `epoch`: the key space was started, restored or recovered, and `changes` is its whole content. */
+  readonly cause: "write" | "expiry" | "epoch";
+  readonly changes: Values;
+  readonly state: Values;
+}
+
 /** One call of a program, or one attempt of a transaction, with what it saw and did. */
 export interface Operation {
   readonly name: string;

@@ -8,20 +8,9 @@ import {
   showValue,
 } from "../index.ts";
 import { queueKeys } from "../jobs/queue/operations/layout.ts";
-import type { Values } from "./events.ts";
+import type { Step } from "./events.ts";
 import { Book, Cache, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";
-
-/** The application's data after one write of the log. */
-export interface Step {
-  readonly version: number;
-  /** When a data node first applied it. */
-  readonly at: number;
-  /** `epoch`: the key space was started, restored or recovered, and `changes` is its whole content. */
-  readonly cause: "write" | "expiry" | "epoch";
-  readonly changes: Values;
-  readonly state: Values;
-}
 
 /** A job that `queue.schedule` has added. */
 export interface ScheduledJob {

@@ -3,8 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { overlaps } from "@mosaik/simulator";
 import { defineList, definePriorityQueue, defineSet } from "mosaik";
 import { z } from "zod";
-import type { StructureCall, StructureOperation, StructureResult } from "./events.ts";
-import type { Step } from "./final-log.ts";
+import type { Step, StructureCall, StructureOperation, StructureResult } from "./events.ts";
 import type { Journal } from "./journal.ts";
 
 const capacity = 3;

@@ -4,7 +4,8 @@ import type { Exchange } from "../topics/exchange.ts";
 import { grantFor, type TopicIdentity } from "../topics/rights.ts";
 import { PatternMap } from "../topics/subjects.ts";
 import type { Receiver } from "../topics/subscriber/incoming.ts";
-import type { Subscriber, SubscriberListener } from "../topics/subscriber/subscriber.ts";
+import type { SubscriberListener } from "../topics/subscriber/source.ts";
+import type { Subscriber } from "../topics/subscriber/subscriber.ts";
 import {
   type Announcement,
   decodeAnnouncement,

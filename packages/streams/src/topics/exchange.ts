@@ -4,10 +4,11 @@ import type { ServiceContext } from "@mosaik/transport";
 import { openWithinMs } from "./config.ts";
 import { TopicsSection } from "./diagnostics.ts";
 import type { TopicsEnvironment } from "./environment.ts";
-import { Publisher, type StateSnapshot } from "./publisher/publisher.ts";
-import type { SubscriberLink } from "./publisher/subscriber-link.ts";
+import { Publisher } from "./publisher/publisher.ts";
+import type { StateSnapshot, SubscriberLink } from "./publisher/subscriber-link.ts";
 import type { TopicIdentity } from "./rights.ts";
-import { Subscriber, type SubscriberListener } from "./subscriber/subscriber.ts";
+import type { SubscriberListener } from "./subscriber/source.ts";
+import { Subscriber } from "./subscriber/subscriber.ts";
 import { type LinkMessage, type TopicLink, TopicProtocol } from "./wire.ts";
 
 /** The key under which the topics service gives its {@link Exchange} to the presence service. */

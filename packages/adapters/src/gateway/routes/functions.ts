@@ -5,7 +5,8 @@ import { formatEvent } from "../event-stream.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";
 import { describeOutput, formatJson, InputShape } from "../json-values.ts";
 import { HttpProblem, invalidRequest } from "../problem.ts";
-import { integerParameter, jsonReply, type Route, type RouteContext } from "../route.ts";
+import { integerParameter, jsonReply, type Route } from "../route.ts";
+import type { RouteContext } from "../route-context.ts";
 
 const timeout = integerParameter(
   "timeoutMs",

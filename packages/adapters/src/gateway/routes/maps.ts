@@ -12,9 +12,9 @@ import {
   openLazily,
   type Parameter,
   type Route,
-  type RouteContext,
   type RouteRequest,
 } from "../route.ts";
+import type { RouteContext } from "../route-context.ts";
 
 type AnyMap = MapHandle<CollectionKey>;
 

@@ -4,7 +4,8 @@ import { streamWindowBytes } from "../config.ts";
 import { formatEvent } from "../event-stream.ts";
 import { describeOutput } from "../json-values.ts";
 import { HttpProblem } from "../problem.ts";
-import type { Parameter, Route, RouteContext } from "../route.ts";
+import type { Parameter, Route } from "../route.ts";
+import type { RouteContext } from "../route-context.ts";
 
 const lastEventId: Parameter = {
   name: "Last-Event-ID",

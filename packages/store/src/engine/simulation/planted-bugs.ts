@@ -1,8 +1,7 @@
 import type { PlantedBug } from "@mosaik/simulator";
-import type { Plan } from "./workload.ts";
 
 /** Bugs that the model of the quota must find. */
-export const plantedBugs: readonly PlantedBug<Plan>[] = [
+export const plantedBugs: readonly PlantedBug[] = [
   { name: "largest-capacity", bug: "the largest capacity is the quota" },
   { name: "refuses-shrinking", bug: "a key space above its quota refuses deletes", seed: 20 },
   { name: "silent-eviction", bug: "watchers take an eviction for a deletion" },

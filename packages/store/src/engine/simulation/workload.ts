@@ -16,7 +16,7 @@ const ttlMs = 8_000;
 const bytesSchema = z.instanceof(Uint8Array);
 
 /** What a seed does. */
-export interface Plan {
+interface Plan {
   readonly dataNodes: number;
 }
 

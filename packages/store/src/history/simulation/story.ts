@@ -1,5 +1,5 @@
 import type { Dice } from "@mosaik/simulator";
-import type { Run } from "./checks/truth.ts";
+import type { Run } from "./checks/run.ts";
 import type { Command, Found } from "./events.ts";
 import type { Model } from "./model.ts";
 import type { Plan } from "./plan.ts";

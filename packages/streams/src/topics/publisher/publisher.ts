@@ -18,16 +18,7 @@ import { grantFor, type TopicIdentity } from "../rights.ts";
 import { PatternMap } from "../subjects.ts";
 import { Warnings } from "../warnings.ts";
 import type { TopicLink } from "../wire.ts";
-import { SubscriberLink } from "./subscriber-link.ts";
-
-/** An encoded message. */
-export interface EncodedMessage {
-  readonly subject: string;
-  readonly bytes: Uint8Array;
-}
-
-/** Returns the present state of the subjects that match any of the patterns, for a link that begins to follow them. */
-export type StateSnapshot = (patterns: readonly string[]) => Iterable<EncodedMessage>;
+import { type EncodedMessage, type StateSnapshot, SubscriberLink } from "./subscriber-link.ts";
 
 /** The links that want a pattern. */
 interface Interest {

@@ -7,12 +7,34 @@ import {
   patternOverheadBytes,
   totalQueueBytes,
 } from "../config.ts";
-import { grantFor, rightTo } from "../rights.ts";
+import type { TopicsEnvironment } from "../environment.ts";
+import { grantFor, rightTo, type TopicIdentity } from "../rights.ts";
 import { firstWildcard } from "../subjects.ts";
 import { type LinkMessage, oneMessage, type TopicLink } from "../wire.ts";
 import { LinkOutbox } from "./outbox.ts";
 import { LinkPace } from "./pace.ts";
-import type { Publisher } from "./publisher.ts";
+
+/** An encoded message. */
+export interface EncodedMessage {
+  readonly subject: string;
+  readonly bytes: Uint8Array;
+}
+
+/** Returns the present state of the subjects that match any of the patterns, for a link that begins to follow them. */
+export type StateSnapshot = (patterns: readonly string[]) => Iterable<EncodedMessage>;
+
+/** What a link needs of its publisher. */
+interface LinkOwner {
+  readonly environment: TopicsEnvironment;
+  readonly topic: TopicIdentity;
+  readonly snapshot: StateSnapshot | undefined;
+  attached(peer: PeerId): void;
+  detach(link: SubscriberLink, reason: CloseReason): void;
+  addInterest(pattern: string, link: SubscriberLink): void;
+  removeInterest(pattern: string, link: SubscriberLink): void;
+  idleTime(): { idleMs?: number };
+  warnRefused(peer: PeerId, pattern: string): void;
+}
 
 /** A publisher's end of the link from one subscribing node: its patterns, its rights and its queue. */
 export class SubscriberLink implements LinkListener<LinkMessage> {
@@ -24,7 +46,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   isAttached = false;
   /** The list of links for all patterns that only this link has. Sharing it saves memory and cache misses. */
   readonly alone: readonly SubscriberLink[] = [this];
-  readonly #publisher: Publisher;
+  readonly #publisher: LinkOwner;
   readonly #link: TopicLink;
   readonly #outbox: LinkOutbox;
   readonly #pace: LinkPace;
@@ -41,7 +63,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   #undecidedBytes = 0;
   #isEnding = false;
 
-  constructor(publisher: Publisher, link: TopicLink, info: PeerInfo) {
+  constructor(publisher: LinkOwner, link: TopicLink, info: PeerInfo) {
     const { context, queued } = publisher.environment;
     this.#publisher = publisher;
     this.#link = link;

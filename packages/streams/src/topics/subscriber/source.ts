@@ -4,9 +4,11 @@ import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { framesCost, ReceiveCredit } from "@mosaik/transport/advanced";
 import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
+import type { TopicsEnvironment } from "../environment.ts";
 import { readMessageFrames } from "../frames.ts";
 import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
-import { grantFor, rightTo, rightToSome } from "../rights.ts";
+import { grantFor, rightTo, rightToSome, type TopicIdentity } from "../rights.ts";
+import type { Warnings } from "../warnings.ts";
 import {
   type LinkMessage,
   oneMessage,
@@ -15,7 +17,36 @@ import {
   TopicProtocol,
 } from "../wire.ts";
 import type { Loss, Receiver } from "./incoming.ts";
-import type { Subscriber } from "./subscriber.ts";
+
+/** Follows the links of a subscriber, for a service that keeps a state for each publisher. */
+export interface SubscriberListener {
+  /** Called once for each message of another node that matches at least one pattern. `bytes` is a view. */
+  message(publisher: PeerId, subject: string, bytes: Uint8Array): void;
+  /** The publisher has applied these patterns, and its snapshots of them have arrived. */
+  synced(publisher: PeerId, patterns: readonly string[]): void;
+  /** The link has ended. The reason is `done` if the publisher closed gracefully. */
+  detached(publisher: PeerId, reason: CloseReason): void;
+  /** The publisher sends nothing more for a pattern, because this node has no right to it. */
+  refused(publisher: PeerId, pattern: string): void;
+  /** The answers of `Subscriber.mayPublish` may have changed. */
+  reviewed(): void;
+}
+
+/** What a source needs of its subscriber. */
+interface SourceOwner {
+  readonly environment: TopicsEnvironment;
+  readonly topic: TopicIdentity;
+  readonly listener: SubscriberListener | undefined;
+  readonly warnings: Warnings;
+  has(pattern: string): boolean;
+  currentPatterns(): { readonly patterns: string[]; readonly change: number };
+  dispatch(publisher: PeerId, subject: string, bytes: Uint8Array): void;
+  countReceived(messages: number): void;
+  tell(pattern: string, loss: Loss, until?: number): void;
+  tellDisconnected(publisher: PeerId, after?: number, until?: number): void;
+  settle(): void;
+  forget(peer: PeerId): void;
+}
 
 /** An `interest` message that the publisher has not answered yet. */
 interface Unanswered {
@@ -29,7 +60,7 @@ interface Unanswered {
  * topic, and tells the subscriptions whenever messages of the publisher may be missing.
  */
 export class Source implements LinkListener<LinkMessage> {
-  readonly #subscriber: Subscriber;
+  readonly #subscriber: SourceOwner;
   readonly #peer: PeerId;
   readonly #supervisor: LinkSupervisor<LinkMessage>;
   /** The publisher's last catalog entry. */
@@ -58,7 +89,7 @@ export class Source implements LinkListener<LinkMessage> {
   /** For presence: some of the subjects to which the publisher had no right on this link. */
   readonly #denied = new Set<string>();
 
-  constructor(subscriber: Subscriber, peer: PeerId) {
+  constructor(subscriber: SourceOwner, peer: PeerId) {
     this.#subscriber = subscriber;
     this.#peer = peer;
     this.#supervisor = new LinkSupervisor(subscriber.environment.context, {

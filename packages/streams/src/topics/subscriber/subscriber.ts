@@ -7,7 +7,6 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import type { CloseReason } from "@mosaik/transport";
 import { type SubscribedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
 import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
@@ -16,21 +15,7 @@ import type { TopicIdentity } from "../rights.ts";
 import { PatternMap } from "../subjects.ts";
 import { Warnings } from "../warnings.ts";
 import { Incoming, type Loss, type Receiver } from "./incoming.ts";
-import { Source } from "./source.ts";
-
-/** Follows the links of a subscriber, for a service that keeps a state for each publisher. */
-export interface SubscriberListener {
-  /** Called once for each message of another node that matches at least one pattern. `bytes` is a view. */
-  message(publisher: PeerId, subject: string, bytes: Uint8Array): void;
-  /** The publisher has applied these patterns, and its snapshots of them have arrived. */
-  synced(publisher: PeerId, patterns: readonly string[]): void;
-  /** The link has ended. The reason is `done` if the publisher closed gracefully. */
-  detached(publisher: PeerId, reason: CloseReason): void;
-  /** The publisher sends nothing more for a pattern, because this node has no right to it. */
-  refused(publisher: PeerId, pattern: string): void;
-  /** The answers of {@link Subscriber.mayPublish} may have changed. */
-  reviewed(): void;
-}
+import { Source, type SubscriberListener } from "./source.ts";
 
 /** A pattern to which this node subscribes. */
 interface Interest {

@@ -1,7 +1,8 @@
 import type { Event } from "../events.ts";
 import { customerOf, matchesFilter } from "../orders.ts";
 import type { ConsumerRole, Role } from "../plan.ts";
-import type { Check, Run, Truth } from "./truth.ts";
+import type { Run } from "./run.ts";
+import type { Check, Truth } from "./truth.ts";
 
 /** Where a consumer is in the items of one producer. */
 interface Place {

@@ -1,6 +1,7 @@
 import type { Found } from "../events.ts";
 import type { KeeperRole } from "../plan.ts";
-import type { Run, Truth } from "./truth.ts";
+import type { Run } from "./run.ts";
+import type { Truth } from "./truth.ts";
 
 /** What has been promised about the disks at the moment when they are copied. */
 export interface Promised {

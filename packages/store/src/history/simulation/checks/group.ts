@@ -1,7 +1,8 @@
 import type { Event } from "../events.ts";
 import { customerOf, isPoison } from "../orders.ts";
 import type { MemberRole } from "../plan.ts";
-import type { Check, Run, Truth } from "./truth.ts";
+import type { Run } from "./run.ts";
+import type { Check, Truth } from "./truth.ts";
 
 type Handling = Extract<Event, { kind: "handler" }>;
 

@@ -1,6 +1,7 @@
 import type { Event } from "../events.ts";
 import type { ReplayRole } from "../plan.ts";
-import type { Check, Run, Truth } from "./truth.ts";
+import type { Run } from "./run.ts";
+import type { Check, Truth } from "./truth.ts";
 
 /** A replay delivers each item of a run once and in order, or inside a gap, and one run after the other. */
 export class ReplayCheck implements Check {

@@ -1,5 +1,5 @@
 import type { Event } from "../events.ts";
-import type { Run } from "./truth.ts";
+import type { Run } from "./run.ts";
 
 /** A time in which a history did not know of some keepers. */
 interface BlindSpell {
