@@ -1,8 +1,5 @@
 import { defaultServerConditions } from "vite";
-import { configDefaults, defineConfig } from "vitest/config";
-
-/** The one that counts frames, which others would take: it has a configuration of its own. */
-export const measured = "test/browser/large.test.ts";
+import { defineConfig } from "vitest/config";
 
 /** Tests that drive pages in a real Chromium from Node: one file after the other. */
 export default defineConfig({
@@ -10,7 +7,6 @@ export default defineConfig({
   test: {
     name: "inspector",
     include: ["test/browser/**/*.test.ts"],
-    exclude: [...configDefaults.exclude, measured],
     testTimeout: 300_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 60_000 } },

@@ -38,11 +38,7 @@ const inPages = mergeConfig(
 /** The tests that need a real Chromium: those that run in a page, and those that drive pages. */
 export default defineConfig({
   test: {
-    projects: [
-      inPages,
-      "apps/inspector/vitest.browser.config.ts",
-      "apps/inspector/vitest.frames.config.ts",
-    ],
+    projects: [inPages, "apps/inspector/vitest.browser.config.ts"],
     api: { host: "127.0.0.1" },
     reporters: ["minimal", "./tooling/scripts/count-reporter.ts"],
   },

@@ -16,7 +16,6 @@ if (findChromium() === undefined) {
 } else {
   const { PATH = "" } = process.env;
   const env = {
-    MOSAIK_SLACK: "5", // of limits on a quiet machine; 1 holds them as they are
     ...process.env,
     ...processEnv,
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),

@@ -21,6 +21,25 @@ describe("members that are not full voters", () => {
       await expect(observer.execute({ add: 1 })).rejects.toMatchObject({ code: "NO_QUORUM" });
     }));
 
+  it("an observer sees within a second that another member leads", () =>
+    inCluster(async (cluster) => {
+      const nodes = await cluster.nodes(4);
+      const voters = await Promise.all(
+        nodes.slice(1).map((node) => cluster.join(node, { founders: 3 })),
+      );
+      const observer = await cluster.join(at(nodes, 0), { founders: 3, preference: "observer" });
+      await cluster.until(
+        () => [...voters, observer].every(({ status }) => status.value.online),
+        20_000,
+      );
+      const first = leaderOf(voters);
+      const others = voters.filter((voter) => voter !== first);
+      const closing = first.close();
+      await cluster.until(() => others.some(({ status }) => status.value.role === "leader"));
+      await cluster.until(() => observer.status.value.leader === leaderOf(others).me, 1_000);
+      await closing;
+    }));
+
   it.each([
     { seed: 1, reluctant: [2] },
     { seed: 2, reluctant: [2] },

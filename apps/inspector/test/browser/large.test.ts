@@ -6,35 +6,27 @@ import { nodeShape, useRig } from "./rig.ts";
 const rig = useRig();
 
 const size = { nodes: 500, edges: 2_000, seconds: 15, updatesPerSecond: 10 };
-const framesMin = 30 / Number(process.env["MOSAIK_SLACK"] ?? 1);
 
-/** Resolves with the number of frames that the page draws in some seconds. */
-const countFrames = (seconds: number): Promise<number> =>
-  new Promise((resolve) => {
-    const begun = performance.now();
-    let frames = 0;
-    const count = (now: number): void => {
-      frames += 1;
-      if (now - begun < seconds * 1_000) requestAnimationFrame(count);
-      else resolve(frames);
-    };
-    requestAnimationFrame(count);
-  });
-
-/**
- * Frames in a second of processor time of the page's thread. A machine without other work draws at
- * least as many in a second.
- */
-async function frameRate(page: Page): Promise<number> {
-  const cdp = await page.context().newCDPSession(page);
-  await cdp.send("Performance.enable", { timeDomain: "threadTicks" });
-  const spent = async (): Promise<number> => {
-    const { metrics } = await cdp.send("Performance.getMetrics");
-    return metrics.find(({ name }) => name === "TaskDuration")?.value ?? Number.NaN;
+/** Runs in the page. It resolves when the page has stopped asking for frames, so that everything has been drawn. */
+async function untilAtRest(): Promise<void> {
+  const request = window.requestAnimationFrame;
+  let idleFrames = 0;
+  window.requestAnimationFrame = (draw) => {
+    idleFrames = 0;
+    return request(draw);
   };
-  const before = await spent();
-  const frames = await page.evaluate(countFrames, 3);
-  return frames / ((await spent()) - before);
+  while (idleFrames++ < 3) await new Promise((resolve) => request(() => setTimeout(resolve)));
+  window.requestAnimationFrame = request;
+}
+
+/** Runs in the page. It counts the changes of the graph's elements from now on. */
+function countChanges(graph: Element): { edgePaths: number; others: number } {
+  const counts = { edgePaths: 0, others: 0 };
+  new MutationObserver((changes) => {
+    for (const { attributeName } of changes)
+      counts[attributeName === "d" ? "edgePaths" : "others"]++;
+  }).observe(graph, { subtree: true, attributes: true, childList: true, characterData: true });
+  return counts;
 }
 
 /** Opens the recording at its beginning, with every layer of the topology shown. */
@@ -56,24 +48,38 @@ describe("a network of 500 nodes and 2,000 edges, with ten updates a second", ()
   it.each([
     ["moving", "no-preference"],
     ["still", "reduce"],
-  ] as const)("is drawn at above 30 frames a second, %s", async (_, reducedMotion) => {
-    const { page, faults } = await rig.open();
-    await page.emulateMedia({ reducedMotion });
-    await openTopology(page);
-    await page.getByLabel("By role").uncheck();
-    await page
-      .locator("g.node")
-      .nth(size.nodes - 1)
-      .waitFor();
-    await page.getByRole("button", { name: "Play" }).click();
-    const rate = await frameRate(page);
-    console.info(`frames a second, ${reducedMotion}: ${Math.round(rate)}`);
-    expect(rate).toBeGreaterThan(framesMin);
-    await page.getByRole("button", { name: "Pause playback" }).click();
-    expect(Number(new URL(page.url()).searchParams.get("at"))).toBeGreaterThan(beginsAt + 2_000);
-    expect(faults).toEqual([]);
-    await page.context().close();
-  });
+  ] as const)(
+    "comes to rest, and then redraws only the edges that change, %s",
+    async (_, reducedMotion) => {
+      const { page, faults } = await rig.open();
+      await page.emulateMedia({ reducedMotion });
+      await openTopology(page);
+      await page.getByLabel("By role").uncheck();
+      await page
+        .locator("g.node")
+        .nth(size.nodes - 1)
+        .waitFor();
+      await page.evaluate(untilAtRest);
+      // The page ignores a section that does not fit its schema, so an outdated recording would have fewer edges.
+      for (const kind of ["stream", "gossip"])
+        expect(await page.locator(`svg.graph path.${kind}`).count(), kind).toBeGreaterThan(0);
+      const changes = await page.locator("svg.graph").evaluateHandle(countChanges);
+      for (let ms = 100; ms <= 2_000; ms += 100) {
+        await page.getByRole("slider", { name: "Moment" }).fill(String(beginsAt + ms));
+        await page.evaluate(untilAtRest);
+      }
+      // Two subscriptions have moved in these twenty updates. The edges share a few paths, which keeps a frame cheap.
+      expect(await changes.jsonValue()).toEqual({ edgePaths: 2, others: 0 });
+      expect(await page.locator("path.edge").count()).toBeLessThan(size.edges / 10);
+
+      await page.getByRole("button", { name: "Play" }).click();
+      await page.waitForURL(
+        ({ searchParams }) => Number(searchParams.get("at")) > beginsAt + 2_000,
+      );
+      expect(faults).toEqual([]);
+      await page.context().close();
+    },
+  );
 
   it("is drawn by role at first; one role is then drawn by its nodes", async () => {
     const { page, faults } = await rig.open();

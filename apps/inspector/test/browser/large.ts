@@ -15,7 +15,14 @@ export interface Size {
 export const beginsAt = 1_000_000;
 const tellersAtOnce = 20;
 const roles = ["sensor", "aggregator", "recorder", "gateway", "reader"];
-const figures = { bytes: 0, dropped: 0, uptimeMs: 1_000, waitingItems: 0, waitingBytes: 0 };
+const figures = {
+  bytes: 0,
+  dropped: 0,
+  filtered: 0,
+  uptimeMs: 1_000,
+  waitingItems: 0,
+  waitingBytes: 0,
+};
 const traffic = { links: 1, bytesSent: 1, bytesReceived: 1, backlogBytes: 0 };
 
 /** A recording of a large network at work: rates change all the time, and each second a subscription moves. */
@@ -104,6 +111,7 @@ function streams(at: number, node: number, { subscriptions }: Links, update: num
     consumers: Object.fromEntries(
       consumers.map(([, to]) => [idOf(to), { ...figures, items: update * (1 + (to % 7)) }]),
     ),
+    lost: { total: 0, lastHour: 0 },
     refused: {},
   };
   return section(at, idOf(node), "streams", { produced: { [stream]: produced }, consumed: {} });

@@ -49,7 +49,7 @@ let n = 0;
 setInterval(() => void ticks.trySend({ n: n++ }), 10);
 
 const seen = first.streams.produce(Seen);
-const tell = (what: string): void => void seen.trySend({ what, at: Date.now() });
+const tell = (what: string): void => void seen.trySend({ what });
 for (const [at, member] of members.entries()) {
   let role = member.status.value.role;
   member.status.subscribe((status) => {

@@ -22,9 +22,9 @@ export const Double = defineFunction<number, number>("double");
 /** Has a process call {@link Double} in the page that calls it. */
 export const DoubleAtCaller = defineFunction<number, number>("double-at-caller");
 
-/** Events that the process observed, with their time in wall-clock milliseconds. */
+/** Events that the process observed. */
 export const Seen = defineStream("seen", {
-  schema: z.object({ what: z.string(), at: z.number() }),
+  schema: z.object({ what: z.string() }),
 });
 /** Notes that pages and processes share. */
 export const Notes = defineMap("notes", { schema: z.string() });

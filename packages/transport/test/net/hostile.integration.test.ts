@@ -1,4 +1,11 @@
-import { concatBytes, encodeId, networkId, seededRandom, silentLogger } from "@mosaik/primitives";
+import {
+  type Clock,
+  concatBytes,
+  encodeId,
+  networkId,
+  seededRandom,
+  silentLogger,
+} from "@mosaik/primitives";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -9,13 +16,28 @@ import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { createEchoNode, type EchoNode, EchoProtocol } from "./echo.ts";
 
 const signal = new AbortController().signal;
-const handshakeTimeoutMs = 300;
+/** No test lasts this long, so a handshake runs out of time only when a test says so. */
+const handshakeTimeoutMs = 3_456_000;
+/** Only stops what hangs. */
+const withinMs = 60_000;
+/** The deadlines of the node's handshakes that are under way. Calling one lets it pass. */
+const deadlines = new Set<() => void>();
+const nodeClock: Clock = {
+  ...clock,
+  after(ms, run) {
+    if (ms !== handshakeTimeoutMs) return clock.after(ms, run);
+    const pass = (): void => run();
+    deadlines.add(pass);
+    return { cancel: () => void deadlines.delete(pass) };
+  },
+};
 let node: EchoNode;
 let attacker: Transport;
 
 beforeEach(async () => {
   const transport = libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] });
-  node = await createEchoNode({ transport, tuning: { connections: { handshakeTimeoutMs } } });
+  const tuning = { connections: { handshakeTimeoutMs }, system: { clock: nodeClock } };
+  node = await createEchoNode({ transport, tuning });
   attacker = await startAttacker();
 });
 
@@ -37,17 +59,10 @@ afterEach(async () => {
   await attacker.close();
   const friend = await createEchoNode({
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
+    tuning: { connections: { handshakeTimeoutMs } },
   });
-  // Whatever was done to it, the node still serves an honest peer, which tries again where it was too slow.
-  const { connect } = friend.echo.context;
-  const isSlow = (error: { detail?: string }) => error.detail === "handshake-timeout";
-  for (let peer: string | undefined; peer === undefined; ) {
-    peer = await connect(node.addresses[0] ?? "").catch((error) => {
-      if (!isSlow(error)) throw error;
-      return undefined;
-    });
-    if (peer !== undefined) expect(peer).toBe(node.peer);
-  }
+  // Whatever was done to it, the node still serves an honest peer.
+  expect(await friend.echo.context.connect(node.addresses[0] ?? "")).toBe(node.peer);
   await friend.close();
   await node.close();
 });
@@ -78,17 +93,19 @@ async function refusedAfter(...says: readonly Uint8Array[]): Promise<Uint8Array>
   const channel = await connection.open(ControlProtocol.id, { signal });
   const seen = watch(channel);
   for (const bytes of says) channel.write(bytes);
-  await waitFor(() => closed, { clock, withinMs: 5_000, what: "the connection's end" });
+  await waitFor(() => seen.ended || closed, { clock, withinMs, what: "the refusal" });
+  // Bytes that are no message end only the channel at once. The connection then ends at its deadline.
+  for (const pass of [...deadlines]) pass();
+  await waitFor(() => closed, { clock, withinMs, what: "the connection's end" });
   expect(node.connections.value.size).toBe(0);
   return seen.bytes();
 }
 
 describe("a node under attack", () => {
-  it("gives a peer that stays silent a limited time", async () => {
-    await refusedAfter();
-  });
-
-  it("gives a peer that dribbles bytes the same time: the deadline is absolute", async () => {
+  it.each([
+    ["stays silent", 0],
+    ["dribbles bytes", 10],
+  ])("gives a peer that %s one deadline, which nothing extends", async (_, bytes) => {
     const connection = await dial();
     const channel = await connection.open(ControlProtocol.id, { signal });
     let closed = false;
@@ -97,14 +114,20 @@ describe("a node under attack", () => {
     });
     watch(channel);
     const header = frame(frameKinds.message, new Uint8Array(200));
-    let at = 0;
-    const dribble = (): void => {
-      if (closed) return;
-      channel.write(header.subarray(at, ++at));
-      clock.after(20, dribble);
-    };
-    dribble();
-    await waitFor(() => closed, { clock, withinMs: 5_000 });
+    const first = [...deadlines];
+    expect(first).toHaveLength(1);
+    for (let at = 0; at < bytes; at++) {
+      channel.write(header.subarray(at, at + 1));
+      // The refusal comes after the node has read the byte.
+      await expect(connection.open("/mosaik/unknown/1", { signal })).rejects.toMatchObject({
+        code: "UNSUPPORTED",
+      });
+    }
+    expect([...deadlines]).toEqual(first);
+    expect(closed).toBe(false);
+    for (const pass of first) pass();
+    await waitFor(() => closed, { clock, withinMs });
+    expect(node.connections.value.size).toBe(0);
   });
 
   it("refuses garbage, lies about length, and frames of no kind", async () => {
@@ -136,9 +159,7 @@ describe("a node under attack", () => {
   it.each(ControlProtocol.ids)(
     "proves nothing to a stranger that asks for %s, and does not describe itself",
     async (protocol) => {
-      const transport = libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] });
-      await using patient = await createEchoNode({ transport }); // it gives a busy machine more time
-      const connection = await attacker.dial({ addresses: patient.addresses }, { signal });
+      const connection = await dial();
       const channel = await connection.open(protocol, { signal });
       const seen = watch(channel);
       const hello = { kind: "hello", nonce: new Uint8Array(32) } as const;
@@ -147,7 +168,7 @@ describe("a node under attack", () => {
         network: encodeId(networkId("echo")),
       });
       channel.write(frame(frameKinds.message, bytes));
-      await waitFor(() => seen.bytes().byteLength > 0, { clock, withinMs: 5_000 });
+      await waitFor(() => seen.bytes().byteLength > 0, { clock, withinMs });
       // Decoding drops unknown fields, so the bytes are compared: they hold nothing but the challenge.
       const answer = ControlProtocol.message.decode(seen.bytes().subarray(4));
       if (!answer.ok || answer.value.kind !== "challenge") throw new Error("expected a challenge");
@@ -178,7 +199,10 @@ describe("a node under attack", () => {
         outcome.value.write(frame(frameKinds.message, EchoProtocol.message.encode("hello")));
       }
     }
-    await waitFor(() => closed, { clock, withinMs: 5_000 });
+    // The refusal, or the end of the connection, comes after the node has read all that.
+    await expect(connection.open("/mosaik/unknown/1", { signal })).rejects.toThrow();
+    for (const pass of [...deadlines]) pass();
+    await waitFor(() => closed, { clock, withinMs });
     expect(node.echo.served).toHaveLength(0);
   });
 
@@ -209,13 +233,14 @@ describe("a node under attack", () => {
   it("closes a link on a bad message, not the connection", async () => {
     const friend = await createEchoNode({
       transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
+      tuning: { connections: { handshakeTimeoutMs } },
     });
     const peer = await friend.echo.context.connect(node.addresses[0] ?? "");
     const link = await friend.echo.context.open(EchoProtocol, peer);
     const reasons: string[] = [];
     link.listen({ message: () => {}, closed: (reason) => reasons.push(reason.name) });
     link.sendData(frame(frameKinds.message, Uint8Array.of(0xff)));
-    await waitFor(() => reasons.length > 0, { clock, withinMs: 2_000 });
+    await waitFor(() => reasons.length > 0, { clock, withinMs });
     expect(reasons).toEqual(["protocol-violation"]);
     expect(node.connections.value.size).toBe(1);
     await friend.close();
