@@ -5,8 +5,8 @@ import { simulate } from "./simulate.ts";
 const all = scenarios.get("all") ?? [];
 
 test("the workloads keep their promises together, in the same way whenever a seed is run", async () => {
-  const outcome = await simulate(all, 5);
+  const outcome = await simulate(all, 16);
   expect(outcome).toMatchObject({ violations: [], errors: [] });
   expect(outcome.counts["faults"]).toBeGreaterThan(0);
-  expect(await simulate(all, 5)).toEqual(outcome);
+  expect(await simulate(all, 16)).toEqual(outcome);
 });

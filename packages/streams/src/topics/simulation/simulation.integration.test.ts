@@ -12,9 +12,9 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
 );
 
 it("100 kills and deploys leave no ghost", async () => {
-  const { violations, errors, counts } = await simulate([topics], 100);
+  const { violations, errors, counts } = await simulate([topics], 200);
   expect([...errors, ...violations]).toEqual([]);
-  expect(counts["endedRuns"]).toBeGreaterThanOrEqual(100);
+  expect(counts["endedRuns"]).toBe(100);
 });
 
 it("the same seed gives the same run", async () => {
