@@ -4,7 +4,8 @@ import type { Exchange } from "../topics/exchange.ts";
 import { grantFor, type TopicIdentity } from "../topics/rights.ts";
 import { PatternMap } from "../topics/subjects.ts";
 import type { Receiver } from "../topics/subscriber/incoming.ts";
-import type { Subscriber, SubscriberListener } from "../topics/subscriber/subscriber.ts";
+import type { SubscriberListener } from "../topics/subscriber/source.ts";
+import type { Subscriber } from "../topics/subscriber/subscriber.ts";
 import {
   type Announcement,
   decodeAnnouncement,
@@ -88,6 +89,8 @@ export class PresenceReplica implements SubscriberListener {
     readers.add(reader);
     for (const held of this.matching(pattern))
       reader.change(entryId(held.peer, held), undefined, held);
+    PLANTED: if (globalThis.plantedBug === "stale-list" && readers.size > 1)
+      return Promise.resolve();
     // Even if the pattern is not new, changes that were made before this call may still be on their way.
     return this.subscriber.roundTrip();
   }
@@ -183,6 +186,7 @@ export class PresenceReplica implements SubscriberListener {
     }
     owner.expiry?.cancel();
     this.#owners.delete(peer);
+    PLANTED: if (globalThis.plantedBug === "ghost-of-crash" && reason.name === "lost") return;
     this.#drop(owner, ">", () => true);
   }
 

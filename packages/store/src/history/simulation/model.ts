@@ -2,7 +2,8 @@ import { ConsumerCheck } from "./checks/consumer.ts";
 import { DiskChecks, type Promised } from "./checks/disks.ts";
 import { GroupCheck } from "./checks/group.ts";
 import { ReplayCheck } from "./checks/replay.ts";
-import { type Check, type Run, Truth } from "./checks/truth.ts";
+import type { Run } from "./checks/run.ts";
+import { type Check, Truth } from "./checks/truth.ts";
 import { ViewCheck } from "./checks/view.ts";
 import type { Command, Event, Found, Places } from "./events.ts";
 import type { MemberRole, Plan, Role } from "./plan.ts";
@@ -149,7 +150,7 @@ export class Model {
 
   #open({ run: id, peer, process }: Extract<Event, { kind: "opened" }>, role: Role): undefined {
     if (role.is !== "producer") throw new Error("only a producer opens a run");
-    this.truth.count("runs");
+    this.truth.count("producerRuns");
     this.truth.runs.set(id, {
       id,
       peer,
