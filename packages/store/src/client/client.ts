@@ -33,7 +33,7 @@ import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
 import { DataNodeConnection } from "./connection.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
 import { Leases } from "./leases.ts";
-import { localDataNodes } from "./local-data-node.ts";
+import { localReaders } from "./local-readers.ts";
 import { ReadQueue } from "./read-queue.ts";
 import type { QueueHost } from "./requests.ts";
 import { type ChangeListener, type SubscribeOptions, Subscriptions } from "./subscriptions.ts";
@@ -343,7 +343,7 @@ export class KeyspaceClient implements Executor {
 
   /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
   #readLocally(request: Uint8Array): Uint8Array | undefined {
-    const local = localDataNodes.get(this.#discovery);
+    const local = localReaders.get(this.#discovery);
     if (local === undefined || this.#connection.link?.peer !== this.context.peer) return undefined;
     // A read must not overtake the reads and the subscriptions that are still on the link.
     if (this.#reads.isBusy || !this.#subscriptions.haveAllStarted) return undefined;

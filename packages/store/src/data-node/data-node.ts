@@ -27,6 +27,7 @@ import {
   type ServiceContext,
   type ServiceFactory,
 } from "@mosaik/transport";
+import { localReaders } from "../client/local-readers.ts";
 import { logMemoryBytes, peerLimits, quotaBytesDefault, quotaBytesMin } from "../config.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
@@ -55,6 +56,7 @@ import {
 } from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
+import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
@@ -309,7 +311,12 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
     this.#crashes = new CrashedHolders(context, this.leases, changed);
     const loads = new PeerLoads(context.clock);
+    const ownRights = new ClientRights(context.gate, this.registry, context.peer);
+    localReaders.set(discovery, {
+      readNow: (request, epoch) => this.#readNow(request, epoch, ownRights),
+    });
     this.#resources = [
+      { [Symbol.dispose]: () => void localReaders.delete(discovery) },
       this.#crashes,
       new Reporter(context, discovery, this),
       context.serve(KeyspaceProtocol, (link) => {
@@ -410,6 +417,27 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#epoch = undefined;
     this.watches = new Watches(machine);
     this.#loadTimers();
+  }
+
+  /** Answers a read of this node's own client without the link, unless the read has to wait for something. */
+  #readNow(request: Uint8Array, epoch: number, rights: ClientRights): Uint8Array | undefined {
+    const { group, machine, readSlices } = this;
+    // Other voters would have to confirm the read, and over the link many reads share that round.
+    if (
+      group.overview.value.members.some(({ voting, peer }) => voting && peer !== this.context.peer)
+    )
+      return undefined;
+    const stamp = this.stamp();
+    if (stamp === undefined || epoch !== machine.head.epoch) return undefined;
+    if (!readSlices.hasTime || rights.pending !== undefined) return undefined;
+    const barrier = group.readBarrier();
+    if (barrier !== undefined) {
+      barrier.catch(() => {}); // The read passes a barrier of its own on the link, which reports a failure.
+      return undefined;
+    }
+    return readSlices.run(() =>
+      unlessEngineFails(() => machine.read(request, stamp.now, rights.reader)),
+    );
   }
 
   #loadTimers(): void {
