@@ -42,7 +42,11 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/mosaik/src/operations/health/problems/data.ts": ["@mosaik/store", "@mosaik/primitives"],
   "packages/mosaik/src/operations/health/problems/groups.ts": ["@mosaik/store"],
   "packages/mosaik/src/operations/snapshot/": ["@mosaik/primitives"],
-  "packages/primitives/src/binary/": [],
+  "packages/primitives/src/binary/": [
+    "packages/primitives/src/bytes.ts",
+    "packages/primitives/src/codec/cbor.ts",
+    "packages/primitives/src/codec/codec.ts",
+  ],
   "packages/store/src/history/frames.ts": ["@mosaik/transport/advanced"],
   "packages/store/src/history/retention/retained-blocks.ts": ["@mosaik/primitives"],
   "packages/store/src/history/position.ts": [],

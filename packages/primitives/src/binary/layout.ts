@@ -131,7 +131,9 @@ export function text(lengthMax: number = Number.MAX_SAFE_INTEGER): Layout<string
 }
 
 /** One of at most 256 fixed values, as its index. */
-export function oneOf<const Value>(values: readonly Value[]): Layout<Value> {
+export function oneOf<const Value extends string | number | boolean | null>(
+  values: readonly Value[],
+): Layout<Value> {
   return {
     write: (writer, value) => writer.u8(within(values.indexOf(value), 0, 0xff)),
     read: (reader) => reader.oneOf(values),

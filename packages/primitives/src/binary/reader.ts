@@ -40,15 +40,18 @@ export class ByteReader {
     return this.#end - this.#at;
   }
 
+  /** An integer from 0 to 255. */
   u8(): number {
     return this.#byte(this.#take(1));
   }
 
+  /** An integer from 0 to 65535. */
   u16(): number {
     const at = this.#take(2);
     return (this.#byte(at) << 8) | this.#byte(at + 1);
   }
 
+  /** An integer of 32 bits. */
   u32(): number {
     return this.#word(this.#take(4));
   }

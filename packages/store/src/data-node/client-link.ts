@@ -9,8 +9,8 @@ import {
 } from "../config.ts";
 import type { FrameFailure, Stamp, WriteFrame } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
+import type { Requirement } from "../engine/operation.ts";
 import type { Registry } from "../engine/registry.ts";
-import type { Requirement } from "../engine/rights.ts";
 import {
   type DataNodeStatus,
   type KeyspaceLink,

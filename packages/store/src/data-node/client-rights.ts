@@ -3,7 +3,7 @@ import { ByteReader } from "@mosaik/primitives/binary";
 import { type Gate, missingGrant } from "@mosaik/transport";
 import { type CheckedFrame, joinParts, splitParts, type WriteFrame } from "../engine/commands.ts";
 import type { Reader } from "../engine/machine.ts";
-import { type CollectionRef, inCollection } from "../engine/operation.ts";
+import { type CollectionRef, inCollection, type Requirement } from "../engine/operation.ts";
 import type { Registry } from "../engine/registry.ts";
 import {
   type CallTarget,
@@ -12,7 +12,7 @@ import {
   readCallCount,
   readTarget,
 } from "../engine/requests.ts";
-import { needsOfCall, needToRead, type Requirement } from "../engine/rights.ts";
+import { needsOfCall, needToRead } from "../engine/rights.ts";
 import { type Key, prefixRange } from "../engine/table.ts";
 import type { Numbered } from "../wire.ts";
 

@@ -2,8 +2,7 @@ import type { PeerId } from "@mosaik/primitives";
 import { messageBytesTarget, peerLimits } from "../config.ts";
 import { changeBytes, type LoggedChange } from "../engine/change-log.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
-import type { CollectionRef } from "../engine/operation.ts";
-import type { Requirement } from "../engine/rights.ts";
+import type { CollectionRef, Requirement } from "../engine/operation.ts";
 import type { Key } from "../engine/table.ts";
 import { type Change, encodeChanges, type KeyspaceLink } from "../wire.ts";
 

@@ -2,7 +2,7 @@ import type { Infer } from "@mosaik/primitives";
 import type { KeyspaceMachine } from "../engine/machine.ts";
 import type { Call } from "../engine/operation.ts";
 import { findCollection, getCollection } from "./collections.ts";
-import { type Layout, layouts } from "./layouts.ts";
+import { type KindDisplay, layouts } from "./layouts.ts";
 import { browseLimits } from "./limits.ts";
 import type { EditEntriesAction, EntriesSection, EntryReport } from "./sections.ts";
 import { valueText } from "./values.ts";
@@ -54,7 +54,7 @@ export function countChanged(change: "set" | "delete", outputs: readonly unknown
   return outputs.filter((output) => (change === "delete" ? Boolean(output) : output !== 0)).length;
 }
 
-function layoutOf({ name, kind }: { readonly name: string; readonly kind: string }): Layout {
+function layoutOf({ name, kind }: { readonly name: string; readonly kind: string }): KindDisplay {
   const layout = layouts.get(kind);
   if (layout === undefined)
     throw new RangeError(`"${name}" is a ${kind}, which has no entries to show or edit`);

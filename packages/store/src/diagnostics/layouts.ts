@@ -43,14 +43,14 @@ interface Selection {
  * How tools read and edit one kind of collection. The methods throw a `RangeError` for anything
  * that the kind does not support.
  */
-export interface Layout {
+export interface KindDisplay {
   size(table: ReadonlyTable): number;
   rows(table: ReadonlyTable, selection: Selection): Iterable<Row>;
   set(collection: CollectionRef, edit: EntryEdit): Call;
   delete(collection: CollectionRef, edit: EntryEdit): Call;
 }
 
-const map: Layout = {
+const map: KindDisplay = {
   size: (table) => table.count(),
   *rows(table, selection) {
     for (const [key, entry] of table.scan(rangeOf(selection))) {
@@ -64,7 +64,7 @@ const map: Layout = {
   delete: (collection, edit) => call(collection, deleteEntry, keyOf(collection, edit)),
 };
 
-const set: Layout = {
+const set: KindDisplay = {
   ...map,
   *rows(table, selection) {
     for (const { value: _empty, ...row } of map.rows(table, selection)) yield row;
@@ -75,7 +75,7 @@ const set: Layout = {
   },
 };
 
-const cell: Layout = {
+const cell: KindDisplay = {
   size: (table) => table.count(),
   rows: (table, { key, prefix }) => {
     if (key !== undefined || prefix !== undefined)
@@ -93,7 +93,7 @@ const cell: Layout = {
   },
 };
 
-const once: Layout = {
+const once: KindDisplay = {
   ...cell,
   set: (collection, edit) => {
     refuse(collection, edit, "key", "priority");
@@ -102,7 +102,7 @@ const once: Layout = {
   },
 };
 
-const list: Layout = {
+const list: KindDisplay = {
   size: (table) => table.count(),
   *rows(table, { key, prefix, start }) {
     if (prefix !== undefined) throw new RangeError("a list has indexes, so there is no prefix");
@@ -127,7 +127,7 @@ const list: Layout = {
   delete: (collection, { key = "" }) => call(collection, removeListItem, indexOf(key)),
 };
 
-const priorityQueue: Layout = {
+const priorityQueue: KindDisplay = {
   size: (table) => countItems(table.count()),
   *rows(table, selection) {
     for (const [key, entry] of table.scan(rangeOf(selection, itemPrefix))) {
@@ -151,7 +151,7 @@ const priorityQueue: Layout = {
 };
 
 /** The layouts by the names of their kinds. Job queues have sections of their own. */
-export const layouts: ReadonlyMap<string, Layout> = new Map([
+export const layouts: ReadonlyMap<string, KindDisplay> = new Map([
   ["map", map],
   ["set", set],
   ["cell", cell],

@@ -16,7 +16,12 @@ import type { LoggedChange } from "./change-log.ts";
 import type { CheckedFrame, CommandResult, KeyspaceCommand, ReplacedState } from "./commands.ts";
 import { type Engine, isEngineFailure } from "./engine.ts";
 import type { Head } from "./head.ts";
-import { type CollectionRef, inCollection, type WriteContext } from "./operation.ts";
+import {
+  type CollectionRef,
+  inCollection,
+  type Requirement,
+  type WriteContext,
+} from "./operation.ts";
 import { noQuota, Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import {
@@ -28,7 +33,7 @@ import {
   readCallCount,
   readTarget,
 } from "./requests.ts";
-import { needsOfCall, type Requirement } from "./rights.ts";
+import { needsOfCall } from "./rights.ts";
 import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { type DueEntry, Store } from "./store.ts";

@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
-import type { Needs, Requirement } from "./rights.ts";
+import type { Grant } from "@mosaik/transport";
 import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
 
 /** Names a collection, and says what its user expects to find there. */
@@ -102,6 +102,38 @@ export interface EndedLease {
   /** `released`: its holder gave it back. `lost`: it expired, its node restarted, or the key space was restored. */
   readonly reason: "released" | "lost";
 }
+
+/** A condition for a request: its client must have one of these grants, or a grant that includes one of them. */
+export interface Requirement {
+  readonly anyOf: readonly [Grant, ...Grant[]];
+  /**
+   * If true, a write runs even if the requirement is not met, but with `mayRead: false` in its
+   * context.
+   */
+  readonly isOnlyForOutput?: true;
+}
+
+/** What an operation does to the collection that it is called on. */
+export type CollectionAction = "read" | "write" | "add" | "work" | "manage";
+
+/**
+ * What the requirements of a call may depend on in addition to its input. They never depend on the
+ * stored data.
+ */
+export interface NeedScope {
+  readonly collection: CollectionRef;
+  /** @throws for a collection that cannot exist. */
+  kindOf(collection: CollectionRef): Kind;
+}
+
+/**
+ * The rights that an operation needs: either one action on its collection, or a function that lists
+ * all its requirements.
+ */
+export type Needs<Input> =
+  | CollectionAction
+  // A method is checked bivariantly, so that an operation with a specific input is an operation with any input.
+  | { of(input: Input, scope: NeedScope): readonly Requirement[] }["of"];
 
 interface OperationBase<Input, Output> {
   /** A name that is unique among all operations, such as `map.set`. */

@@ -1,43 +1,18 @@
 import { decodeUtf8, MosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
-import type { Call, CollectionRef, Kind } from "./operation.ts";
+import type {
+  Call,
+  CollectionAction,
+  CollectionRef,
+  Kind,
+  NeedScope,
+  Requirement,
+} from "./operation.ts";
 import type { Key, Range } from "./table.ts";
 
 /** What a lock in the key space is used for. */
 export type LockSort = "lock" | "election" | "schedule";
-
-/** A condition for a request: its client must have one of these grants, or a grant that includes one of them. */
-export interface Requirement {
-  readonly anyOf: readonly [Grant, ...Grant[]];
-  /**
-   * If true, a write runs even if the requirement is not met, but with `mayRead: false` in its
-   * context.
-   */
-  readonly isOnlyForOutput?: true;
-}
-
-/** What an operation does to the collection that it is called on. */
-export type CollectionAction = "read" | "write" | "add" | "work" | "manage";
-
-/**
- * What the requirements of a call may depend on in addition to its input. They never depend on the
- * stored data.
- */
-export interface NeedScope {
-  readonly collection: CollectionRef;
-  /** @throws for a collection that cannot exist. */
-  kindOf(collection: CollectionRef): Kind;
-}
-
-/**
- * The rights that an operation needs: either one action on its collection, or a function that lists
- * all its requirements.
- */
-export type Needs<Input> =
-  | CollectionAction
-  // A method is checked bivariantly, so that an operation with a specific input is an operation with any input.
-  | { of(input: Input, scope: NeedScope): readonly Requirement[] }["of"];
 
 /** The right of a data node, in the form in which the gate is asked for it. */
 export const keepData = { grant: "keep:data" } as const;

@@ -9,12 +9,14 @@ import {
   type EndedLease,
   type Kind,
   keyLayout,
+  type NeedScope,
   type ReadContext,
   type ReadOperation,
+  type Requirement,
   type WriteContext,
   type WriteOperation,
 } from "../engine/operation.ts";
-import { type NeedScope, need, needToKeep, type Requirement } from "../engine/rights.ts";
+import { need, needToKeep } from "../engine/rights.ts";
 import {
   type Entry,
   type Key,

@@ -14,7 +14,7 @@ export async function serveEndpoints(
   release: () => void = () => {},
 ): Promise<HttpServer> {
   const server = await serveHttp(listen, (request) => {
-    if (isFromWebPage(request, listen)) return text(403, "not available to web pages");
+    if (isFromWebPage(request, listen)) return textResponse(403, "not available to web pages");
     return answerOf(endpoints, request.method, request.path);
   });
   const close = (): Promise<void> => {
@@ -31,14 +31,14 @@ export function answerOf(
   path: string,
 ): HttpResponse | Promise<HttpResponse> {
   if (method !== "GET" && method !== "HEAD") {
-    return { ...text(405, "GET only"), headers: { allow: "GET, HEAD" } };
+    return { ...textResponse(405, "GET only"), headers: { allow: "GET, HEAD" } };
   }
   const endpoint = Object.hasOwn(endpoints, path) ? endpoints[path] : undefined;
-  return endpoint?.() ?? text(404, `not found: try ${Object.keys(endpoints).join(" or ")}`);
+  return endpoint?.() ?? textResponse(404, `not found: try ${Object.keys(endpoints).join(" or ")}`);
 }
 
 /** An answer of one line. */
-export function text(status: number, line: string): HttpResponse {
+export function textResponse(status: number, line: string): HttpResponse {
   return { status, body: `${line}\n` };
 }
 

@@ -1,5 +1,5 @@
 import { checkType, inspectable } from "@mosaik/primitives";
-import { answerOf, type Endpoints, text } from "./endpoints.ts";
+import { answerOf, type Endpoints, textResponse } from "./endpoints.ts";
 import { defaultHeaders, type HttpResponse } from "./http.ts";
 
 /** What a handler reads of a request of `node:http`, Express or Connect. */
@@ -44,7 +44,7 @@ export function handlerOf(all: Endpoints, { basePath = "" }: HandlerOptions = {}
     try {
       return await answerOf(endpoints, method, path);
     } catch (thrown) {
-      return text(500, String(inspectable(thrown)));
+      return textResponse(500, String(inspectable(thrown)));
     }
   };
   const listener = (request: NodeRequest, response: NodeResponse, next?: () => void): void => {

@@ -4,7 +4,7 @@ import { checkOptions, type OptionNames } from "@mosaik/primitives";
 import type { NodeHandle } from "@mosaik/transport";
 import { defaultAddresses } from "../config.ts";
 import { checkNode } from "../node.ts";
-import { type Endpoints, serveEndpoints, text } from "./endpoints.ts";
+import { type Endpoints, serveEndpoints, textResponse } from "./endpoints.ts";
 import { type HandlerOptions, type HttpHandler, handlerOf } from "./handlers.ts";
 import type { HttpResponse, HttpServer } from "./http.ts";
 
@@ -79,14 +79,14 @@ export function healthHandler(node: ProbedNode, options?: HandlerOptions): HttpH
 }
 
 function probesOf(node: ProbedNode): Endpoints {
-  return { "/healthz": () => text(200, "ok"), "/readyz": () => readiness(node) };
+  return { "/healthz": () => textResponse(200, "ok"), "/readyz": () => readiness(node) };
 }
 
 function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpResponse {
   // Check this first: a closing node has left its groups, so none of them would count as unsettled.
-  if (closing.aborted) return text(503, "the node is closing");
-  if (!discovery.joined.value) return text(503, "no seed has been reached");
-  if (dataNode?.settled === false) return text(503, "the data node is not settled");
-  if (groups?.settled === false) return text(503, "a group is not settled");
-  return text(200, "ready");
+  if (closing.aborted) return textResponse(503, "the node is closing");
+  if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
+  if (dataNode?.settled === false) return textResponse(503, "the data node is not settled");
+  if (groups?.settled === false) return textResponse(503, "a group is not settled");
+  return textResponse(200, "ready");
 }

@@ -10,7 +10,7 @@ import { defaultAddresses, metricsReadIntervalMs } from "../config.ts";
 import { type WatchingNode, watchNetwork } from "../network-watch.ts";
 import { checkNode } from "../node.ts";
 import { formatMetrics, formatProblems } from "../prometheus.ts";
-import { type Endpoints, serveEndpoints, text } from "./endpoints.ts";
+import { type Endpoints, serveEndpoints, textResponse } from "./endpoints.ts";
 import { type HandlerOptions, type HttpHandler, handlerOf } from "./handlers.ts";
 import type { HttpResponse, HttpServer } from "./http.ts";
 
@@ -200,7 +200,7 @@ function scrapesOf(
   read: () => Promise<string>,
 ): Endpoints {
   const scrape = async (): Promise<HttpResponse> => {
-    if (closing.aborted) return text(503, "the node is closing");
+    if (closing.aborted) return textResponse(503, "the node is closing");
     const headers = { "content-type": "text/plain; version=0.0.4; charset=utf-8" };
     return { status: 200, headers, body: await read() };
   };

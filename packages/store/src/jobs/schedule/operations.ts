@@ -9,10 +9,11 @@ import {
   defineWrite,
   type Kind,
   keyLayout,
+  type Requirement,
   type WriteContext,
   type WriteOperation,
 } from "../../engine/operation.ts";
-import { need, needToHold, needToKeep, type Requirement, textOf } from "../../engine/rights.ts";
+import { need, needToHold, needToKeep, textOf } from "../../engine/rights.ts";
 import {
   type Entry,
   isWithin,

@@ -3,10 +3,11 @@ import { type Layout, layout } from "@mosaik/primitives/binary";
 import {
   type CollectionRef,
   defineWrite,
+  type Requirement,
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
-import { need, type Requirement } from "../../../engine/rights.ts";
+import { need } from "../../../engine/rights.ts";
 import type { Key, Table } from "../../../engine/table.ts";
 import { change } from "./change.ts";
 import {

@@ -61,7 +61,9 @@ const jobRefFields = { queue: collectionLayout, id: keyLayout, order: counterLay
 
 const childLayout: Layout<ChildTarget> = layout.struct({
   ...jobRefFields,
-  failure: layout.optional(layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large"])),
+  failure: layout.optional(
+    layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large"]),
+  ),
 });
 
 /** The layout of a {@link FamilyLink}. */
