@@ -79,16 +79,19 @@ export class Registration {
     const { signal } = this.lease;
     let range = prefixRange(mailboxPrefix(this.number));
     let after: number | undefined;
+    const mails: Entry[] = [];
     while (!signal.aborted) {
       try {
         const reading = call(this.#queue, readPage, range);
         const { output, point } = await this.#client.read(reading, { signal });
         after ??= point.version;
         for (const [key, entry] of output.entries) {
-          this.#see(entry);
+          mails.push(entry);
           range = { ...range, start: keyAfter(key) };
         }
         if (!output.isLast) continue;
+        // Revocations sort after deliveries, so a job must not start before the last page is read.
+        for (const mail of mails) this.#see(mail);
         this.#listener.missed();
         return this.#follow(after);
       } catch {
