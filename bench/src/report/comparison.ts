@@ -78,13 +78,6 @@ const rows: readonly Row[] = [
   { task: "Calls, one at a time", ...calls, case: "pending-1", peer: ["moleculer", "Moleculer"] },
   { task: "Pub/sub, objects of 100 bytes", ...topics, peer: redis, isInReadme: true },
   { task: "Pub/sub, objects of 100 bytes", ...topics, peer: nats },
-  {
-    task: "Socket.IO broadcasts to rooms",
-    subject: "topics",
-    rate: "BroadcastsPerSecond",
-    case: "socketio-rooms",
-    peer: ["redis", "Redis adapter"],
-  },
   { task: "Stream, objects of 64 bytes", ...streams, case: "typed-text-64-1to1", peer: nats },
   {
     task: "Stream, objects of 1 KiB with 60 fields",

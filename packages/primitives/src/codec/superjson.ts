@@ -62,7 +62,7 @@ export const superjsonCodec: Codec = {
  * Appends what {@link superjsonCodec} encodes. For plain JSON it needs no buffer of its own, which
  * would take longer to allocate than a small value takes to encode.
  *
- * @throws `INVALID_VALUE` if the codec cannot encode the value.
+ * @throws `INVALID_VALUE` if the codec cannot encode the value, or what a getter of the value throws.
  */
 export function writeSuperjson(writer: ByteWriter, value: unknown): void {
   if (isPlainJson(value)) writer.latin1(envelopeStart).utf8(JSON.stringify(value)).latin1("}");

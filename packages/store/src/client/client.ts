@@ -27,6 +27,7 @@ import {
   encodeWrite,
   type ReadPoint,
   type ReadResult,
+  versionOfOutcome,
   type Written,
 } from "../engine/requests.ts";
 import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
@@ -249,12 +250,9 @@ export class KeyspaceClient implements Executor {
     const calls = [call];
     this.#check(calls, signal);
     const bytes = checkSize("read", calls, encodeRead(call, options?.point), readBytesMax);
-    const known = this.#known;
     const outcome = this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal));
     this.#check(calls, undefined);
-    const result = decodeReadOutcome(outcome, call);
-    this.#sawVersion(result.point.version, known);
-    return result;
+    return decodeReadOutcome(outcome, call);
   }
 
   /**
@@ -335,10 +333,7 @@ export class KeyspaceClient implements Executor {
     this.#gatherer.flush();
     this.#check(calls, signal);
     const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
-    const known = this.#known;
-    const written = decodeWriteOutcome(await this.#request(session, bytes, signal, series), calls);
-    this.#sawVersion(written.version, known);
-    return written;
+    return decodeWriteOutcome(await this.#request(session, bytes, signal, series), calls);
   }
 
   /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
@@ -349,7 +344,9 @@ export class KeyspaceClient implements Executor {
     if (this.#reads.isBusy || !this.#subscriptions.haveAllStarted) return undefined;
     // A loop of reads would otherwise keep timers and sockets waiting for ever.
     if (++this.#localReads % localReadsMax === 0) return undefined;
-    return local.readNow(request, this.#epoch.value);
+    const outcome = local.readNow(request, this.#epoch.value);
+    if (outcome !== undefined) this.#sawVersion(versionOfOutcome(outcome));
+    return outcome;
   }
 
   #check(calls: readonly Pick<Call, "collection">[], signal: AbortSignal | undefined): void {
@@ -369,9 +366,13 @@ export class KeyspaceClient implements Executor {
     series?: symbol,
   ): Promise<Uint8Array> {
     const deadlineMs = this.#waitedMs + requestTimeoutMs;
-    const outcome = new Promise<Uint8Array>((answered, failed) =>
-      queue.add({ bytes, deadlineMs, signal, series, answered, failed }),
-    );
+    const outcome = new Promise<Uint8Array>((resolve, failed) => {
+      const answered = (answer: Uint8Array): void => {
+        this.#sawVersion(versionOfOutcome(answer));
+        resolve(answer);
+      };
+      queue.add({ bytes, deadlineMs, signal, series, answered, failed });
+    });
     this.#wake();
     return signal === undefined ? outcome : abortable(outcome, signal);
   }
@@ -460,11 +461,9 @@ export class KeyspaceClient implements Executor {
     this.#resume();
   }
 
-  /** Notes a version, unless the epoch has changed since the client knew `before`: versions of another key space may be higher. */
-  #sawVersion(version: number, before: Known | undefined): void {
-    const known = this.#known;
-    if (known !== undefined && known.epoch === before?.epoch && version > known.version)
-      known.version = version;
+  #sawVersion(version: number | undefined): void {
+    if (this.#known === undefined || version === undefined) return;
+    this.#known.version = Math.max(this.#known.version, version);
   }
 
   #receive(message: KeyspaceMessage): void {
@@ -473,7 +472,7 @@ export class KeyspaceClient implements Executor {
         this.#writes.written(message.id, message.outcomes);
         return this.#leaseWrites.written(message.id, message.outcomes);
       case "not-written":
-        this.#sawVersion(message.version, this.#known);
+        this.#sawVersion(message.version);
         this.#writes.notWritten(message.id, message.failure);
         return this.#leaseWrites.notWritten(message.id, message.failure);
       case "answers":

@@ -1,4 +1,5 @@
 import { layout } from "@mosaik/primitives/binary";
+import { ttlMsMax } from "../config.ts";
 import {
   type AnyOperation,
   defineWrite,
@@ -23,7 +24,7 @@ export const putEntry: WriteOperation<
   input: layout.struct({
     key: keyLayout,
     value: layout.bytes(),
-    ttlMs: layout.optional(layout.uint()),
+    ttlMs: layout.optional(layout.uint(0, ttlMsMax)),
     expiresAt: layout.optional(layout.uint()),
   }),
   output: layout.nothing,

@@ -2,6 +2,7 @@ import { type ErrorCode, type ErrorDetail, MosaikError } from "@mosaik/primitive
 import {
   ByteReader,
   type ByteWriter,
+  decodeTotal,
   type Layout,
   layout,
   writeBytes,
@@ -49,6 +50,8 @@ const targetLayout: Layout<CallTarget> = layout.struct({
 const encodedTargets = new WeakMap<CollectionRef, Map<AnyOperation, Uint8Array>>();
 const recentTargets: { readonly target: CallTarget; readonly bytes: Uint8Array }[] = [];
 const recentTargetsMax = 16;
+/** Targets are remembered before they are checked, so a client must not be able to make them large. */
+const recentTargetBytesMax = 512;
 
 function encodeTarget(collection: CollectionRef, operation: AnyOperation): Uint8Array {
   const byOperation = encodedTargets.get(collection) ?? new Map<AnyOperation, Uint8Array>();
@@ -65,7 +68,9 @@ function encodeTarget(collection: CollectionRef, operation: AnyOperation): Uint8
 /** Reads the target of the next call. A recent target comes back as the same object. @throws `INVALID_VALUE` */
 export function readTarget(reader: ByteReader): CallTarget {
   for (const { target, bytes } of recentTargets) if (reader.skipIf(bytes)) return target;
+  const { left } = reader;
   const target = readPart(targetLayout, reader);
+  if (left - reader.left > recentTargetBytesMax) return target;
   const bytes = layout.encode(targetLayout, target).slice();
   if (recentTargets.unshift({ target, bytes }) > recentTargetsMax) recentTargets.pop();
   return target;
@@ -183,6 +188,11 @@ export function decodeReadOutcome<Output>(
   const reader = new ByteReader(bytes);
   if (!reader.flag()) throw readError(reader);
   return { point: readPoint(reader), output: operation.output.read(reader) };
+}
+
+/** The version at which a read or a write took place, or `undefined` if it was refused. */
+export function versionOfOutcome(bytes: Uint8Array): number | undefined {
+  return decodeTotal(bytes, (reader) => (reader.flag() ? reader.position() : undefined), "ignored");
 }
 
 const errorLayout = layout.cbor<{

@@ -1,4 +1,4 @@
-import { decodeTotal, layout } from "@mosaik/primitives/binary";
+import { ByteReader, decodeTotal, layout } from "@mosaik/primitives/binary";
 import fc from "fast-check";
 import { expect, inject, test } from "vitest";
 import { insertListItems } from "../../list/operations.ts";
@@ -11,7 +11,7 @@ import { builtInKinds } from "../kinds.ts";
 import { KeyspaceMachine } from "../machine.ts";
 import { call } from "../operation.ts";
 import { Registry } from "../registry.ts";
-import { decodeFailure, encodeRead, encodeWrite } from "../requests.ts";
+import { decodeFailure, encodeRead, encodeWrite, readTarget } from "../requests.ts";
 
 const numRuns = inject("fuzzCases");
 const registry = new Registry(builtInKinds);
@@ -170,4 +170,16 @@ test("every operation answers or refuses arbitrary input", () => {
     },
   );
   fc.assert(property, { numRuns });
+});
+
+test.each([
+  [100, true],
+  [10_000, false],
+])("a target with a name of %i characters is remembered: %s", (length, isRemembered) => {
+  const write = encodeWrite([{ ...set, collection: { ...prices, name: "n".repeat(length) } }]);
+  const [first, second] = [
+    readTarget(new ByteReader(write, 1)),
+    readTarget(new ByteReader(write, 1)),
+  ];
+  expect(first === second).toBe(isRemembered);
 });
