@@ -184,6 +184,15 @@ export class QueueWrite {
     this.table.put(queueKeys.timer, noValue, wakeAt);
   }
 
+  /** Stores the jobs that have completed with a result, so that the results count against the quota. */
+  storeResults(): void {
+    for (const [id, job] of this.#changedJobs) {
+      if (job.state !== "completed" || job.output === null) continue;
+      this.#storeJob(id, job);
+      this.#changedJobs.delete(id);
+    }
+  }
+
   /** Stores the records. It is the last call of a write. */
   store(): void {
     const { table, head } = this;
