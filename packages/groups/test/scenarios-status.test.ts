@@ -110,7 +110,8 @@ describe("the status", () => {
       }
       const stall = cluster.memory.stall(nodeOf(nodes, leader).peer, nodeOf(nodes, far).peer);
       for (let count = 0; count < 20; count++) await leader.execute({ add: 1 });
-      await cluster.until(() => known(near)?.lag === 0);
+      // The progress of members is sampled once per heartbeat, so wait for a sample from after the last command.
+      await cluster.until(() => known(near)?.position === last());
       expect(known(far)?.lag).toBe(20);
       expect(near.status.value.lag).toBe(0);
       stall[Symbol.dispose]();

@@ -191,7 +191,7 @@ describe("a durable consumer group", () => {
       expect([...member.refusals]).toEqual([[keeper.peer, "incompatible"]]);
       await history.close();
       await keeper.history.retain(Orders, { allow: () => false });
-      await cluster.sleep(70_000);
+      await cluster.sleep(91_000); // A refusal is tried again after 30 to 90 seconds.
       expect([...member.refusals]).toEqual([[keeper.peer, "not-allowed"]]);
     }));
 });
