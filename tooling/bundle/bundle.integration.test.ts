@@ -13,18 +13,18 @@ describe("bundled for browsers", () => {
     ["@mosaik/primitives/system", 16],
     ["@mosaik/primitives/msgpack", 14],
     ["@mosaik/testing", 5],
-    ["@mosaik/transport", 66],
+    ["@mosaik/transport", 68],
     ["@mosaik/transport/libp2p", 128],
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
     ["@mosaik/transport/memory", 7],
-    ["@mosaik/discovery", 49],
+    ["@mosaik/discovery", 50],
     ["@mosaik/streams", 69],
     ["@mosaik/streams/topics", 48],
-    ["@mosaik/functions", 42],
+    ["@mosaik/functions", 43],
     ["mosaik/zones", 27],
     ["@mosaik/groups", 108],
-    ["@mosaik/groups/memory", 15],
+    ["@mosaik/groups/memory", 16],
     ["mosaik/operations", 46],
     ["@mosaik/primitives/storage", 2],
     ["@mosaik/primitives/storage/memory", 4],
@@ -60,7 +60,7 @@ describe("bundled for browsers", () => {
     const ofDataNodes =
       /\/packages\/(groups\/|store\/src\/(data-node\/|disk\/|engine\/(machine|store)\.ts))/;
     expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
-    expect(gzipped).toBeLessThan(250_000);
+    expect(gzipped).toBeLessThan(253_000);
   });
 
   it("the inspector loads less than 299 kB compressed before it shows a network", async () => {

@@ -1,5 +1,5 @@
 import { queueKind } from "../jobs/queue/operations/queue-kind.ts";
-import { scheduleKind } from "../jobs/schedule/operations.ts";
+import { scheduleKind } from "../jobs/schedule/firing-operations.ts";
 import { listKind } from "../list/operations.ts";
 import { leaseKind } from "../lock/lease-operations.ts";
 import { lockKind } from "../lock/operations.ts";

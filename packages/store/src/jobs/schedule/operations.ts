@@ -1,29 +1,17 @@
-import { encodeUtf8, formatIsoTime, invariant, MosaikError } from "@mosaik/primitives";
+import { encodeUtf8, MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { cronLengthMax, lockNameBytesMax } from "../../config.ts";
-import { encodeKey } from "../../encoding/key-format.ts";
 import {
   type CollectionRef,
-  call,
   collectionLayout,
   defineWrite,
-  type Kind,
   keyLayout,
   type Requirement,
   type WriteContext,
   type WriteOperation,
 } from "../../engine/operation.ts";
-import { need, needToHold, needToKeep, textOf } from "../../engine/rights.ts";
-import {
-  type Entry,
-  isWithin,
-  type Key,
-  keyRange,
-  prefixRange,
-  type Table,
-  take,
-} from "../../engine/table.ts";
-import { addJobs } from "../queue/operations/adding.ts";
+import { need, needToHold, needToKeep } from "../../engine/rights.ts";
+import { type Entry, type Key, prefixRange, type Table, take } from "../../engine/table.ts";
 import { counterLayout, jobValueLayout, priorityLayout } from "../queue/operations/fields.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 
@@ -80,7 +68,7 @@ export interface ScheduledJob {
 
 const nameLayout = layout.text(lockNameBytesMax);
 /** A time that a `Date` can hold. */
-const timeLayout = layout.uint(0, 8.64e15);
+export const scheduleTimeLayout: Layout<number> = layout.uint(0, 8.64e15);
 const termsFields = {
   name: nameLayout,
   cron: layout.text(cronLengthMax),
@@ -88,8 +76,8 @@ const termsFields = {
   missed: layout.oneOf(["once", "skip"]),
 };
 const progressFields = {
-  doneMs: timeLayout,
-  lastMs: layout.nullable(timeLayout),
+  doneMs: scheduleTimeLayout,
+  lastMs: layout.nullable(scheduleTimeLayout),
   attempts: counterLayout,
 };
 const recordFields = { ...termsFields, ...progressFields, queue: layout.text() };
@@ -98,7 +86,7 @@ const storedLayout: Layout<StoredSchedule> = layout.struct({
   ...recordFields,
   version: counterLayout,
 });
-const scheduledJobLayout: Layout<ScheduledJob> = layout.struct({
+export const scheduledJobLayout: Layout<ScheduledJob> = layout.struct({
   queue: layout.checked(collectionLayout, ({ kind }) => kind === "queue"),
   value: jobValueLayout,
   priority: priorityLayout,
@@ -114,7 +102,7 @@ export function scheduleKey(queue: string, name = ""): Key {
   return `${recordPrefix}${bytes(queue)}\xff${bytes(name)}`; // UTF-8 never contains 0xff
 }
 
-function jobKey(record: Key): Key {
+export function scheduledJobKey(record: Key): Key {
   return `a${record.slice(recordPrefix.length)}`;
 }
 
@@ -130,7 +118,7 @@ export function needToChange(queue: string, name: string): Requirement {
 /**
  * The requirement for the record under a key, if the key belongs to a schedule of `node.schedule`.
  */
-function needToRun(key: Key): Requirement | undefined {
+export function needToRun(key: Key): Requirement | undefined {
   const prefix = scheduleKey("");
   return key.startsWith(prefix) ? needToHold("schedule", key.slice(prefix.length)) : undefined;
 }
@@ -166,8 +154,10 @@ export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = def
     layout.struct({
       terms: layout.struct(termsFields),
       job: layout.nullable(scheduledJobLayout),
-      pending: layout.nullable(layout.struct({ version: counterLayout, atMs: timeLayout })),
-      known: layout.nullable(layout.struct({ doneMs: timeLayout, finishedMs: timeLayout })),
+      pending: layout.nullable(layout.struct({ version: counterLayout, atMs: scheduleTimeLayout })),
+      known: layout.nullable(
+        layout.struct({ doneMs: scheduleTimeLayout, finishedMs: scheduleTimeLayout }),
+      ),
     }),
     // The name becomes a part of the id of each job.
     ({ terms, job }) => job === null || terms.name.length <= queueLimits.scheduleNameLength,
@@ -181,11 +171,11 @@ export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = def
       context.table(job.queue); // refuses a name that no queue can have
       // Only a collection in the catalog can be dropped, which is what ends its schedules.
       context.create(job.queue);
-      table.put(jobKey(key), layout.encode(scheduledJobLayout, job));
+      table.put(scheduledJobKey(key), layout.encode(scheduledJobLayout, job));
     }
     const entry = table.get(key);
     const progress = continuedProgress(entry && readSchedule(entry), update, context.wallMs);
-    return put(table, key, { ...terms, queue, ...progress }, context);
+    return storeScheduleRecord(table, key, { ...terms, queue, ...progress }, context);
   },
 });
 
@@ -227,10 +217,10 @@ export const advanceSchedule: WriteOperation<
   }),
   output: layout.nullable(storedLayout),
   run: (table, { key, version, progress }, context) => {
-    const stored = findRecord(table, key);
+    const stored = findScheduleRecord(table, key);
     if (stored?.version !== version) return null;
     if (stored.queue !== "") checkDataNode(context);
-    return put(table, key, { ...stored, ...progress }, context);
+    return storeScheduleRecord(table, key, { ...stored, ...progress }, context);
   },
 });
 
@@ -242,38 +232,14 @@ export const finishRun: WriteOperation<
   name: "schedule.finish",
   needs: ({ name }) => [needToChange("", name)],
   allowance: "always",
-  input: layout.struct({ name: nameLayout, atMs: timeLayout }),
+  input: layout.struct({ name: nameLayout, atMs: scheduleTimeLayout }),
   output: layout.nullable(storedLayout),
   run: (table, { name, atMs }, context) => {
     const key = scheduleKey("", name);
-    const stored = findRecord(table, key);
-    return stored?.lastMs === atMs ? put(table, key, { ...stored, attempts: 0 }, context) : null;
-  },
-});
-
-/**
- * Adds the job of a schedule for a scheduled time and records the run, if the record still has
- * the given version.
- */
-export const fireSchedule: WriteOperation<
-  { readonly key: Key; readonly version: number; readonly atMs: number },
-  void
-> = defineWrite({
-  name: "schedule.fire",
-  needs: () => [needToKeep],
-  allowance: "reserve",
-  input: layout.struct({ key: keyLayout, version: counterLayout, atMs: timeLayout }),
-  output: layout.nothing,
-  run: (table, { key, version, atMs }, context) => {
-    checkDataNode(context);
-    const stored = findRecord(table, key);
-    if (stored?.version !== version) return;
-    put(table, key, { ...stored, doneMs: atMs, lastMs: atMs }, context);
-    const entry = table.get(jobKey(key));
-    invariant(entry !== undefined, "a schedule of a queue has a job");
-    const { queue, ...job } = layout.decode(scheduledJobLayout, entry.value);
-    const id = encodeKey(`${stored.name}@${formatIsoTime(atMs)}`);
-    context.call(call(queue, addJobs, [{ id, ...job }]));
+    const stored = findScheduleRecord(table, key);
+    return stored?.lastMs === atMs
+      ? storeScheduleRecord(table, key, { ...stored, attempts: 0 }, context)
+      : null;
   },
 });
 
@@ -296,27 +262,12 @@ export function deleteSchedulesOf({ name }: CollectionRef, context: WriteContext
   for (const [key] of records) remove(table, key);
 }
 
-/** The kind of {@link schedulesCollection}. */
-export const scheduleKind: Kind = {
-  name: "schedule",
-  ownCollections: [schedulesCollection],
-  needToRead: (range) => {
-    const { start = "" } = range;
-    const [queue = ""] = start.slice(recordPrefix.length).split("\xff", 1);
-    if (queue === "") return isWithin(range, keyRange(start)) ? needToRun(start) : undefined;
-    const name = textOf(queue);
-    const isOfQueue = isWithin(range, prefixRange(scheduleKey(name)));
-    return isOfQueue ? need({ kind: "queue", name }, "read") : undefined;
-  },
-  operations: [storeSchedule, advanceSchedule, finishRun, fireSchedule, deleteSchedule],
-};
-
-function findRecord(table: Table, key: Key): StoredSchedule | undefined {
+export function findScheduleRecord(table: Table, key: Key): StoredSchedule | undefined {
   const entry = key.startsWith(recordPrefix) ? table.get(key) : undefined;
   return entry && readSchedule(entry);
 }
 
-function put(
+export function storeScheduleRecord(
   table: Table,
   key: Key,
   record: ScheduleRecord,
@@ -327,11 +278,11 @@ function put(
 }
 
 function remove(table: Table, key: Key): boolean {
-  table.delete(jobKey(key));
+  table.delete(scheduledJobKey(key));
   return table.delete(key);
 }
 
-function checkDataNode({ peer }: WriteContext): void {
+export function checkDataNode({ peer }: WriteContext): void {
   if (peer !== "")
     throw new MosaikError("NOT_ALLOWED", "only data nodes run the schedules of a queue");
 }

@@ -5,9 +5,9 @@ import type { KeyspaceMachine } from "../../engine/machine.ts";
 import { call } from "../../engine/operation.ts";
 import { encodeWrite } from "../../engine/requests.ts";
 import { type Entry, type Key, prefixRange } from "../../engine/table.ts";
+import { fireSchedule } from "./firing-operations.ts";
 import {
   advanceSchedule,
-  fireSchedule,
   readSchedule,
   recordPrefix,
   type StoredSchedule,

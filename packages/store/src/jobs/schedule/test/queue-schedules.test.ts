@@ -4,12 +4,8 @@ import { type Client, inCluster, leaderOf } from "../../../../test/cluster.ts";
 import { call, getEntry, removeSchedule } from "../../../index.ts";
 import { leasesCollection } from "../../../lock/lease-operations.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
-import {
-  fireSchedule,
-  type ScheduledJob,
-  scheduleKey,
-  schedulesCollection,
-} from "../operations.ts";
+import { fireSchedule } from "../firing-operations.ts";
+import { type ScheduledJob, scheduleKey, schedulesCollection } from "../operations.ts";
 import { putSchedule } from "../schedule-records.ts";
 
 const ticks = { name: "ticks", kind: "queue", codec: "raw" };
