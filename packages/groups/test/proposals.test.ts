@@ -50,6 +50,14 @@ describe("proposals", () => {
       expect(await leader.propose({ add: 1 })).toBe(2);
     }));
 
+  it("of a follower are not disturbed when another member joins", () =>
+    inCluster(async (cluster) => {
+      const member = at(followersOf((await cluster.group(3)).members), 0);
+      const newcomer = await cluster.join(at(await cluster.nodes(1), 0), { founders: 3 });
+      for (let total = 1; !newcomer.status.value.settled; total++)
+        expect(await member.propose({ add: 1 })).toBe(total);
+    }));
+
   it("that the leader refuses during a transfer are known not to be applied", () =>
     inCluster(async (cluster) => {
       const { members } = await cluster.group(3);

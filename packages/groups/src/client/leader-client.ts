@@ -41,7 +41,7 @@ export class LeaderClient {
   /** The member that requests go to, or `undefined` if none can be reached. */
   #leader: MemberId | undefined;
   #term = 0;
-  /** Incremented with each new bond, and its value when the leader was last set. */
+  /** Incremented with each new bond with the leader, and its value when the leader was last set. */
   #epoch = 0;
   #leaderEpoch = 0;
 
@@ -49,9 +49,9 @@ export class LeaderClient {
     this.#init = init;
   }
 
-  /** Handles a new bond. The peer does not matter: sending something again is harmless. */
-  bonded(): void {
-    this.#epoch++;
+  /** Handles a new bond. If it replaces the bond with the leader, requests in flight may be lost. */
+  bonded(member: MemberId): void {
+    if (member === this.#leader) this.#epoch++;
   }
 
   /**

@@ -414,7 +414,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   // Events of the bonds.
 
   up(member: MemberId, memberKind: MemberKind, level: number): void {
-    this.#leaderClient.bonded();
+    this.#leaderClient.bonded(member);
     this.#driver.post({ kind: "bond", member, memberKind, level, up: true });
     this.#snapshots.bonded(member, memberKind);
     this.#updateObstacle();
