@@ -153,6 +153,7 @@ export class ConnectionManager {
     gate.onReview(() => this.#expelRefused());
     const coordinates = new CoordinateEstimator(environment.local);
     const startedAt = environment.clock.monotonic();
+    let scheduled = 0;
     this.#environment = {
       ...environment,
       gate,
@@ -160,9 +161,12 @@ export class ConnectionManager {
       tickets: () => this.#tickets,
       revoked: (managed, revocations) => this.#obey(revocations, managed).filter(isInForce).length,
       makeRoom: () => this.#makeRoom(),
-      pingSchedule: () =>
-        startedAt +
-        Math.floor(this.#admitted.size / pingBatches.connectionsMax) * pingBatches.gapMs,
+      pingSchedule: () => {
+        // The batches take turns, so that they stay even while connections come and go.
+        const batches = Math.floor(this.#admitted.size / pingBatches.connectionsMax) + 1;
+        const batch = Math.floor(scheduled++ / pingBatches.connectionsMax) % batches;
+        return startedAt + batch * pingBatches.gapMs;
+      },
       admitted: (managed) => this.#addAdmitted(managed),
       direct: (peer) => this.#direct(peer),
       serve: (managed, channel) => this.#serve(managed, channel),

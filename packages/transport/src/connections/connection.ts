@@ -389,7 +389,9 @@ export class ManagedConnection implements LinkOwner {
       coordinate: this.#tellCoordinate(),
     });
     if (coordinate !== undefined) this.#peerCoordinate = decodeCoordinate(coordinate);
-    if (previous !== undefined && this.#pongSentAt !== undefined) {
+    // The dialler measures for itself, and has no need to believe its peer.
+    const isAcceptor = this.connection.direction === "inbound";
+    if (isAcceptor && previous !== undefined && this.#pongSentAt !== undefined) {
       // The limit keeps a false claim from spoiling the estimates for long.
       const roundTripMs = Math.min(
         previous.roundTripMicros / 1_000,
