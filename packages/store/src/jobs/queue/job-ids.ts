@@ -24,5 +24,11 @@ export function newJobId(sources: IdSources): string {
     latestIds.set(sources, latest);
   }
   const counter = (latest.count++ % counterEnd).toString(36).padStart(2, "0");
-  return latest.time + counter + encodeHex(sources.random.bytes(8));
+  return latest.time + counter + randomDigits(sources.random) + randomDigits(sources.random);
+}
+
+/** Returns 32 random bits in hexadecimal. Numbers come from a pool, whereas `bytes` asks the system each time. */
+function randomDigits(random: Random): string {
+  const word = Math.floor(random.next() * 2 ** 32);
+  return encodeHex(Uint8Array.of(word >>> 24, word >>> 16, word >>> 8, word));
 }
