@@ -50,6 +50,8 @@ export const writesInFlightMax = 4_096;
 /** The most items, and bytes of items, that a client gathers into one write. A larger item travels alone. */
 export const gatheredItemsMax = 256;
 export const gatheredBytesMax: number = 16 * KiB;
+/** From this many writes on, two frames that overlap gain more than their second sync costs. */
+export const overlappedWritesMin = 96;
 /** The maximum number of unanswered frames in one session. */
 export const framesInFlightMax = 32;
 /**

@@ -4,6 +4,7 @@ import {
   framesInFlightMax,
   frameWritesMax,
   messageBytesTarget,
+  overlappedWritesMin,
   requestTimeoutMs,
   retryBackoff,
   writesInFlightMax,
@@ -26,6 +27,11 @@ interface PendingFrame {
   sentAfterVersion: number;
 }
 
+interface Answer {
+  readonly write: PendingRequest;
+  readonly outcome: Uint8Array;
+}
+
 /**
  * A client's writes on their way into the log. They are applied in the order of the calls, and each at most once.
  *
@@ -39,6 +45,8 @@ export class WriteSession {
   readonly #session: Uint8Array;
   readonly #budget = new ByteBudget();
   readonly #sending: OncePerTurn;
+  readonly #delivering: OncePerTurn;
+  #heldBack: Answer[] = [];
   #waiting: PendingRequest[] = [];
   /** In the order of their sequence numbers. */
   #frames: PendingFrame[] = [];
@@ -57,6 +65,9 @@ export class WriteSession {
     this.#nextId = nextId;
     this.#session = host.random.bytes(8);
     this.#sending = new OncePerTurn(host.clock, () => this.#send());
+    this.#delivering = new OncePerTurn(host.clock, () => {
+      for (const { write, outcome } of this.#heldBack.splice(0)) write.answered(outcome);
+    });
   }
 
   get isBusy(): boolean {
@@ -103,12 +114,13 @@ export class WriteSession {
     this.#failures = 0;
     this.#answeredAtMs = this.#host.waitedMs();
     const outcomes = splitParts(joined);
-    for (const outcome of outcomes) {
+    const answers = outcomes.map((outcome): Answer => {
       const write = frame.writes.shift();
       invariant(write !== undefined, "a data node answers only the writes of the frame");
       this.#budget.give(write);
-      write.answered(outcome);
-    }
+      return { write, outcome };
+    });
+    this.#deliver(answers);
     if (frame.writes.length === 0) return this.#finish(frame);
     // The rest was deferred. No copy of the old frame can apply it, because that now counts as a duplicate.
     frame.sequence += outcomes.length;
@@ -158,6 +170,21 @@ export class WriteSession {
       () => true,
       () => error,
     );
+  }
+
+  /**
+   * Passes outcomes to their callers, in order. The callers of a pool each write again as soon as they have an answer.
+   * If they all got it in the same turn, the client and the data node would only ever work one after the other. So half
+   * of a large answer waits until the next writes of the other half have left.
+   */
+  #deliver(answers: Answer[]): void {
+    this.#delivering.flush();
+    if (answers.length >= overlappedWritesMin && this.#frames.length === 1) {
+      this.#heldBack = answers.splice(Math.ceil(answers.length / 2));
+      this.#sending.schedule();
+      this.#delivering.schedule();
+    }
+    for (const { write, outcome } of answers) write.answered(outcome);
   }
 
   #failWhere(isOver: (write: PendingRequest) => boolean, explain: () => MosaikError): void {

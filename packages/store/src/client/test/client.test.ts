@@ -22,6 +22,20 @@ describe("a client of the key space", () => {
       expect(await reader.data.list()).toEqual([{ ...prices, entries: 1, bytes: 5 }]);
     }));
 
+  test("splits a pool of writers into two frames, and answers them in order", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes();
+      const { client } = (await cluster.client()).data;
+      const versions: number[] = [];
+      const writeTwice = async (): Promise<void> => {
+        for (const byte of [1, 2]) versions.push((await client.write([put("nail", byte)])).version);
+      };
+      await Promise.all(Array.from({ length: 128 }, writeTwice));
+      // Each frame takes a version of its own, so the versions of writes jump where a frame begins.
+      const starts = versions.flatMap((one, at) => (versions[at - 1] === one - 1 ? [] : [at]));
+      expect(starts).toEqual([0, 128, 192]);
+    }));
+
   test("applies each write once and in order while the leader is killed", () =>
     inCluster(async (cluster) => {
       const nodes = await cluster.dataNodes();
