@@ -4,7 +4,7 @@ import {
   createCommand,
   Help,
 } from "@commander-js/extra-typings";
-import { createCommands } from "./commands/table.ts";
+import { createCommands } from "./commands/all-commands.ts";
 import { optionGroups, withSubcommands } from "./config/options.ts";
 import { fillFromSources } from "./config/sources.ts";
 import type { Environment } from "./environment.ts";

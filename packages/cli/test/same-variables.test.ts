@@ -1,6 +1,6 @@
 import { optionsFromEnv } from "mosaik";
 import { expect, test } from "vitest";
-import { createCommands } from "../src/commands/table.ts";
+import { createCommands } from "../src/commands/all-commands.ts";
 import { openSources, variableOf } from "../src/config/sources.ts";
 import type { Environment } from "../src/environment.ts";
 

@@ -7,7 +7,7 @@ import {
   expectedCodes,
   hasDataNodeRestarted,
   mayResync,
-} from "../../simulation/faults.ts";
+} from "../../simulation/expectations.ts";
 import { collect } from "../../test/setup.ts";
 import {
   type Addition,

@@ -11,7 +11,7 @@ import type {
 import type { KeyspaceMachine } from "../../../engine/machine.ts";
 import type { Queue } from "../../index.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
-import { affects, expectedCodes, mayResync } from "../../simulation/faults.ts";
+import { affects, expectedCodes, mayResync } from "../../simulation/expectations.ts";
 import { collect } from "../../test/setup.ts";
 import {
   defineWorkflows,
