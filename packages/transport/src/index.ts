@@ -10,6 +10,7 @@
 
 export type { Applicant, ConfiguredGrants, Gate, Right } from "./access/gate.ts";
 export { type Grant, missingGrant } from "./access/grants.ts";
+export type { TicketLimits } from "./access/limits.ts";
 export type { PeerDecision, TicketGrants, TicketHolder, TicketRule } from "./access/rules.ts";
 export type { ConnectionTuning } from "./config.ts";
 export type { NodeProblem, NodeStatus } from "./diagnostics/diagnostics.ts";

@@ -1,6 +1,12 @@
 import { issueTicket } from "@mosaik/discovery/tickets";
 import { decodeHex, isId, type PeerId } from "@mosaik/primitives";
-import { formatInvite, type Grant, isInvite, parseInvite } from "@mosaik/transport";
+import {
+  formatInvite,
+  type Grant,
+  isInvite,
+  parseInvite,
+  type TicketLimits,
+} from "@mosaik/transport";
 import { checkGrants, parseSecretKey } from "@mosaik/transport/advanced";
 import {
   type CryptoKey,
@@ -66,11 +72,14 @@ export type IssueOptions = PrintFlags & {
   readonly sub?: string | undefined;
   readonly any?: true | undefined;
   readonly class?: string | undefined;
+  readonly quota?: number | undefined;
+  readonly rate?: number | undefined;
+  readonly maxLease?: number | undefined;
   readonly ttl?: number | undefined;
   readonly claims?: string | undefined;
 };
 
-const reserved = ["iss", "sub", "iat", "exp", "jti", "network", "class", "grants"];
+const reserved = ["iss", "sub", "iat", "exp", "jti", "network", "class", "grants", "limits"];
 
 /** Issues a ticket and prints it. */
 export async function printNewTicket(
@@ -85,9 +94,11 @@ export async function printNewTicket(
   const permission = requireOption(options.class, "--class");
   const file = requireOption(options.issuerKey, "--issuer-key");
   const network = requireOption(options.network, "--network");
+  const limits = limitsOf(options);
   const issued = await issueTicket({
     network: isInvite(network) ? parseInvite(network).network : network,
     ...(options.grant !== undefined && { grants: grantsOf(options.grant) }),
+    ...(limits !== undefined && { limits }),
     secretKey: await secretKeyOf(environment, file),
     peer: sub === undefined ? "any" : (sub as PeerId), // checked
     class: permission,
@@ -105,6 +116,16 @@ function grantsOf(texts: readonly string[]): readonly Grant[] {
   } catch (cause) {
     throw new CliError("USAGE", cause instanceof Error ? cause.message : String(cause), { cause });
   }
+}
+
+function limitsOf({ quota, rate, maxLease }: IssueOptions): TicketLimits | undefined {
+  const given = [quota, rate, maxLease].filter((value) => value !== undefined);
+  if (given.length === 0) return undefined;
+  if (!given.every((value) => Number.isSafeInteger(value) && value > 0)) {
+    const message = "--quota, --rate and --max-lease must be whole numbers above 0";
+    throw new CliError("USAGE", message, { hint: "leave an option out to set no limit" });
+  }
+  return { quotaBytes: quota, requestsPerSecond: rate, leaseMsMax: maxLease };
 }
 
 function claimsOf(text: string | undefined): Readonly<Record<string, unknown>> {

@@ -8,8 +8,8 @@ import {
   type PeerId,
 } from "@mosaik/primitives";
 import { ed25519, systemClock } from "@mosaik/primitives/system";
-import type { Grant } from "@mosaik/transport";
-import { checkGrants, ticketId } from "@mosaik/transport/advanced";
+import type { Grant, TicketLimits } from "@mosaik/transport";
+import { checkGrants, checkLimits, ticketId } from "@mosaik/transport/advanced";
 import { base64url, importJWK, type JSONWebKeySet, SignJWT } from "jose";
 
 /** The content of a ticket, and the key to sign it with. */
@@ -36,6 +36,11 @@ export interface TicketContent {
    * tickets that the `admit` rule of the nodes accepts. Default: none.
    */
   readonly grants?: readonly Grant[];
+  /**
+   * How much of the shared data the peer may use, such as `{ quotaBytes: 50_000_000, requestsPerSecond: 200 }`.
+   * Limits count wherever `grants` do. Default: none.
+   */
+  readonly limits?: TicketLimits;
   /** The audience of the ticket, which must match the `audience` of the rule. Default: none. */
   readonly audience?: string;
   /**
@@ -52,6 +57,7 @@ const contentNames: OptionNames<TicketContent> = {
   peer: true,
   class: true,
   grants: true,
+  limits: true,
   audience: true,
   lifetimeMs: true,
   claims: true,
@@ -82,7 +88,8 @@ const lifetimeMsDefault = 3_600_000;
  *
  * @throws `TypeError` if an option is unknown, `network` is missing, or `peer` is neither a peer id
  * nor `"any"`.
- * @throws `RangeError` if a grant is unknown, or `lifetimeMs` is not a finite number of at least 0.
+ * @throws `RangeError` if a grant is unknown, a limit is not a positive integer, or `lifetimeMs`
+ * is not a finite number of at least 0.
  * @example
  * ```ts
  * import { issueTicket } from "mosaik/tickets";
@@ -98,16 +105,20 @@ const lifetimeMsDefault = 3_600_000;
  */
 export async function issueTicket(content: TicketContent): Promise<IssuedTicket> {
   checkOptions("issueTicket()", content, contentNames);
-  const { network, grants, claims } = content;
+  const { network, grants, limits, claims } = content;
   const isName = typeof network === "string" && network !== "";
   checkType("network", "the name of the network that the ticket is for", network, isName);
   if (grants !== undefined) checkGrants("grants", grants);
-  return signTicket({ ...content, claims: { ...claims, network, ...(grants && { grants }) } });
+  checkLimits(limits);
+  return signTicket({
+    ...content,
+    claims: { ...claims, network, ...(grants && { grants }), ...(limits && { limits }) },
+  });
 }
 
 /** Signs a JWT with the claims that tickets and software evidence have in common. */
 export async function signTicket(
-  content: Omit<TicketContent, "network" | "grants">,
+  content: Omit<TicketContent, "network" | "grants" | "limits">,
 ): Promise<IssuedTicket> {
   const { secretKey, peer, audience, claims, lifetimeMs = lifetimeMsDefault } = content;
   // A ticket without a subject is valid for every peer, which must never happen by omission.

@@ -6,7 +6,7 @@ import {
   type OptionNames,
   type PeerId,
 } from "@mosaik/primitives";
-import type { TicketGrants, TicketHolder, TicketRule } from "@mosaik/transport";
+import type { TicketGrants, TicketHolder, TicketLimits, TicketRule } from "@mosaik/transport";
 import {
   createLocalJWKSet,
   errors,
@@ -71,7 +71,7 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
  * that has not expired.
  *
  * Use the rule in any `allow` option, or as `createNode({ admit })`, which also applies the
- * `grants` in the tickets. Peers show their tickets with `createNode({ tickets })` or
+ * `grants` and `limits` in the tickets. Peers show their tickets with `createNode({ tickets })` or
  * `node.discovery.addTicket()`.
  *
  * @throws `TypeError` if `keys` is missing and `issuer` is not a peer id.
@@ -114,7 +114,8 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
       if (!isFor(payload, holder, options)) return undefined;
       const listed: readonly unknown[] = Array.isArray(payload.grants) ? payload.grants : [];
       const grants = listed.filter((grant) => typeof grant === "string");
-      return { ticket, until: (payload.exp ?? 0) * 1_000, grants };
+      const { exp = 0, limits } = payload;
+      return { ticket, until: exp * 1_000, grants, ...(limits !== undefined && { limits }) };
     } catch (error) {
       const isInvalid = error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout);
       if (isInvalid) return undefined;
@@ -126,7 +127,7 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
     const valid = results.filter((result) => result !== undefined);
     if (valid.length === 0) return false;
     const until = Math.max(...valid.map((each) => each.until));
-    const grants = valid.filter((each) => each.grants.length > 0);
+    const grants = valid.filter((each) => each.grants.length > 0 || each.limits !== undefined);
     return grants.length === 0 ? { until } : { until, grants };
   };
   if (!(options.keys instanceof Uint8Array)) return rule;
@@ -160,6 +161,8 @@ interface Claims {
   readonly network?: unknown;
   readonly class?: unknown;
   readonly grants?: unknown;
+  /** The gate checks them, and refuses the peer if they are malformed. */
+  readonly limits?: TicketLimits;
 }
 
 /** True if a ticket is meant for its holder, for this network and for this rule. */

@@ -1,6 +1,6 @@
 import { isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
 import { ByteReader } from "@mosaik/primitives/binary";
-import { type Gate, missingGrant } from "@mosaik/transport";
+import { type Gate, missingGrant, type TicketLimits } from "@mosaik/transport";
 import { type CheckedFrame, joinParts, splitParts, type WriteFrame } from "../engine/commands.ts";
 import type { Reader } from "../engine/machine.ts";
 import { type CollectionRef, inCollection, type Requirement } from "../engine/operation.ts";
@@ -44,6 +44,11 @@ export class ClientRights {
     return this.#gate.pending(this.#who, { grant: "keep:data" });
   }
 
+  /** The limits in the peer's tickets at this moment. */
+  get limits(): TicketLimits | undefined {
+    return this.#gate.limitsOf(this.#who);
+  }
+
   /** Whether the peer meets a requirement at this moment. */
   meets({ anyOf }: Requirement): boolean {
     return anyOf.some((grant) => this.#gate.allows(this.#who, { grant }));
@@ -70,6 +75,8 @@ export class ClientRights {
    */
   checkFrame(frame: WriteFrame): FrameVerdict {
     if (!this.#gate.checksGrants) return { checked: { frame }, isOfWriter: true };
+    // The limits are read first. A ticket that expires meanwhile must not leave its grants without them.
+    const { limits } = this;
     const refused: Numbered[] = [];
     const withoutOutput: number[] = [];
     /** The targets that the peer may call with any input. */
@@ -100,6 +107,7 @@ export class ClientRights {
       }
     });
     const checked = {
+      limits,
       frame: refused.length > 0 ? { ...frame, writes: joinParts(writes) } : frame,
       ...(refused.length > 0 && { refused }),
       ...(withoutOutput.length > 0 && { withoutOutput }),

@@ -1,6 +1,7 @@
 import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/binary";
 import { frameWritesMax } from "../config.ts";
 import type { Capacity } from "./head.ts";
+import type { WriteLimits } from "./operation.ts";
 
 /**
  * Joins encoded writes or outcomes, each after its length. They pass from the client through the
@@ -118,6 +119,8 @@ export interface CheckedFrame {
   readonly refused?: readonly (readonly [index: number, outcome: Uint8Array])[] | undefined;
   /** The indexes of the writes whose output must reveal no data. */
   readonly withoutOutput?: readonly number[] | undefined;
+  /** The limits in the peer's tickets, if they have any. */
+  readonly limits?: WriteLimits | undefined;
 }
 
 const stamp = { now: layout.float, wallMs: layout.float };
@@ -130,6 +133,12 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
     peer: layout.text(),
     refused: layout.optional(layout.list(layout.tuple(layout.uint(), layout.bytes()))),
     withoutOutput: layout.optional(layout.list(layout.uint())),
+    limits: layout.optional(
+      layout.struct({
+        quotaBytes: layout.optional(layout.uint()),
+        leaseMsMax: layout.optional(layout.uint()),
+      }),
+    ),
     frame: frameLayout,
   },
   tick: { ...stamp, writes: layout.list(layout.bytes()) },

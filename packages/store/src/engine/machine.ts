@@ -21,6 +21,7 @@ import {
   inCollection,
   type Requirement,
   type WriteContext,
+  type WriteLimits,
 } from "./operation.ts";
 import { noQuota, Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
@@ -165,7 +166,7 @@ export class KeyspaceMachine
     this.quota.followData();
     if (command.kind === "frame") return this.#applyFrame(command.peer, command);
     return writeBytes((outcomes) => {
-      for (const write of command.writes) this.#applyWrite(write, "", true, outcomes);
+      for (const write of command.writes) this.#applyWrite(write, this.#context(""), outcomes);
     });
   }
 
@@ -353,7 +354,10 @@ export class KeyspaceMachine
     return true;
   }
 
-  #applyFrame(peer: string, { frame, refused, withoutOutput }: CheckedFrame): CommandResult {
+  #applyFrame(
+    peer: string,
+    { frame, refused, withoutOutput, limits }: CheckedFrame,
+  ): CommandResult {
     const { sequence, settled, sentAfterVersion: givenAt } = frame;
     if (frame.epoch !== this.#head.epoch) return "refused";
     const session = sessionKey(peer, frame.session);
@@ -374,7 +378,12 @@ export class KeyspaceMachine
         const write = writes.bytes();
         const refusal = refused?.find(([at]) => at === count);
         if (refusal !== undefined) writer.bytes(refusal[1]);
-        else this.#applyWrite(write, peer, !withoutOutput?.includes(count), writer);
+        else
+          this.#applyWrite(
+            write,
+            this.#context(peer, !withoutOutput?.includes(count), limits),
+            writer,
+          );
       }
     });
     // The session may keep its answer for long, and a view would keep a whole slab alive.
@@ -383,8 +392,7 @@ export class KeyspaceMachine
   }
 
   /** Applies one atomic write, and appends its outcome to the joined outcomes of its command. */
-  #applyWrite(bytes: Uint8Array, peer: string, mayRead: boolean, outcomes: ByteWriter): void {
-    const context = this.#context(peer, mayRead);
+  #applyWrite(bytes: Uint8Array, context: WriteContext, outcomes: ByteWriter): void {
     let collection: CollectionRef | undefined;
     const mark = outcomes.beginBytes();
     const sizeCheck = new SizeCheck(this.store, this.quota, context);
@@ -425,8 +433,8 @@ export class KeyspaceMachine
   }
 
   /** The context of the next write, which gets the next version. */
-  #context(peer: string, mayRead = true): WriteContext {
-    return new Write(this.#target, ++this.#head.version, this.#wallMs, peer, mayRead);
+  #context(peer: string, mayRead = true, limits?: WriteLimits): WriteContext {
+    return new Write(this.#target, ++this.#head.version, this.#wallMs, peer, mayRead, limits);
   }
 
   /** The error that a client gets for what an operation threw. Its text is the same on every data node. */

@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
-import type { Grant } from "@mosaik/transport";
+import type { Grant, TicketLimits } from "@mosaik/transport";
 import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
 
 /** Names a collection, and says what its user expects to find there. */
@@ -44,6 +44,9 @@ export interface CollectionInfo extends CollectionRef {
   readonly bytes: number;
 }
 
+/** The limits in a client's tickets that the state machine enforces. */
+export type WriteLimits = Pick<TicketLimits, "quotaBytes" | "leaseMsMax">;
+
 /** What a read operation can see in addition to its table. */
 export interface ReadContext {
   /** The time of the key space, in milliseconds since 1970. It never falls. */
@@ -77,6 +80,8 @@ export interface WriteContext extends ReadContext {
   readonly graceUntil: number;
   /** False if the client lacks a right that the write needs only for its output. The output must then reveal no data. */
   readonly mayRead: boolean;
+  /** The limits in the client's tickets, or `undefined` if they have none. */
+  readonly limits: WriteLimits | undefined;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
   /** Returns a number that is higher than every version and token so far. */

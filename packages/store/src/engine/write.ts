@@ -1,5 +1,12 @@
 import type { Head } from "./head.ts";
-import type { Call, CollectionInfo, CollectionRef, EndedLease, WriteContext } from "./operation.ts";
+import type {
+  Call,
+  CollectionInfo,
+  CollectionRef,
+  EndedLease,
+  WriteContext,
+  WriteLimits,
+} from "./operation.ts";
 import type { Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import type { Store } from "./store.ts";
@@ -20,6 +27,7 @@ export class Write implements WriteContext {
   readonly wallMs: number;
   readonly peer: string;
   readonly mayRead: boolean;
+  readonly limits: WriteLimits | undefined;
   readonly #target: WriteTarget;
 
   constructor(
@@ -28,12 +36,14 @@ export class Write implements WriteContext {
     wallMs: number,
     peer: string,
     mayRead: boolean,
+    limits: WriteLimits | undefined,
   ) {
     this.#target = target;
     this.version = version;
     this.wallMs = wallMs;
     this.peer = peer;
     this.mayRead = mayRead;
+    this.limits = limits;
   }
 
   get now(): number {

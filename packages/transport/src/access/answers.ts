@@ -9,6 +9,7 @@ import {
 } from "@mosaik/primitives";
 import { decidingMsMax, decisionsMax, ruleReports } from "../config.ts";
 import { GrantSet } from "./grants.ts";
+import { checkLimits, type TicketLimits } from "./limits.ts";
 import { endOf, type PeerDecision, type Rule, type TicketHolder } from "./rules.ts";
 
 /** What a rule is asked about: a peer's tickets, and the version of its catalog entry if the rule sees the entry. */
@@ -26,6 +27,7 @@ export interface Answer {
     readonly ticket: string;
     readonly until: number;
     readonly set: GrantSet;
+    readonly limits: TicketLimits | undefined;
   }[];
   /** When the gate first saw that one of `tickets` was revoked, as monotonic time. */
   doubtedAt?: number;
@@ -169,11 +171,10 @@ export class Answers<Peer extends Question> {
 function grantsOf(decision: PeerDecision): Answer["grants"] | undefined {
   if (typeof decision === "boolean" || decision.grants === undefined) return [];
   try {
-    return decision.grants.map(({ ticket, until, grants }) => ({
-      ticket,
-      until,
-      set: new GrantSet(grants),
-    }));
+    return decision.grants.map(({ ticket, until, grants, limits }) => {
+      checkLimits(limits);
+      return { ticket, until, set: new GrantSet(grants), limits };
+    });
   } catch {
     return undefined;
   }

@@ -9,6 +9,7 @@ import {
 import { doubtMsMax, reviewIntervalMs } from "../config.ts";
 import { type Answer, Answers, type Question } from "./answers.ts";
 import { type Grant, GrantSet } from "./grants.ts";
+import { lowestLimits, type TicketLimits } from "./limits.ts";
 import { type Authorities, operatorUntil } from "./operators.ts";
 import type { Revocations } from "./revocations.ts";
 import type { Rule, TicketRule } from "./rules.ts";
@@ -75,6 +76,8 @@ export interface Gate {
    * tickets was revoked, it gives an asynchronous rule 400 ms to find that the remaining tickets suffice.
    */
   stillAllows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
+  /** The limits in a peer's valid tickets, or `undefined` if they have none. Cheap enough for every request. */
+  limitsOf(who: Applicant): TicketLimits | undefined;
   /**
    * Calls `review` whenever answers may have changed: after a revocation, a change of tickets or a
    * rule's answer, and twice a second, because tickets expire. In that callback, stop any work that
@@ -158,6 +161,18 @@ export class NodeGate implements Gate {
       await pending;
     }
     return true;
+  }
+
+  limitsOf(who: Applicant): TicketLimits | undefined {
+    if (this.#init.admit === undefined) return undefined;
+    const now = this.#init.clock.now();
+    const answer = this.#admissionOf(who, now);
+    if (!answer?.grants.some(({ limits }) => limits !== undefined)) return undefined;
+    const valid = this.#withoutRevoked(answer.tickets, now);
+    const all = answer.grants
+      .filter(({ ticket, until }) => now < until && valid.includes(ticket))
+      .flatMap(({ limits }) => limits ?? []);
+    return all.length > 1 ? lowestLimits(all) : all[0];
   }
 
   onReview(review: () => void): Disposable {

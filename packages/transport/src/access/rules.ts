@@ -1,4 +1,5 @@
 import type { NetworkId, PeerId } from "@mosaik/primitives";
+import type { TicketLimits } from "./limits.ts";
 
 /**
  * What a rule returns. `true` allows the peer, and so does an object whose `until` is in the
@@ -18,6 +19,8 @@ export interface TicketGrants {
   readonly until: number;
   /** Grants such as `read:collection:prices`. Unknown grants are ignored. */
   readonly grants: readonly string[];
+  /** The limits that come with the ticket. Default: none. */
+  readonly limits?: TicketLimits | undefined;
 }
 
 /** A peer with the tickets that it shows. Revoked tickets are left out. */
