@@ -10,6 +10,7 @@ export class DraftContext implements WriteContext {
   readonly peer: string;
   /** The data nodes have checked the reads that fill the tables. */
   readonly mayRead = true;
+  readonly limits = undefined;
   readonly table: WriteContext["table"];
   readonly collections: () => never = unsupported;
   readonly has: () => never = unsupported;
