@@ -5,6 +5,8 @@ const MiB = 1_024 * KiB;
 
 /** The longest name of a collection, in characters. */
 export const collectionNameMax = 128;
+/** A data node caches the records of this many collections for writes, and of as many for reads. */
+export const cachedCollectionsMax = 1_024;
 /** Collections whose names begin with this prefix belong to mosaik itself. */
 export const reservedPrefix = "mosaik/";
 /** The longest encoded key, in bytes. It leaves room for a prefix within the limits of embedded storage engines. */
@@ -296,6 +298,8 @@ export const schedulesPerTickMax = 32;
 
 /** How often a data node updates its metrics, in milliseconds. Counting for each write would be too costly. */
 export const metricsIntervalMs = 5_000;
+/** The pause between two pages of queues whose metrics are updated, in milliseconds. */
+export const queueSurveyPauseMs = 250;
 
 /**
  * A job queue without a worker is reported as a problem once a job has waited for this long, in

@@ -116,7 +116,7 @@ async function list(
   for (;;) {
     const after = all.at(-1)?.name ?? "";
     const page = await client.run(call(catalogCollection, listCollections, { after }), options);
-    if (page.length === 0) return all.filter(({ name }) => !name.startsWith(reservedPrefix));
+    if (page.length === 0) return all;
     all.push(...page);
   }
 }

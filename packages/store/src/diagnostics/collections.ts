@@ -1,21 +1,17 @@
 import type { Infer } from "@mosaik/primitives";
-import { reservedPrefix } from "../config.ts";
+import { isEngineFailure } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
 import type { CollectionInfo } from "../engine/operation.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { readQueueStatus } from "../jobs/queue/operations/queue-head.ts";
-import { layouts } from "./layouts.ts";
+import { countItems } from "../priority-queue/operations.ts";
 import { browseLimits } from "./limits.ts";
 import type { CollectionReport, CollectionsSection } from "./sections.ts";
 
-/** The collections and queues of the application, sorted by name. */
-export function applicationCollections(machine: KeyspaceMachine): CollectionInfo[] {
-  return machine.store.list().filter(({ name }) => !name.startsWith(reservedPrefix));
-}
-
 /** The application's collection or queue with a name, if there is one. */
 export function findCollection(machine: KeyspaceMachine, name: string): CollectionInfo | undefined {
-  return applicationCollections(machine).find((collection) => collection.name === name);
+  const [first] = machine.store.catalog.list({ start: name, limit: 1 });
+  return first?.name === name ? first : undefined;
 }
 
 /** @throws `RangeError` if the application has no collection or queue with this name. */
@@ -29,29 +25,44 @@ export function getCollection(machine: KeyspaceMachine, name: string): Collectio
 export function describeCollections(
   machine: KeyspaceMachine,
   now: number,
-  start = "",
+  query: Infer<typeof CollectionsSection.query>,
 ): Infer<typeof CollectionsSection.value> {
-  const all = applicationCollections(machine).filter(({ name }) => name >= start);
-  const next = all[browseLimits.collections]?.name;
-  const collections = all
-    .slice(0, browseLimits.collections)
-    .map((one) => reportOf(machine, one, now));
+  const limit = query?.limit ?? browseLimits.collections;
+  const page = machine.store.catalog.list({ ...query, limit: limit + 1 });
+  const next = page[limit]?.name;
+  const collections = page.slice(0, limit).map((one) => reportOf(machine, one, now));
   return { collections, ...(next !== undefined && { next }) };
 }
 
+/** Describes a collection. If its entries make no sense, the report says so, and the listing around it goes on. */
 function reportOf(
   machine: KeyspaceMachine,
   collection: CollectionInfo,
   now: number,
 ): CollectionReport {
-  const { name, kind, codec, bytes, limit } = collection;
-  const shared = { name, kind, codec, bytes, ...(limit && { limit }) };
-  const table = machine.view(collection);
-  if (kind !== "queue") {
-    const size = layouts.get(kind)?.size(table) ?? table.count();
-    return { ...shared, size };
+  const { entries, ...stored } = collection;
+  try {
+    return { ...stored, ...contentsOf(machine, collection, now) };
+  } catch (error) {
+    if (isEngineFailure(error)) throw error;
+    const message = error instanceof Error ? error.message : String(error);
+    return { ...stored, size: entries, problem: message.slice(0, browseLimits.textLength) };
   }
-  const queue = readQueueStatus(table, now);
-  const size = jobStates.reduce((sum, state) => sum + queue.counts[state], 0);
-  return { ...shared, size, queue };
+}
+
+function contentsOf(
+  machine: KeyspaceMachine,
+  collection: CollectionInfo,
+  now: number,
+): Pick<CollectionReport, "size" | "queue"> {
+  const { kind, entries } = collection;
+  if (kind === "queue") {
+    const queue = readQueueStatus(machine.view(collection), now);
+    return { size: jobStates.reduce((sum, state) => sum + queue.counts[state], 0), queue };
+  }
+  // Leaving out the expired entries that are not removed yet could take thousands of steps for each collection.
+  const size = kind === "priority-queue" ? countItems(entries) : entries;
+  if (!Number.isInteger(size))
+    throw new RangeError("a client has stored a malformed item; clear or drop the collection");
+  return { size };
 }

@@ -13,7 +13,6 @@ import {
 import { insertListItems, removeListItem, setListItem } from "../list/operations.ts";
 import { addEntries } from "../map/operations.ts";
 import {
-  countItems,
   decodeRankedItem,
   deleteRankedItems,
   itemPrefix,
@@ -44,14 +43,12 @@ interface Selection {
  * that the kind does not support.
  */
 export interface KindDisplay {
-  size(table: ReadonlyTable): number;
   rows(table: ReadonlyTable, selection: Selection): Iterable<Row>;
   set(collection: CollectionRef, edit: EntryEdit): Call;
   delete(collection: CollectionRef, edit: EntryEdit): Call;
 }
 
 const map: KindDisplay = {
-  size: (table) => table.count(),
   *rows(table, selection) {
     for (const [key, entry] of table.scan(rangeOf(selection))) {
       yield { cursor: key, key: keyText(key), value: entry.value, entry };
@@ -76,7 +73,6 @@ const set: KindDisplay = {
 };
 
 const cell: KindDisplay = {
-  size: (table) => table.count(),
   rows: (table, { key, prefix }) => {
     if (key !== undefined || prefix !== undefined)
       throw new RangeError("it has one value, and no keys");
@@ -103,7 +99,6 @@ const once: KindDisplay = {
 };
 
 const list: KindDisplay = {
-  size: (table) => table.count(),
   *rows(table, { key, prefix, start }) {
     if (prefix !== undefined) throw new RangeError("a list has indexes, so there is no prefix");
     // A cursor is the index of a row and its stored position, so that a page does not have to walk from the start.
@@ -128,7 +123,6 @@ const list: KindDisplay = {
 };
 
 const priorityQueue: KindDisplay = {
-  size: (table) => countItems(table.count()),
   *rows(table, selection) {
     for (const [key, entry] of table.scan(rangeOf(selection, itemPrefix))) {
       yield {

@@ -10,6 +10,10 @@ export const browseLimits = {
   collections: 1_000,
   /** The most queues with a problem that a data node names. */
   troubledQueues: 16,
+  /** The most queues that are examined in one turn of the event loop, for the metrics or the health check. */
+  surveyedQueues: 128,
+  /** The most queues that have gauges. */
+  measuredQueues: 1_000,
   /** The most waiters of a lock that are named. */
   waiters: 8,
   /** The longest name or message, in characters. */

@@ -7,23 +7,16 @@ import type { KeyspaceMember } from "../data-node/member.ts";
 import { dropCollection } from "../engine/common-operations.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import { type Call, call } from "../engine/operation.ts";
-import {
-  addJobCall,
-  describeJobs,
-  queueCall,
-  queueStatuses,
-  signalCall,
-  troubledQueues,
-} from "../jobs/queue/diagnostics.ts";
-import { jobStates } from "../jobs/queue/operations/job-record.ts";
+import { addJobCall, describeJobs, queueCall, signalCall } from "../jobs/queue/diagnostics.ts";
 import { describeSteps } from "../jobs/workflow/diagnostics.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { DataNodeStatus } from "../wire.ts";
-import { applicationCollections, describeCollections, getCollection } from "./collections.ts";
+import { describeCollections, getCollection } from "./collections.ts";
 import { describeLocks, describeSchedules } from "./coordination.ts";
 import { countChanged, describeEntries, editCalls } from "./entries.ts";
 import { browseLimits } from "./limits.ts";
-import { keyspaceMetrics, queueMetrics } from "./metrics.ts";
+import { keyspaceMetrics } from "./metrics.ts";
+import { QueueSurvey } from "./queue-survey.ts";
 import {
   AddJobAction,
   ChangeQueueAction,
@@ -53,8 +46,7 @@ export class Reporter implements Disposable {
   readonly #node: ReportedNode;
   readonly #registered: Disposable[];
   readonly #stopMeasuring: () => void;
-  /** The queues that had gauges at the last measurement. */
-  #queues = new Set<string>();
+  readonly #queues: QueueSurvey;
 
   constructor(context: ServiceContext, discovery: Discovery, node: ReportedNode) {
     this.#context = context;
@@ -72,10 +64,12 @@ export class Reporter implements Disposable {
     this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
       unlessEngineFails(() => this.#measure()),
     );
+    this.#queues = new QueueSurvey(context, node);
     this.#registered = [
+      this.#queues,
       diagnostics.addSection(DataNodeSection, () => this.#report()),
       diagnostics.addSection(CollectionsSection, (query) =>
-        describeCollections(node.machine, node.status().now, query?.start),
+        describeCollections(node.machine, node.status().now, query),
       ),
       diagnostics.addSection(
         EntriesSection,
@@ -131,10 +125,10 @@ export class Reporter implements Disposable {
     const { problem, isDurable, origin, epoch, version, now } = this.#node.status();
     const { role, members } = group.status.value;
     const isVoter = members.some(({ id, voting }) => id === group.me && voting);
-    const [, entries, bytes] = machine.store.totals;
+    const [collections, entries, bytes] = machine.store.totals;
     const { quota } = machine;
     const [smallest] = machine.head.quota.capacities;
-    const troubled = troubledQueues(machine, now);
+    const troubled = unlessEngineFails(() => this.#queues.troubled()) ?? [];
     return {
       group: group.id,
       role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
@@ -145,7 +139,7 @@ export class Reporter implements Disposable {
       version,
       now,
       ...load,
-      collections: applicationCollections(machine).length,
+      collections,
       entries,
       bytes,
       leases: unlessEngineFails(() => machine.view(leasesCollection).count()) ?? 0,
@@ -172,17 +166,5 @@ export class Reporter implements Disposable {
       meter.gauge(keyspaceMetrics.quotaUsed).set(report.quota.usedBytes);
       meter.gauge(keyspaceMetrics.quota).set(report.quota.limitBytes);
     }
-
-    const statuses = queueStatuses(this.#node.machine, report.now);
-    // A gauge cannot be removed, so the gauges of a dropped queue are set to zero.
-    for (const name of new Set([...this.#queues, ...statuses.keys()])) {
-      const status = statuses.get(name);
-      for (const state of jobStates)
-        meter.gauge(queueMetrics[state], name).set(status?.counts[state] ?? 0);
-      meter.gauge(queueMetrics.workers, name).set(status?.workers ?? 0);
-      meter.gauge(queueMetrics.stuck, name).set(status?.stuck ?? 0);
-      meter.gauge(queueMetrics.oldestWaiting, name).set((status?.oldestWaitingMs ?? 0) / 1_000);
-    }
-    this.#queues = new Set(statuses.keys());
   }
 }

@@ -89,6 +89,8 @@ const collection = v.object({
   limit: v.optional(
     v.object({ entries: v.optional(count), bytes: v.optional(count), evicts: v.boolean() }),
   ),
+  /** Why its contents could not be described, if that has failed. `size` then counts its records. */
+  problem: v.optional(text),
   /** Present for a job queue. */
   queue: v.optional(
     v.object({
@@ -119,7 +121,13 @@ export type CollectionReport = v.InferOutput<typeof collection>;
 export const CollectionsSection = defineSection("keyspace.collections", {
   version: 1,
   value: v.object({ collections: v.array(collection), next: v.optional(text) }),
-  query: v.optional(v.object({ start: text })),
+  query: v.optional(
+    v.object({
+      start: text,
+      limit: v.optional(v.pipe(count, v.minValue(1), v.maxValue(browseLimits.collections))),
+      onlyQueues: v.optional(v.boolean()),
+    }),
+  ),
 });
 
 /** A key as text. It may be longer than the stored key, because JSON escapes some characters. */

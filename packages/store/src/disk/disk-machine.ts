@@ -11,7 +11,7 @@ import type { DiskEngine } from "./disk-engine.ts";
 export type DataEngine = (files: MachineFiles) => Promise<DiskEngine>;
 
 /**
- * The state machine of the key space on the disk engine. The entries stay on the disk. The head, the catalog and the
+ * The state machine of the key space on the disk engine. The entries and the catalog stay on the disk. The head and the
  * sessions are in memory, and each checkpoint stores them in the chunks that a snapshot begins with.
  */
 export class DiskMachine

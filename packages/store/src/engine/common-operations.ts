@@ -18,7 +18,7 @@ import {
   type WriteOperation,
 } from "./operation.ts";
 import { need, needToRead } from "./rights.ts";
-import { type Entry, type Key, keyRange, type Range } from "./table.ts";
+import { type Entry, type Key, keyAfter, keyRange, type Range } from "./table.ts";
 
 /** Reads one entry. */
 export const getEntry: ReadOperation<Key, Entry | undefined> = defineRead({
@@ -143,13 +143,10 @@ export const listCollections: ReadOperation<{ readonly after: string }, readonly
   defineRead({
     name: "catalog.list",
     needs: "read",
-    input: layout.struct({ after: layout.text() }),
+    input: layout.struct({ after: layout.text(collectionNameMax) }),
     output: layout.cbor(),
     run: (_table, { after }, context) =>
-      context
-        .collections()
-        .filter(({ name }) => name > after)
-        .slice(0, pageEntriesMax),
+      context.collections({ start: keyAfter(after), limit: pageEntriesMax }),
   });
 
 /** Finds the kind and the codec of a collection that the client wants to drop. */
@@ -159,8 +156,8 @@ export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> 
   input: layout.text(collectionNameMax),
   output: layout.optional(collectionLayout),
   run: (_table, name, context) => {
-    const found = context.collections().find((one) => one.name === name);
-    return found && { name, kind: found.kind, codec: found.codec };
+    const [first] = context.collections({ start: name, limit: 1 });
+    return first?.name === name ? first : undefined;
   },
 });
 

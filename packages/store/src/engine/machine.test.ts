@@ -157,7 +157,7 @@ describe("the state machine of the key space", () => {
   test("undoes every call of a write that is refused, including a clear and a new collection", () => {
     const subject = new Subject();
     subject.write(put("nail", 1, 500));
-    const before = subject.machine.store.list();
+    const before = subject.machine.store.catalog.list({ limit: 10 });
     const wrongKind = call({ ...prices, kind: "map" }, countEntries, null);
     const calls = [
       put("nail", 2),
@@ -167,7 +167,7 @@ describe("the state machine of the key space", () => {
     ];
     expect(subject.write(...calls, wrongKind)).toEqual(["INCOMPATIBLE"]);
     expect(subject.content()).toEqual([["nail", 1]]);
-    expect(subject.machine.store.list()).toEqual(before);
+    expect(subject.machine.store.catalog.list({ limit: 10 })).toEqual(before);
     expect(subject.machine.store.nextExpiry).toBe(1_500);
     expect(subject.machine.store.totals).toEqual([1, 1, 5]);
     expect(subject.write(...calls)).toEqual(["ok"]);
@@ -248,7 +248,9 @@ describe("the state machine of the key space", () => {
     subject.write(...Array.from({ length: 1_500 }, (_, at) => put(`key ${at}`, 1, 100)));
     subject.now += 100;
     subject.tick();
-    expect(subject.machine.store.list()).toMatchObject([{ entries: 1_500 - 512 }]);
+    expect(subject.machine.store.catalog.list({ limit: 10 })).toMatchObject([
+      { entries: 1_500 - 512 },
+    ]);
     expect(subject.read(call(prices, countEntries, null)).output).toBe(0);
     expect(subject.content()).toEqual([]);
   });

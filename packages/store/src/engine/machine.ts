@@ -17,6 +17,7 @@ import type { CheckedFrame, CommandResult, KeyspaceCommand, ReplacedState } from
 import { type Engine, isEngineFailure } from "./engine.ts";
 import type { Head } from "./head.ts";
 import {
+  type CatalogQuery,
   type CollectionRef,
   inCollection,
   type Requirement,
@@ -136,7 +137,9 @@ export class KeyspaceMachine
   apply(command: KeyspaceCommand): CommandResult {
     const { version } = this.#head;
     try {
-      return this.#apply(command);
+      const result = this.#apply(command);
+      this.store.catalog.trim();
+      return result;
     } catch (error) {
       // Watchers are told how far they have got by this version. If it counted the write that the engine could not
       // carry out, they would resume after that write at another data node, and never see its changes.
@@ -199,7 +202,7 @@ export class KeyspaceMachine
       const context = {
         now: point.readAt,
         peer,
-        collections: () => this.store.list(),
+        collections: (query: CatalogQuery) => this.store.catalog.list(query),
         has: (ref: CollectionRef) => this.store.has(ref),
       };
       const output = operation.run(table, input, context, collection);
@@ -224,14 +227,22 @@ export class KeyspaceMachine
   }
 
   snapshot(): Iterable<Uint8Array> & Disposable {
+    const leading = this.leadingChunks();
     const entries = this.#engine.snapshot();
-    const chunks = writeChunks(this.leadingChunks(), entries);
+    const chunks = writeChunks(leading, entries);
     return { [Symbol.iterator]: () => chunks, [Symbol.dispose]: () => entries[Symbol.dispose]() };
   }
 
-  /** The chunks that a snapshot begins with: the state as it is at the call, without the entries. */
+  /**
+   * The chunks that a snapshot begins with: the state as it is at the call, without what the engine holds. The call
+   * brings the engine up to date, so it must come before the engine's snapshot or checkpoint.
+   */
   protected leadingChunks(): Iterable<Uint8Array> {
-    return writeLeadingChunks({ ...this.#head }, this.#sessions.capture(), this.store.capture());
+    return writeLeadingChunks(
+      { ...this.#head },
+      this.#sessions.capture(),
+      this.store.catalog.capture(),
+    );
   }
 
   restore(bytes: Uint8Array): void {
@@ -240,18 +251,15 @@ export class KeyspaceMachine
       case "head":
         Object.assign(this.#head, chunk.head);
         this.#sessions.begin(chunk.horizon);
-        this.store.load({ catalog: chunk.catalog });
+        this.store.catalog.load(chunk.catalog);
         this.store.log.reset(chunk.head.version);
-        break;
-      case "collections":
-        this.store.load({ collections: chunk.collections });
         break;
       case "sessions":
         for (const record of chunk.records)
           invariant(this.#sessions.add(record), "a snapshot holds well-formed sessions");
         break;
       case "entries":
-        this.store.load({ entries: chunk.entries });
+        this.store.load(chunk.entries);
     }
   }
 
@@ -320,8 +328,9 @@ export class KeyspaceMachine
   }
 
   /** Removes an expired entry, and returns whether its kind has acted on that. */
-  #expire({ collection, key, engineKey }: DueEntry): boolean {
+  #expire({ collectionId, key, engineKey }: DueEntry): boolean {
     const { store } = this;
+    const collection = store.catalog.openById(collectionId);
     if (collection === undefined) {
       store.discard(engineKey);
       return false;

@@ -47,14 +47,23 @@ export interface CollectionInfo extends CollectionRef {
 /** The limits in a client's tickets that the state machine enforces. */
 export type WriteLimits = Pick<TicketLimits, "quotaBytes" | "leaseMsMax">;
 
+/** Selects a page of the application's collections and queues. */
+export interface CatalogQuery {
+  /** The lowest name, which is included. Default: the first name. */
+  readonly start?: string | undefined;
+  /** The most collections in the page, which must be at least 1. */
+  readonly limit: number;
+  readonly onlyQueues?: boolean | undefined;
+}
+
 /** What a read operation can see in addition to its table. */
 export interface ReadContext {
   /** The time of the key space, in milliseconds since 1970. It never falls. */
   readonly now: number;
   /** The peer id of the client. It is empty for the requests of the data nodes themselves. */
   readonly peer: string;
-  /** All collections, sorted by name. */
-  collections(): readonly CollectionInfo[];
+  /** A page of the application's collections, sorted by name. */
+  collections(query: CatalogQuery): readonly CollectionInfo[];
   /** Whether a collection is in the catalog. */
   has(collection: CollectionRef): boolean;
 }

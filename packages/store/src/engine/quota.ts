@@ -54,7 +54,7 @@ export class Quota {
   get coordinationBytes(): number {
     let bytes = 0;
     for (const ref of coordinationCollections) {
-      const collection = this.#store.find(ref);
+      const collection = this.#store.peek(ref);
       if (collection !== undefined) bytes += this.sizeOf(collection);
     }
     return bytes;

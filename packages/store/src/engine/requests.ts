@@ -10,6 +10,7 @@ import {
 import {
   type AnyOperation,
   type Call,
+  type CollectionLimit,
   type CollectionRef,
   inCollection,
   invalidInput,
@@ -30,19 +31,20 @@ export interface CallTarget {
   readonly operation: string;
 }
 
+/** The layout of a {@link CollectionLimit}. */
+export const limitLayout: Layout<CollectionLimit> = layout.struct({
+  entries: layout.optional(layout.uint(1)),
+  bytes: layout.optional(layout.uint(1)),
+  evicts: layout.flag,
+});
+
 const targetLayout: Layout<CallTarget> = layout.struct({
   operation: layout.text(),
   collection: layout.struct({
     name: layout.text(),
     kind: layout.text(),
     codec: layout.text(),
-    limit: layout.optional(
-      layout.struct({
-        entries: layout.optional(layout.uint(1)),
-        bytes: layout.optional(layout.uint(1)),
-        evicts: layout.flag,
-      }),
-    ),
+    limit: layout.optional(limitLayout),
   }),
 });
 

@@ -1,11 +1,10 @@
 import type { SessionsCapture } from "@mosaik/groups";
 import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
-import { pageEntriesMax, snapshotChunkBytes } from "../config.ts";
+import { snapshotChunkBytes } from "../config.ts";
 import { decodeData, encodeData } from "../wire.ts";
+import type { CatalogHead } from "./catalog.ts";
 import type { Head } from "./head.ts";
 import { entryLayout, keyLayout } from "./operation.ts";
-import type { CollectionCatalog, Store } from "./store.ts";
-import type { StoredCollection } from "./stored-collection.ts";
 import type { Entry, Key } from "./table.ts";
 
 // Entries are nearly all of a large snapshot, so their chunks are written without CBOR, which leaves much garbage.
@@ -17,10 +16,9 @@ export type Chunk =
   | {
       readonly kind: "head";
       readonly head: Head;
-      readonly catalog: CollectionCatalog;
+      readonly catalog: CatalogHead;
       readonly horizon: number;
     }
-  | { readonly kind: "collections"; readonly collections: readonly StoredCollection[] }
   | { readonly kind: "sessions"; readonly records: readonly Uint8Array[] }
   | { readonly kind: "entries"; readonly entries: readonly (readonly [Key, Entry])[] };
 
@@ -28,15 +26,9 @@ export type Chunk =
 export function* writeLeadingChunks(
   head: Head,
   sessions: SessionsCapture,
-  { catalog, collections }: ReturnType<Store["capture"]>,
+  catalog: CatalogHead,
 ): Generator<Uint8Array> {
   yield encodeChunk({ kind: "head", head, catalog, horizon: sessions.horizon });
-  for (let at = 0; at < collections.length; at += pageEntriesMax) {
-    yield encodeChunk({
-      kind: "collections",
-      collections: collections.slice(at, at + pageEntriesMax),
-    });
-  }
   for (const records of inChunks(sessions.records, ({ byteLength }) => byteLength)) {
     yield encodeChunk({ kind: "sessions", records });
   }

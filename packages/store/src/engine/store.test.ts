@@ -11,7 +11,7 @@ test("a rollback restores the entries, the indexes and the catalog, whatever the
   const engine = memoryEngine();
   const store = new Store(engine);
   const state = () => ({
-    ...store.capture(),
+    ...store.catalog.capture(),
     records: [...engine.scan({})],
     sizes: [...store.totals, { ...store.footprint }],
     chores: [store.nextExpiry, store.hasUntidyCache],

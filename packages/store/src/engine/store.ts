@@ -1,12 +1,18 @@
 import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
 import { choreUnitBytes } from "../config.ts";
+import { Catalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
-import type { CollectionInfo, CollectionLimit, CollectionRef } from "./operation.ts";
-import { type AgeIndex, isOverLimit, type StoredCollection } from "./stored-collection.ts";
+import { indexMark, indexPrefixes } from "./indexes.ts";
+import type { CollectionLimit, CollectionRef } from "./operation.ts";
+import {
+  type AgeIndex,
+  emptyCollection,
+  isOverLimit,
+  type StoredCollection,
+} from "./stored-collection.ts";
 import {
   checkEntrySize,
-  compareKeys,
   counterKey,
   counterKeyBytes,
   type Entry,
@@ -37,27 +43,15 @@ interface Eviction {
   readonly sparesOwn: boolean;
 }
 
-/** What the store keeps beside the entries of its engine. */
-export interface CollectionCatalog {
-  readonly lastId: number;
-  /** The ids of cleared and dropped collections whose entries are still in the engine. */
-  readonly garbage: readonly number[];
-}
-
-/**
- * An entry that has expired. It has no collection if its collection was cleared or dropped
- * meanwhile.
- */
+/** An entry that has expired. Its collection may have been cleared or dropped meanwhile. */
 export interface DueEntry {
-  readonly collection: StoredCollection | undefined;
+  readonly collectionId: number;
   readonly key: Key;
   readonly engineKey: Key;
   readonly expiresAt: number;
 }
 
-/** The index of expiries has the id 0. Its keys are a time, followed by the key of the entry in the engine. */
-const expiryPrefix = counterKey(0);
-const indexMark: Entry = { value: new Uint8Array(), version: 0, expiresAt: 0 };
+const expiryPrefix = indexPrefixes.expiries;
 
 /**
  * The collections of the key space in one engine, with their catalog and the index of expiries.
@@ -70,24 +64,16 @@ const indexMark: Entry = { value: new Uint8Array(), version: 0, expiresAt: 0 };
  */
 export class Store {
   readonly log: ChangeLog = new ChangeLog();
+  readonly catalog: Catalog;
   readonly #engine: Engine;
-  readonly #byName = new Map<string, StoredCollection>();
-  readonly #byId = new Map<number, StoredCollection>();
-  /** The sums over all collections. They are kept up to date, because every fingerprint includes them. */
-  #entries = 0;
-  #bytes = 0;
-  readonly #footprint = { records: 0, recordBytes: 0 };
-  /** The caches that are larger than their limit, or whose index is incomplete. */
-  readonly #untidyCaches = new Set<StoredCollection>();
   #work = 0;
-  #lastId = 0;
-  #garbage: number[] = [];
   /** The changes of the current write, in order. */
   #changes: (LoggedChange | CatalogChange)[] = [];
   /** The earliest time in the index of expiries; `undefined` if it has to be looked up again. */
   #nextExpiry: number | undefined;
 
   constructor(engine: Engine) {
+    this.catalog = new Catalog(engine);
     this.#engine = engine;
   }
 
@@ -101,11 +87,11 @@ export class Store {
   }
 
   get hasGarbage(): boolean {
-    return this.#garbage.length > 0;
+    return this.catalog.totals.garbage > 0;
   }
 
   get hasUntidyCache(): boolean {
-    return this.#untidyCaches.size > 0;
+    return this.catalog.totals.untidyCaches > 0;
   }
 
   /** Whether there are chores other than expiry: garbage, or a cache that has to be tidied. */
@@ -115,7 +101,7 @@ export class Store {
 
   /** The number and the size of the records of all collections. Garbage is not included. */
   get footprint(): Readonly<Pick<StoredCollection, "records" | "recordBytes">> {
-    return this.#footprint;
+    return this.catalog.totals;
   }
 
   /**
@@ -126,45 +112,30 @@ export class Store {
     return this.#work;
   }
 
-  /** The numbers of collections, entries and bytes. */
+  /** The numbers of the application's collections, and of all entries and bytes. */
   get totals(): readonly [collections: number, entries: number, bytes: number] {
-    return [this.#byName.size, this.#entries, this.#bytes];
+    const { collections, entries, bytes } = this.catalog.totals;
+    return [collections, entries, bytes];
   }
 
   /** Whether a collection exists with exactly this name, kind and codec. */
   has({ name, kind, codec }: CollectionRef): boolean {
-    const stored = this.#byName.get(name);
+    const stored = this.catalog.peek(name);
     return stored?.kind === kind && stored.codec === codec;
   }
 
-  /** All collections, sorted by name. */
-  list(): CollectionInfo[] {
-    return [...this.#byName.values()]
-      .map(({ name, kind, codec, entries, bytes, limit }) => ({
-        name,
-        kind,
-        codec,
-        entries,
-        bytes,
-        ...(limit && { limit }),
-      }))
-      .sort((a, b) => compareKeys(a.name, b.name));
-  }
-
   /**
-   * The collection with a name, if it exists.
+   * The collection with a name, if it exists. A write may change it until the end of the current command.
    *
    * @throws `INCOMPATIBLE` if it is of another kind or has another codec.
    */
-  find({ name, kind, codec }: CollectionRef): StoredCollection | undefined {
-    const stored = this.#byName.get(name);
-    if (stored === undefined || (stored.kind === kind && stored.codec === codec)) return stored;
-    throw new MosaikError(
-      "INCOMPATIBLE",
-      `it is stored with kind "${stored.kind}" and codec "${stored.codec}", but was opened with kind "${kind}" and ` +
-        `codec "${codec}"; use the definition that created it, choose another name, or drop it with node.data.drop()`,
-      { detail: "collection", data: { kind: stored.kind, codec: stored.codec } },
-    );
+  find(ref: CollectionRef): StoredCollection | undefined {
+    return checkMatch(ref, this.catalog.open(ref.name));
+  }
+
+  /** Like {@link find}, but only for reading. The result is valid until the next write. */
+  peek(ref: CollectionRef): StoredCollection | undefined {
+    return checkMatch(ref, this.catalog.peek(ref.name));
   }
 
   /** The collection with a name, which is created if it does not exist. It takes over the limit of `ref`, if any. */
@@ -174,32 +145,17 @@ export class Store {
     return collection;
   }
 
-  #add({ name, kind, codec }: CollectionRef): StoredCollection {
-    const id = ++this.#lastId;
-    const collection: StoredCollection = {
-      name,
-      kind,
-      codec,
-      id,
-      prefix: counterKey(id),
-      entries: 0,
-      bytes: 0,
-      expiring: 0,
-      // Its own place in the catalog counts too, or empty collections could fill a data node.
-      records: 1,
-      recordBytes: name.length + codec.length,
-      limit: undefined,
-      ages: undefined,
-    };
-    this.#enter(collection);
+  #add(ref: CollectionRef): StoredCollection {
+    const collection = emptyCollection(ref, ++this.catalog.totals.lastId);
+    this.catalog.add(collection);
     this.#changes.push({ kind: "created", collection });
     return collection;
   }
 
   /** Removes a collection from the catalog. Its entries become garbage. */
   drop(collection: StoredCollection, version: number): void {
-    this.#withdraw(collection);
-    this.#garbage.push(...garbageOf(collection));
+    this.catalog.remove(collection);
+    for (const id of garbageOf(collection)) this.catalog.addGarbage(id);
     this.#changes.push({ collection, change: { kind: "cleared", version }, before: undefined });
   }
 
@@ -256,9 +212,7 @@ export class Store {
    * `workMax`.
    */
   tidyCache(version: number, now: number, workMax: number): void {
-    // The order of the set depends on rollbacks and restores, so the choice must not depend on that
-    // order.
-    const cache = [...this.#untidyCaches].reduce((a, b) => (a.id < b.id ? a : b));
+    const cache = this.catalog.openUntidyCache();
     if (cache.ages?.missingFrom !== undefined)
       return this.#completeAges(cache, cache.ages, workMax);
     while (this.#work < workMax && isOverLimit(cache)) {
@@ -271,22 +225,29 @@ export class Store {
   commit(): readonly LoggedChange[] {
     const changes = this.#changes.filter(isLogged);
     for (const logged of changes) this.log.append(logged);
-    this.#changes = [];
+    this.#endWrite();
     return changes;
   }
 
   /** Undoes the current write. */
   rollback(): void {
-    for (const one of this.#changes.splice(0).reverse()) {
+    for (const one of this.#changes.toReversed()) {
       if (isLogged(one)) this.#revert(one);
       else this.#revertCatalog(one);
     }
+    this.#endWrite();
+  }
+
+  #endWrite(): void {
+    // A full cache is too large for a moment in each of its writes, which the catalog need not store.
+    for (const { collection } of this.#changes) this.catalog.reviewCache(collection);
+    this.#changes = [];
   }
 
   #revert({ collection, change, before }: LoggedChange): void {
     if (change.kind === "cleared") {
-      this.#garbage.length -= garbageOf(collection).length;
-      this.#enter(collection);
+      for (const id of garbageOf(collection)) this.catalog.removeGarbage(id);
+      this.catalog.add(collection);
     } else this.#replace(collection, change.key, before);
   }
 
@@ -294,13 +255,12 @@ export class Store {
     const { collection } = change;
     switch (change.kind) {
       case "created":
-        this.#lastId--;
-        return this.#withdraw(collection);
+        this.catalog.totals.lastId--;
+        return this.catalog.remove(collection);
       case "limited":
-        if (collection.ages !== change.ages) this.#lastId--; // the new index has taken an id
+        if (collection.ages !== change.ages) this.catalog.totals.lastId--; // the new index has taken an id
         collection.limit = change.limit;
         collection.ages = change.ages;
-        return this.#reviewCache(collection);
     }
   }
 
@@ -309,9 +269,9 @@ export class Store {
     if (this.nextExpiry > now) return;
     for (const [indexKey] of this.#engine.scan({ end: counterKey(now + 1) }, expiryPrefix)) {
       const engineKey = indexKey.slice(counterKeyBytes);
-      const collection = this.#byId.get(readCounter(engineKey));
+      const collectionId = readCounter(engineKey);
       const expiresAt = readCounter(indexKey);
-      yield { collection, key: engineKey.slice(counterKeyBytes), engineKey, expiresAt };
+      yield { collectionId, key: engineKey.slice(counterKeyBytes), engineKey, expiresAt };
     }
   }
 
@@ -323,11 +283,8 @@ export class Store {
   /** Removes records of collections that were cleared or dropped, for about this many units of work. */
   collectGarbage(work: number): void {
     const workMax = this.#work + work;
-    for (
-      let id = this.#garbage[0];
-      id !== undefined && this.#work < workMax;
-      id = this.#garbage[0]
-    ) {
+    while (this.hasGarbage && this.#work < workMax) {
+      const id = this.catalog.firstGarbage();
       const found: (readonly [Key, Entry])[] = [];
       let left = workMax - ++this.#work;
       let isLast = true;
@@ -338,57 +295,14 @@ export class Store {
         if (!isLast) break;
       }
       for (const [key] of found) this.#write(key, undefined);
-      if (isLast) this.#garbage.shift();
+      if (isLast) this.catalog.removeGarbage(id);
     }
   }
 
-  /** The catalog as it is now, to be read while the store changes. */
-  capture(): {
-    readonly catalog: CollectionCatalog;
-    readonly collections: readonly StoredCollection[];
-  } {
-    // Sorted, because the order of the map depends on rollbacks and restores, and equal states must give equal chunks.
-    const collections = [...this.#byId.values()]
-      .map((one) => ({ ...one }))
-      .sort((a, b) => a.id - b.id);
-    const catalog = { lastId: this.#lastId, garbage: [...this.#garbage] };
-    return { catalog, collections };
-  }
-
-  /** Loads parts of what {@link capture} returned, or of a snapshot of the engine, into a new store. */
-  load({
-    catalog,
-    collections = [],
-    entries = [],
-  }: Partial<ReturnType<Store["capture"]> & { entries: Iterable<readonly [Key, Entry]> }>): void {
-    if (catalog !== undefined) {
-      this.#lastId = catalog.lastId;
-      this.#garbage = [...catalog.garbage];
-    }
-    for (const collection of collections) this.#enter(collection);
+  /** Loads a part of a snapshot of the engine into a new store. */
+  load(entries: Iterable<readonly [Key, Entry]>): void {
     for (const [key, entry] of entries) this.#engine.set(key, entry);
     this.#nextExpiry = undefined;
-  }
-
-  #enter(collection: StoredCollection): void {
-    this.#byName.set(collection.name, collection);
-    this.#byId.set(collection.id, collection);
-    this.#entries += collection.entries;
-    this.#bytes += collection.bytes;
-    this.#footprint.records += collection.records;
-    this.#footprint.recordBytes += collection.recordBytes;
-    this.#reviewCache(collection);
-  }
-
-  #withdraw(collection: StoredCollection): void {
-    const { name, id, entries, bytes, records, recordBytes } = collection;
-    this.#untidyCaches.delete(collection);
-    this.#footprint.records -= records;
-    this.#footprint.recordBytes -= recordBytes;
-    this.#byName.delete(name);
-    this.#byId.delete(id);
-    this.#entries -= entries;
-    this.#bytes -= bytes;
   }
 
   #setLimit(collection: StoredCollection, wanted: CollectionLimit): void {
@@ -405,17 +319,8 @@ export class Store {
     // kind of garbage.
     if (limit?.evicts && formerAges === undefined) {
       const missingFrom = collection.entries > 0 ? "" : undefined;
-      collection.ages = { id: ++this.#lastId, missingFrom };
+      collection.ages = { id: ++this.catalog.totals.lastId, missingFrom };
     }
-    this.#reviewCache(collection);
-  }
-
-  #reviewCache(collection: StoredCollection): void {
-    const isUntidy =
-      collection.ages?.missingFrom !== undefined ||
-      (collection.limit?.evicts === true && isOverLimit(collection));
-    if (isUntidy) this.#untidyCaches.add(collection);
-    else this.#untidyCaches.delete(collection);
   }
 
   /**
@@ -434,7 +339,7 @@ export class Store {
     }
     for (const [key, entry] of found) this.#moveAge(cache, id, key, undefined, entry);
     cache.ages = { id, missingFrom: next };
-    this.#reviewCache(cache);
+    this.catalog.reviewCache(cache);
   }
 
   /** Keeps the index of a cache in step with a change of an entry. */
@@ -459,8 +364,8 @@ export class Store {
   #count(collection: StoredCollection, records: number, recordBytes: number): void {
     collection.records += records;
     collection.recordBytes += recordBytes;
-    this.#footprint.records += records;
-    this.#footprint.recordBytes += recordBytes;
+    this.catalog.totals.records += records;
+    this.catalog.totals.recordBytes += recordBytes;
   }
 
   /** Replaces or removes an entry, keeps the sizes and the indexes in step, and returns the former entry. */
@@ -470,8 +375,8 @@ export class Store {
     const bytes = sizeOf(key, after) - sizeOf(key, before);
     collection.entries += entries;
     collection.bytes += bytes;
-    this.#entries += entries;
-    this.#bytes += bytes;
+    this.catalog.totals.entries += entries;
+    this.catalog.totals.bytes += bytes;
     const expiring = Number((after?.expiresAt ?? 0) !== 0) - Number((before?.expiresAt ?? 0) !== 0);
     collection.expiring += expiring;
     this.#count(collection, entries + expiring, bytes + expiring * key.length);
@@ -479,7 +384,6 @@ export class Store {
     if (ages === undefined) return before;
     const isIndexed = ages.missingFrom === undefined || key < ages.missingFrom;
     if (isIndexed) this.#moveAge(collection, ages.id, key, before, after);
-    this.#reviewCache(collection);
     return before;
   }
 
@@ -503,6 +407,19 @@ export class Store {
       this.#nextExpiry = Math.min(this.#nextExpiry, expires);
     }
   }
+}
+
+function checkMatch(
+  { kind, codec }: CollectionRef,
+  stored: StoredCollection | undefined,
+): StoredCollection | undefined {
+  if (stored === undefined || (stored.kind === kind && stored.codec === codec)) return stored;
+  throw new MosaikError(
+    "INCOMPATIBLE",
+    `it is stored with kind "${stored.kind}" and codec "${stored.codec}", but was opened with kind "${kind}" and ` +
+      `codec "${codec}"; use the definition that created it, choose another name, or drop it with node.data.drop()`,
+    { detail: "collection", data: { kind: stored.kind, codec: stored.codec } },
+  );
 }
 
 function isLogged(change: LoggedChange | CatalogChange): change is LoggedChange {

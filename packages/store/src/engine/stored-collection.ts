@@ -1,5 +1,5 @@
 import type { CollectionLimit, CollectionRef } from "./operation.ts";
-import type { Key } from "./table.ts";
+import { counterKey, type Key } from "./table.ts";
 
 /**
  * A collection in the catalog of the store. Clearing a collection replaces this record with a
@@ -19,6 +19,8 @@ export interface StoredCollection extends CollectionRef {
   limit?: CollectionLimit | undefined;
   /** Present if it evicts entries. */
   ages?: AgeIndex | undefined;
+  /** Whether it is listed as a cache that is larger than its limit, or whose index is incomplete. */
+  isUntidy: boolean;
 }
 
 /** The index of a cache that sorts its entries by their last write. Its keys are a version, followed by the key. */
@@ -30,6 +32,30 @@ export interface AgeIndex {
    * index. Chores add them.
    */
   readonly missingFrom?: Key | undefined;
+}
+
+/** The record of a new collection without a limit. */
+export function emptyCollection(
+  { name, kind, codec }: CollectionRef,
+  id: number,
+): StoredCollection {
+  // Its records in the catalog count too, or empty collections could fill a data node.
+  const records = kind === "queue" ? 3 : 2;
+  return {
+    name,
+    kind,
+    codec,
+    id,
+    prefix: counterKey(id),
+    entries: 0,
+    bytes: 0,
+    expiring: 0,
+    records,
+    recordBytes: records * name.length + codec.length,
+    limit: undefined,
+    ages: undefined,
+    isUntidy: false,
+  };
 }
 
 /** Whether a collection has more entries or bytes than its limit allows. */

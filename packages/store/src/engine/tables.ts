@@ -37,7 +37,7 @@ export class TableView implements ReadonlyTable {
   /** @throws `CONFLICT` if the version cannot be reconstructed any more. The methods may throw it too. */
   constructor(store: Store, ref: CollectionRef, { version, committedAt, readAt }: ReadPoint) {
     this.#store = store;
-    this.#collection = store.find(ref);
+    this.#collection = store.peek(ref);
     this.#now = committedAt;
     this.#readAt = readAt;
     this.#name = ref.name;
@@ -73,7 +73,7 @@ export class TableView implements ReadonlyTable {
     let count = collection.entries;
     for (const due of collection.expiring > 0 ? this.#store.due(this.#readAt) : []) {
       if (this.#mustWait()) break;
-      if (due.collection !== collection) continue;
+      if (due.collectionId !== collection.id) continue;
       if (due.expiresAt > this.#now) this.hasReadExpired = true;
       else count--;
     }
@@ -173,7 +173,7 @@ function countLive(store: Store, collection: StoredCollection, now: number): num
   let steps = 0;
   for (const due of collection.expiring > 0 ? store.due(now) : []) {
     if (++steps > expiredStepsMax) throw tooManyExpired();
-    if (due.collection === collection) count--;
+    if (due.collectionId === collection.id) count--;
   }
   return count;
 }

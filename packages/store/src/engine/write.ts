@@ -1,6 +1,7 @@
 import type { Head } from "./head.ts";
 import type {
   Call,
+  CatalogQuery,
   CollectionInfo,
   CollectionRef,
   EndedLease,
@@ -58,8 +59,8 @@ export class Write implements WriteContext {
     return this.#target.head.graceUntil;
   }
 
-  collections(): readonly CollectionInfo[] {
-    return this.#target.store.list();
+  collections(query: CatalogQuery): readonly CollectionInfo[] {
+    return this.#target.store.catalog.list(query);
   }
 
   has(ref: CollectionRef): boolean {

@@ -2,7 +2,7 @@
 
 /** A map as the model knows it. */
 export interface ModelMap {
-  /** The size of its name and its codec, in bytes. */
+  /** The size of its two records in the catalog, in bytes. */
   readonly catalogBytes: number;
   readonly limit: { entries?: number; bytes?: number; whenFull?: "evict" };
   /** Its entries, the one that was written longest ago first. */
@@ -37,7 +37,7 @@ export class Model {
   get usedBytes(): number {
     let bytes = 0;
     for (const { catalogBytes, limit, entries } of this.maps.values()) {
-      bytes += catalogBytes + overheadBytes;
+      bytes += catalogBytes + 2 * overheadBytes;
       for (const { keyBytes, valueBytes, hasTtl } of entries.values()) {
         const records = 1 + Number(hasTtl) + Number(limit.whenFull === "evict");
         bytes += valueBytes + records * (keyBytes + overheadBytes);

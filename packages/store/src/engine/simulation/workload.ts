@@ -158,7 +158,7 @@ class QuotaRun implements WorkloadRun {
     this.#definitions.set(name, definition);
     const entries = this.#model.maps.get(name)?.entries ?? new Map();
     this.#model.maps.set(name, {
-      catalogBytes: name.length + definition.codec.length,
+      catalogBytes: 2 * name.length + definition.codec.length,
       limit,
       entries,
     });

@@ -1,11 +1,9 @@
 import { type Infer, superjsonCodec } from "@mosaik/primitives";
-import { queueUnservedMs } from "../../config.ts";
-import { applicationCollections, findCollection } from "../../diagnostics/collections.ts";
+import { findCollection } from "../../diagnostics/collections.ts";
 import { browseLimits } from "../../diagnostics/limits.ts";
 import type {
   AddJobAction,
   ChangeQueueAction,
-  DataNodeReport,
   JobReport,
   JobsSection,
   SignalJobAction,
@@ -28,7 +26,6 @@ import {
   retryJobs,
   setQueueMode,
 } from "./operations/managing.ts";
-import { type QueueStatus, readQueueHead, readQueueStatus } from "./operations/queue-head.ts";
 import { noValue, queueKeys } from "./operations/queue-keys.ts";
 import { type JobPage, readJob, readJobPage, type StoredJob } from "./operations/reading.ts";
 
@@ -52,7 +49,7 @@ export function describeJobs(
   const context = {
     now: head.now,
     peer: "",
-    collections: () => store.list(),
+    collections: store.catalog.list.bind(store.catalog),
     has: store.has.bind(store),
   };
   const limit = Math.min(query.limit ?? jobsPerPage, jobsPerPage);
@@ -101,36 +98,6 @@ function detailOf(queue: CollectionRef, table: ReadonlyTable, stored: StoredJob)
     errors: readErrors(table, job),
     ...(output !== undefined && { output }),
   };
-}
-
-/** The status of each queue, by its name. */
-export function queueStatuses(machine: KeyspaceMachine, now: number): Map<string, QueueStatus> {
-  const queues = applicationCollections(machine).filter(({ kind }) => kind === "queue");
-  return new Map(queues.map((queue) => [queue.name, readQueueStatus(machine.view(queue), now)]));
-}
-
-/** Returns the queues that need attention, for the health check. */
-export function troubledQueues(
-  machine: KeyspaceMachine,
-  now: number,
-): NonNullable<DataNodeReport["troubledQueues"]> {
-  const troubled: NonNullable<DataNodeReport["troubledQueues"]> = [];
-  for (const queue of applicationCollections(machine)) {
-    if (queue.kind !== "queue") continue;
-    const table = machine.view(queue);
-    const head = readQueueHead(table);
-    // Handlers often need a moment to stop, and workers are away during a deployment.
-    const stuck = head.longStuck;
-    const status = head.workers === 0 ? readQueueStatus(table, now) : undefined;
-    const isUnserved =
-      status !== undefined && status.mode !== "paused" && status.oldestWaitingMs >= queueUnservedMs;
-    const unserved = isUnserved ? head.counts.waiting : 0;
-    const deadLetters = head.counts.failed;
-    if (deadLetters + stuck + unserved > 0)
-      troubled.push({ name: queue.name, deadLetters, stuck, unserved });
-    if (troubled.length >= browseLimits.troubledQueues) break;
-  }
-  return troubled;
 }
 
 const modes = { pause: "paused", drain: "draining", resume: "running" } as const;

@@ -164,8 +164,11 @@ export function tellRelatives(table: Table, context: WriteContext, dropped: Coll
     [children, parent],
   ] as const) {
     if (!hasEntries(table, own)) continue;
-    for (const other of context.collections()) {
-      if (other.kind !== "queue" || other.name === dropped.name) continue;
+    for (const other of context.collections({
+      onlyQueues: true,
+      limit: Number.POSITIVE_INFINITY,
+    })) {
+      if (other.name === dropped.name) continue;
       const otherTable = context.table(queueOf(other));
       if (!hasEntries(otherTable, theirs)) continue;
       change(otherTable, context, (queue) => queue.family.dropped(dropped.name, theirs));
