@@ -1,9 +1,9 @@
+import { CollectionsSection } from "@mosaik/store";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { Printer } from "../output/printer.ts";
-import { readCollections } from "./collections/list.ts";
 import { openToRead } from "./data/data-nodes.ts";
 import { readGroupViews } from "./groups/views.ts";
 import { readStreams } from "./streams/list.ts";
@@ -28,7 +28,9 @@ export async function printNames(
       },
       collections: async () => {
         await using dataNode = await openToRead(environment, options, session);
-        return (await readCollections(session, dataNode)).map(({ name }) => name);
+        // The first page has more names than anyone would choose from in a shell.
+        const page = await dataNode.read(CollectionsSection, { signal: session.deadline });
+        return page.collections.map(({ name }) => name);
       },
     };
     // Peers choose these names, and shells would split them at spaces.

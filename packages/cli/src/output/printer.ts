@@ -132,6 +132,26 @@ export class Printer {
     else this.lines(layOut(rows, columns, this.columns));
   }
 
+  /** Like {@link list}, for a list that may not fit into memory. A table repeats its titles for each page. */
+  async pages<Row extends Facts>(
+    name: string,
+    pages: AsyncIterable<readonly Row[]>,
+    columns: readonly Column<Row>[],
+  ): Promise<void> {
+    if (this.format !== "json") {
+      for await (const rows of pages) this.list(name, rows, columns);
+      return;
+    }
+    // The opening waits for the first rows, so that a listing that fails at once prints nothing.
+    let opening: string | undefined = `{"v":1,${jsonOf(name)}:[`;
+    for await (const rows of pages) {
+      if (rows.length === 0) continue;
+      this.#write((opening ?? ",") + sanitizeJson(rows.map(jsonOf).join(",")));
+      opening = undefined;
+    }
+    this.#write(`${opening ?? ""}]}\n`);
+  }
+
   /** Prints a single object. */
   one(facts: Facts, lines: () => readonly Line[], value?: string): void {
     if (this.format === "value" && value !== undefined) this.value(value);

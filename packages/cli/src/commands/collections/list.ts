@@ -6,20 +6,38 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
-import type { Column } from "../../output/printer.ts";
+import { type Column, type Facts, notice } from "../../output/printer.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";
 
-/** All collections and job queues of a data node, sorted by name. */
-export async function readCollections(
-  session: NodeSession<CliNode>,
-  dataNode: DiagnosticsClient,
-): Promise<CollectionReport[]> {
-  const all: CollectionReport[] = [];
-  const read = (start: string, signal: AbortSignal) =>
-    dataNode.read(CollectionsSection, { query: { start }, signal });
-  for await (const page of pagesOf(session, read)) all.push(...page.collections);
-  return all;
+/** What a listing of collections prints. */
+interface Listing<Row> {
+  readonly name: "collections" | "queues";
+  readonly columns: readonly Column<Row>[];
+  rowOf(report: CollectionReport): Row | undefined;
+}
+
+/** Prints the collections or the queues, sorted by name. Each page is printed as it arrives. */
+export async function printListing<Row extends Facts>(
+  environment: Environment,
+  options: ListFlags,
+  { name, columns, rowOf }: Listing<Row>,
+): Promise<void> {
+  await showListing(environment, options, async (session, printer) => {
+    await using dataNode = await openToRead(environment, options, session);
+    const onlyQueues = name === "queues";
+    const read = (start: string, signal: AbortSignal) =>
+      dataNode.read(CollectionsSection, { query: { start, onlyQueues }, signal });
+    async function* pages(): AsyncGenerator<Row[]> {
+      for await (const { collections } of pagesOf(session, read)) {
+        yield collections.flatMap((report) => rowOf(report) ?? []);
+        for (const { name, problem } of collections)
+          if (problem !== undefined)
+            notice(environment, options, `'${name}' cannot be described: ${problem}`);
+      }
+    }
+    await printer.pages(name, pages(), columns);
+  });
 }
 
 /** The collection or job queue with a name, if there is one. */
@@ -28,7 +46,7 @@ export async function findCollectionReport(
   dataNode: DiagnosticsClient,
   name: string,
 ): Promise<CollectionReport | undefined> {
-  const query = { start: name };
+  const query = { start: name, limit: 1 };
   const {
     collections: [first],
   } = await dataNode.read(CollectionsSection, { query, signal: session.deadline });
@@ -58,9 +76,10 @@ export async function printCollections(
   environment: Environment,
   options: ListFlags,
 ): Promise<void> {
-  await showListing(environment, options, async (session, printer) => {
-    await using dataNode = await openToRead(environment, options, session);
-    printer.list("collections", await readCollections(session, dataNode), columns);
+  await printListing(environment, options, {
+    name: "collections",
+    columns,
+    rowOf: (report) => report,
   });
 }
 

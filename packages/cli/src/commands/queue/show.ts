@@ -4,9 +4,8 @@ import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
-import { showListing } from "../../network/listing.ts";
 import { type Column, notice, Printer } from "../../output/printer.ts";
-import { findCollectionReport, readCollections } from "../collections/list.ts";
+import { findCollectionReport, printListing } from "../collections/list.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";
 
@@ -30,14 +29,11 @@ export async function getQueue(
 
 /** Lists the queues of the network. */
 export async function listQueues(environment: Environment, options: ListFlags): Promise<void> {
-  await showListing(environment, options, async (session, printer) => {
-    await using dataNode = await openToRead(environment, options, session);
-    const rows = (await readCollections(session, dataNode)).flatMap(({ name, queue }) =>
-      queue === undefined
-        ? []
-        : [{ name, mode: queue.mode, workers: queue.workers, ...queue.counts }],
-    );
-    printer.list("queues", rows, queueColumns);
+  await printListing(environment, options, {
+    name: "queues",
+    columns: queueColumns,
+    rowOf: ({ name, queue }) =>
+      queue && { name, mode: queue.mode, workers: queue.workers, ...queue.counts },
   });
 }
 
