@@ -119,12 +119,12 @@ export class GroupHandle<Command, Result, Query, Answer>
     return this.#send("feedMany()", commands, options, awaitPosition);
   }
 
-  propose(command: Command): Promise<Result> {
+  propose(command: Command, options?: { readonly startsEntry?: boolean }): Promise<Result> {
     try {
       this.#checkMayWrite();
       const encoded = this.#encode(command);
       this.#checkSize([encoded]);
-      return this.#member.commands.proposer.propose(encoded);
+      return this.#member.commands.proposer.propose(encoded, options?.startsEntry);
     } catch (error) {
       return Promise.reject(error);
     }

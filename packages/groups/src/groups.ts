@@ -436,6 +436,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * Like `execute`, but sends the command only once, and the group does not remember its result. Use it if your machine
    * recognises repeated commands itself. A command is applied at most once. The proposals of one member keep their order,
    * but a later one may succeed after an earlier one has failed. Concurrent proposals may share a position.
+   * With `startsEntry: true`, the command is the first at its position.
    *
    * @throws `NO_QUORUM` or `OVERLOADED` if the command was certainly not applied. It does not wait for an election.
    * @throws `UNKNOWN_OUTCOME` as soon as the leader or the route to it changes, and the other errors of `execute`.
@@ -444,7 +445,7 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
    * const total = await group.propose({ add: 1 });
    * ```
    */
-  propose(command: Command): Promise<Result>;
+  propose(command: Command, options?: { readonly startsEntry?: boolean }): Promise<Result>;
   /**
    * Waits until this member has applied every command that was acknowledged before the call, as a strong query does.
    * Returns `undefined` if there is nothing to wait for, because this member is the only voter and is up to date.

@@ -31,6 +31,34 @@ export const pageEntriesMax = 1_000;
  * never blocks a data node for long.
  */
 export const listStepsMax = 20_000;
+/** A larger value is loaded, and charged to a budget, only when an operation reads it. */
+export const largeValueBytes = 512;
+/** What work costs. A unit is roughly a microsecond. Data nodes must agree on these numbers, and on the budgets. */
+export const costs = {
+  /** Passing an entry in a scan. */
+  step: 1,
+  /** Finding a key, the start of a range, or a large value. */
+  lookup: 2,
+  /** Changing a record or an index, once it has been found. */
+  change: 2,
+  /** Decoding a call and answering it. */
+  call: 2,
+  bytesPerUnit: 128,
+} as const;
+/** How much work a data node does in one step, in the units of {@link costs}. */
+export const budgets = {
+  /** A read or a write that needs more is refused. It is enough for the largest transaction of plain writes. */
+  request: 150_000,
+  /** An entry of the log begins no further write after this much. Its other writes are deferred. */
+  entry: 20_000,
+  /** After this much, a write leaves the work that can wait to a timer. */
+  optionalWork: 20_000,
+};
+/**
+ * The most bytes of large values that one write copies into the change log when it replaces them. A transaction that
+ * needs one of the other replaced values starts again.
+ */
+export const replacedBytesMax: number = 2 * MiB;
 /** A message is sent once it holds this many bytes. Its last item may make it larger, up to `messageBytesMax`. */
 export const messageBytesTarget: number = 64 * KiB;
 export const messageBytesMax: number = 4 * MiB;

@@ -66,7 +66,7 @@ export class Proposer<Result> implements Sender<Result> {
   }
 
   /** Resolves with the command's result once it is applied here. */
-  propose(command: Uint8Array): Promise<Result> {
+  propose(command: Uint8Array, startsEntry = false): Promise<Result> {
     const bytes = commandLengthBytes + command.byteLength;
     if (this.#pendingCommands >= commandsMax || this.#pendingBytes + bytes > commandsBytesMax) {
       return Promise.reject(tooManyPending("propose()"));
@@ -77,6 +77,7 @@ export class Proposer<Result> implements Sender<Result> {
     const last = this.#unsent.at(-1);
     if (
       last &&
+      !startsEntry &&
       last.calls.length < sharedFrameCommandsMax &&
       last.bytes + bytes <= sharedFrameBytesMax
     ) {

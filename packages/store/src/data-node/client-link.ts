@@ -207,7 +207,7 @@ export class ClientLink {
       if (typeof result === "string") return this.#notWritten(id, result);
       // The changes go first, so that a client's own watches have seen its write when the write resolves.
       this.#server.watches.flush();
-      link.send({ kind: "written", id, outcomes: result });
+      link.send({ kind: "written", id, outcomes: result.outcomes });
     } catch (error) {
       if (isMosaikError(error, "TOO_LARGE")) return link.close("protocol-violation", error.message);
       const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");

@@ -104,9 +104,9 @@ export class LeaderDuties {
     const isDue =
       writes.length > 0 || machine.store.hasChores || machine.store.nextExpiry <= stamp.now;
     if (!isDue) return;
-    const outcomes = await group.propose({ kind: "tick", ...stamp, writes });
-    if (typeof outcomes === "string") return; // only the frames of clients fail as a whole
-    for (const [at, outcome] of splitParts(outcomes).entries()) {
+    const result = await group.propose({ kind: "tick", ...stamp, writes }, { startsEntry: true });
+    if (typeof result === "string") return; // only the frames of clients fail as a whole
+    for (const [at, outcome] of splitParts(result.outcomes).entries()) {
       const [step, error] = [scheduled[at], decodeFailure(outcome)];
       if (step && error) this.#context.log.warn(`${step.ifRefused}: ${error.message}`, { error });
     }

@@ -1,12 +1,20 @@
-import { afterAllKeys, type Entry, type Key, readKey, writeKey } from "../engine/table.ts";
+import {
+  afterAllKeys,
+  type Entry,
+  type Key,
+  leadingNumber,
+  readKey,
+  writeKey,
+} from "../engine/table.ts";
 
 // A block:   checksum u32 | id f64 | end of the records u16 | length of start u16 | length of end u16 | records |
 //            start | end | zeros
 // A record:  length of the key u16 | length of the payload u16 | version f64 | expiry f64 | key | payload
-// A payload is the value itself, or a pointer to the row of a large value: id f64 | checksum u32 | length u32.
+// A payload is the value itself, or a pointer to the row of a large value: id f64 | checksum u32 | length u32 |
+// the first eight bytes of the value.
 const headerBytes = 18;
 const recordHeaderBytes = 20;
-const pointerBytes = 16;
+const pointerBytes = 24;
 /** Stands for the length of a payload that is a pointer, and for the length of `afterAllKeys`. */
 const special = 0xffff;
 
@@ -168,6 +176,11 @@ export class EntryBlock {
     };
   }
 
+  /** The first eight bytes of the value of a record that has a {@link pointer}, as a float. */
+  leadingNumber(at: number): number {
+    return this.#view.getFloat64(this.#payloadOffset(at) + 16);
+  }
+
   /** The value of a record that has no {@link pointer}. It is a view, which is valid until the block changes or is released. */
   value(at: number): Uint8Array {
     return this.#bytes.subarray(this.#payloadOffset(at), this.next(at));
@@ -253,11 +266,11 @@ export class EntryBlock {
     if (!this.#isLent) this.#buffers.give(this.#bytes);
   }
 
-  #fill(at: number, { version, expiresAt }: Entry, payload: Uint8Array | Pointer): void {
+  #fill(at: number, entry: Entry, payload: Uint8Array | Pointer): void {
     const view = this.#view;
     const from = this.#payloadOffset(at);
-    view.setFloat64(at + 4, version);
-    view.setFloat64(at + 12, expiresAt);
+    view.setFloat64(at + 4, entry.version);
+    view.setFloat64(at + 12, entry.expiresAt);
     if (ArrayBuffer.isView(payload)) {
       view.setUint16(at + 2, payload.length);
       this.#bytes.set(payload, from);
@@ -266,6 +279,7 @@ export class EntryBlock {
       view.setFloat64(from, payload.id);
       view.setUint32(from + 8, payload.checksum);
       view.setUint32(from + 12, payload.bytes);
+      view.setFloat64(from + 16, leadingNumber(entry));
     }
   }
 

@@ -10,12 +10,13 @@ import {
   type Entry,
   type Key,
   keyAfter,
+  LazyEntry,
   type Range,
 } from "../engine/table.ts";
 import { decodeData, encodeData } from "../wire.ts";
 import { type BlockBuffers, EntryBlock, type Pointer } from "./block.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "./row-store.ts";
-import { UnsavedValues } from "./unsaved-values.ts";
+import { overwrittenBytesMax, UnsavedValues } from "./unsaved-values.ts";
 
 /** The row with the id 0, which every checkpoint writes last. */
 interface Root {
@@ -42,6 +43,14 @@ interface Saving {
   readonly rows: Map<EntryBlock, Uint8Array>;
   /** The sum of the checksums in the checkpoint, not counting the unsealed blocks. */
   sum: number;
+}
+
+/** An entry whose value has a row of its own. */
+class RowEntry extends LazyEntry {
+  /** Set once the entry has been replaced or removed. `unsaved` is its value, if no checkpoint has that yet. */
+  undo:
+    | { readonly key: Key; readonly pointer: Pointer; readonly unsaved: Uint8Array | undefined }
+    | undefined;
 }
 
 const format = 1;
@@ -91,7 +100,9 @@ export class DiskEngine implements Engine {
   #savingValues = new UnsavedValues(this.#unusedSlabs);
   /** What the removed large values count towards `unsavedBytes`. */
   #removedValueBytes = 0;
-  #removedRows: number[] = [];
+  readonly #removedRows = new Set<number>();
+  /** Counts the starts and ends of checkpoints. Only those can change what a {@link RowEntry} would load. */
+  #generation = 0;
   /** Rows with this id or a higher id are not in any checkpoint yet. */
   #firstNewId: number;
   #nextId: number;
@@ -140,7 +151,7 @@ export class DiskEngine implements Engine {
 
   /** The size of the changes that no checkpoint has begun to write, in bytes. */
   get unsavedBytes(): number {
-    const rows = this.#newValues.byId.size + this.#removedRows.length;
+    const rows = this.#newValues.byId.size + this.#removedRows.size;
     const valueBytes = this.#newValues.bytes + this.#removedValueBytes;
     return this.#changed.size * this.#limits.blockBytes + valueBytes + rows * bookkeepingBytes;
   }
@@ -155,9 +166,13 @@ export class DiskEngine implements Engine {
     const block = this.#find(key, true);
     const at = block.seek(key);
     const isNew = !block.holds(at, key);
-    const before = isNew ? undefined : this.#entry(block, at);
+    const before = isNew ? undefined : this.#replaced(block, at, key);
     this.#change(block);
-    const payload = this.#replaceValue(isNew ? undefined : block.pointer(at), entry.value);
+    const former = isNew ? undefined : block.pointer(at);
+    const payload =
+      entry instanceof RowEntry && entry.undo?.key === key
+        ? this.#putBack(former, entry.undo)
+        : this.#replaceValue(former, entry.value);
     if (isNew) block.insert(at, key, entry, payload);
     else block.replace(at, entry, payload);
     const isAscending = isNew && at === block.afterLastInsert;
@@ -170,7 +185,7 @@ export class DiskEngine implements Engine {
     const block = this.#find(key, true);
     const at = block.seek(key);
     if (!block.holds(at, key)) return undefined;
-    const before = this.#entry(block, at);
+    const before = this.#replaced(block, at, key);
     this.#change(block);
     this.#removeValue(block.pointer(at));
     block.remove(at);
@@ -323,7 +338,23 @@ export class DiskEngine implements Engine {
     const pointer = block.pointer(at);
     if (pointer === undefined) return entryOf(block, at, copyOf(block.value(at)));
     const unsaved = this.#newValues.byId.get(pointer.id) ?? this.#savingValues.byId.get(pointer.id);
-    return entryOf(block, at, unsaved ? copyOf(unsaved) : this.#readValue(this.#rows, pointer));
+    if (unsaved !== undefined && unsaved.length <= overwrittenBytesMax)
+      return entryOf(block, at, copyOf(unsaved));
+    const generation = this.#generation;
+    const header = { version: block.version(at), expiresAt: block.expiresAt(at) };
+    return new RowEntry(header, pointer.bytes, block.leadingNumber(at), () => {
+      invariant(generation === this.#generation, "a value is loaded in the turn that has found it");
+      return unsaved ? copyOf(unsaved) : this.#readValue(this.#rows, pointer);
+    });
+  }
+
+  /** The entry of a record that is about to be replaced or removed. */
+  #replaced(block: EntryBlock, at: number, key: Key): Entry {
+    const entry = this.#entry(block, at);
+    const pointer = block.pointer(at);
+    if (pointer !== undefined && entry instanceof RowEntry)
+      entry.undo = { key, pointer, unsaved: this.#newValues.byId.get(pointer.id) };
+    return entry;
   }
 
   /**
@@ -434,7 +465,7 @@ export class DiskEngine implements Engine {
     this.#change(right);
     left.absorb(right);
     this.#forget(right);
-    if (right.id < this.#firstNewId) this.#removedRows.push(right.id);
+    if (right.id < this.#firstNewId) this.#removedRows.add(right.id);
   }
 
   /**
@@ -452,11 +483,22 @@ export class DiskEngine implements Engine {
     return { id, checksum: this.#checksum(value), bytes };
   }
 
+  /** Brings back a large value that the present write has replaced or removed. Its row is still as it was. */
+  #putBack(
+    present: Pointer | undefined,
+    { pointer, unsaved }: NonNullable<RowEntry["undo"]>,
+  ): Pointer {
+    this.#removeValue(present);
+    this.#removedRows.delete(pointer.id);
+    if (unsaved !== undefined) this.#newValues.putBack(pointer.id, unsaved);
+    return pointer;
+  }
+
   #removeValue(pointer: Pointer | undefined): void {
     if (pointer === undefined) return;
     this.#newValues.delete(pointer.id);
     if (pointer.id >= this.#firstNewId) return;
-    this.#removedRows.push(pointer.id);
+    this.#removedRows.add(pointer.id);
     // This takes no memory, but the database moves as many bytes to close the gap, and does so in one transaction.
     this.#removedValueBytes += Math.ceil(pointer.bytes / 8);
   }
@@ -482,7 +524,8 @@ export class DiskEngine implements Engine {
     this.#savingValues = this.#newValues;
     this.#newValues = new UnsavedValues(this.#unusedSlabs);
     this.#removedValueBytes = 0;
-    this.#removedRows = [];
+    this.#removedRows.clear();
+    this.#generation++;
     this.#changed = new Set();
     this.#firstNewId = this.#nextId;
     try {
@@ -490,6 +533,7 @@ export class DiskEngine implements Engine {
     } catch (error) {
       throw this.#fail(error);
     }
+    this.#generation++;
     this.#savingValues.release();
     this.#saving = undefined;
     for (const [block, row] of saving.rows) {

@@ -2,6 +2,8 @@
 const slabBytes = 1_024 * 1_024;
 /** The maximum number of slabs that are kept for reuse, which is enough for one checkpoint. */
 const unusedSlabsMax = 9;
+/** A value of up to this size may be overwritten in place. A larger one stays, so that readers need not copy it at once. */
+export const overwrittenBytesMax = 4_096;
 
 /**
  * The large values of one checkpoint, by the id of their row.
@@ -23,7 +25,7 @@ export class UnsavedValues {
     this.#unused = unused;
   }
 
-  /** The values are views, which are valid until the next call of {@link set} or {@link release}. */
+  /** The values are views, which are valid until {@link release}, unless {@link set} overwrites them. */
   get byId(): ReadonlyMap<number, Uint8Array> {
     return this.#byId;
   }
@@ -36,10 +38,18 @@ export class UnsavedValues {
   set(id: number, value: Uint8Array): void {
     const bytes = value.byteLength;
     const former = this.#isShared ? undefined : this.#byId.get(id);
-    const fits = former !== undefined && bytes <= former.byteLength;
+    const fits =
+      former !== undefined &&
+      bytes <= former.byteLength &&
+      former.byteLength <= overwrittenBytesMax;
     const place = fits ? former.subarray(0, bytes) : this.#take(bytes);
     place.set(value);
     this.#byId.set(id, place);
+  }
+
+  /** Brings back a view of {@link byId} that is too large to have been overwritten. */
+  putBack(id: number, view: Uint8Array): void {
+    this.#byId.set(id, view);
   }
 
   delete(id: number): void {

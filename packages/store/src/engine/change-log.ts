@@ -1,15 +1,17 @@
-import { invariant } from "@mosaik/primitives";
+import { invariant, MosaikError } from "@mosaik/primitives";
 import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { changeLogLimits } from "../config.ts";
 import type { Change } from "../wire.ts";
 import type { StoredCollection } from "./stored-collection.ts";
-import type { Entry, Key } from "./table.ts";
+import { type Entry, type Key, LazyEntry, valueBytes } from "./table.ts";
 
-// A record:   kind u8 | length of the key u16 | key | the new entry, if any | flag | the former entry, if any
+// A record:   kind u8 | length of the key u16 | key | the new entry, if any | what is kept u8 | the former entry
 // An entry:   length of the value u32 | value | version u64 | expiry u64
 const recordHeaderBytes = 3;
 const entryHeaderBytes = 20;
 const kinds = ["put", "deleted", "expired", "evicted", "cleared"] as const;
+/** What a record keeps of the former entry. A `header` is an entry without the bytes of its value. */
+const keptParts = ["nothing", "entry", "header"] as const;
 
 /** A change with its collection, and with the entry that it replaced. */
 export interface LoggedChange {
@@ -71,11 +73,16 @@ export class ChangeLog {
     this.#latest = version;
   }
 
-  append({ collection, change, before }: LoggedChange): void {
+  /** @param keepsValue - if false, the former value is not loaded, and reading it from the log throws `CONFLICT`. */
+  append({ collection, change, before }: LoggedChange, keepsValue = true): void {
     const key = change.kind === "cleared" ? "" : change.key;
     const entry = change.kind === "put" ? change.entry : undefined;
     const segment = this.#makeRoom(
-      recordHeaderBytes + key.length + sizeOf(entry) + 1 + sizeOf(before),
+      recordHeaderBytes +
+        key.length +
+        sizeOf(entry) +
+        1 +
+        (keepsValue ? sizeOf(before) : entryHeaderBytes),
     );
     const { writer } = segment;
     const slot = this.#next++ % this.#limits.changes;
@@ -86,8 +93,9 @@ export class ChangeLog {
     this.#latest = change.version;
     writer.u8(kinds.indexOf(change.kind)).u16(key.length).latin1(key);
     if (entry !== undefined) writeEntry(writer, entry);
-    writer.u8(before === undefined ? 0 : 1);
-    if (before !== undefined) writeEntry(writer, before);
+    if (before === undefined) writer.u8(keptParts.indexOf("nothing"));
+    else if (keepsValue) writeEntry(writer.u8(keptParts.indexOf("entry")), before);
+    else writeHeader(writer.u8(keptParts.indexOf("header")), before);
   }
 
   /**
@@ -196,7 +204,21 @@ function readRecord(
   const key = reader.latin1(reader.u16());
   const change: Change =
     kind === "put" ? { kind, version, key, entry: readEntry(reader) } : { kind, version, key };
-  return { collection, change, before: reader.flag() ? readEntry(reader) : undefined };
+  return { collection, change, before: readFormerEntry(reader) };
+}
+
+function readFormerEntry(reader: ByteReader): Entry | undefined {
+  const kept = reader.oneOf(keptParts);
+  if (kept !== "header") return kept === "entry" ? readEntry(reader) : undefined;
+  const header = { version: reader.position(), expiresAt: reader.position() };
+  // Only writes use the leading number, and they never see an earlier version.
+  return new LazyEntry(header, reader.u32(), Number.NaN, () => {
+    throw outdated();
+  });
+}
+
+function writeHeader(writer: ByteWriter, entry: Entry): void {
+  writer.position(entry.version).position(entry.expiresAt).u32(valueBytes(entry));
 }
 
 function writeEntry(writer: ByteWriter, { value, version, expiresAt }: Entry): void {
@@ -216,4 +238,12 @@ export function changeBytes(change: Change): number {
 /** The size of an entry in a record. */
 function sizeOf(entry: Entry | undefined): number {
   return entry === undefined ? 0 : entryHeaderBytes + entry.value.length;
+}
+
+/** The error of a read whose earlier version is no longer available. */
+export function outdated(): MosaikError {
+  return new MosaikError(
+    "CONFLICT",
+    "too much has changed since the first read of the transaction",
+  );
 }

@@ -58,16 +58,18 @@ export const frameLayout: Layout<WriteFrame> = layout.struct({
  * Why a frame has no results.
  *
  * - `refused`: this transmission had no effect. Send it again.
+ * - `deferred`: this transmission had no effect, because other commands had spent the budget of its entry.
  * - `uncertain`: this transmission may have had an effect. Send it again to find out.
  * - `forgotten`: this transmission had no effect, and the data nodes no longer know what became of earlier ones.
  */
-export type FrameFailure = "refused" | "uncertain" | "forgotten";
+export type FrameFailure = "refused" | "deferred" | "uncertain" | "forgotten";
 
 /** The layout of a {@link FrameFailure}. */
 export const frameFailureLayout: Layout<FrameFailure> = layout.oneOf([
   "refused",
   "uncertain",
   "forgotten",
+  "deferred",
 ]);
 
 /** The time at which a data node proposed a command. This is the only way in which time enters the state. */
@@ -153,12 +155,20 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
   capacity: { capacity, gone: layout.list(layout.text()) },
 });
 
-/** The joined outcomes of the writes of a command, or the reason why a frame has none. */
-export type CommandResult = Uint8Array | FrameFailure;
+/** What a command has done. */
+export interface AppliedCommand {
+  /** The joined outcomes of its first writes. The other writes did not fit into its entry. */
+  readonly outcomes: Uint8Array;
+  /** The work that those writes have caused, in the units of budgets. */
+  readonly cost: number;
+}
+
+/** What a command has done, or the reason why it was not applied. */
+export type CommandResult = AppliedCommand | FrameFailure;
 
 /** The layout in which members compare their results. */
 export const resultLayout: Layout<CommandResult> = layout.either(
   frameFailureLayout,
-  layout.rest,
+  layout.struct({ cost: layout.uint(), outcomes: layout.rest }),
   (result) => typeof result === "string",
 );

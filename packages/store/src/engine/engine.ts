@@ -4,14 +4,15 @@ import { boundsUnder, compareKeys, type Entry, type Key, type Range } from "./ta
 
 /**
  * The port to the ordered storage under the key space. It knows nothing of collections, expiry or leases. An engine on
- * disk may throw `STORAGE_FAILED` from every method.
+ * disk may throw `STORAGE_FAILED` from every method, and may return a `LazyEntry` for a large value.
  */
 export interface Engine {
   /** The value never changes. It may be a view of a shared slab, so copy it if you keep it for long. */
   get(key: Key): Entry | undefined;
   /**
    * Stores an entry, and returns the entry that it replaces. The value may be a view of a larger buffer, so an engine
-   * that holds on to it must copy it.
+   * that holds on to it must copy it. Undoing the latest change of a key, by storing the entry that the change has
+   * returned, loads no value.
    */
   set(key: Key, entry: Entry): Entry | undefined;
   /** Removes an entry, and returns it. */

@@ -100,7 +100,7 @@ class Subject {
       frame,
     });
     if (typeof result === "string") return result;
-    return splitParts(result).map((outcome) => decodeFailure(outcome)?.code ?? "ok");
+    return splitParts(result.outcomes).map((outcome) => decodeFailure(outcome)?.code ?? "ok");
   }
 
   write(...calls: Call[]): string | string[] {

@@ -1,19 +1,30 @@
-import { Sessions, type StateMachine } from "@mosaik/groups";
+import { type ApplyContext, Sessions, type StateMachine } from "@mosaik/groups";
 import { concatBytes, invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { ByteReader, type ByteWriter, writeBytes } from "@mosaik/primitives/binary";
 import {
+  budgets,
   choreUnitBytes,
   choreWorkPerFrame,
   choreWorkPerTick,
   choreWorkPerWrite,
+  costs,
   frameOutcomeBytesMax,
   leaseMsDefault,
   resultBytesMax,
 } from "../config.ts";
 import { endLease, leasesCollection, readLease } from "../lock/lease-operations.ts";
 import { encodeData } from "../wire.ts";
-import type { LoggedChange } from "./change-log.ts";
-import type { CheckedFrame, CommandResult, KeyspaceCommand, ReplacedState } from "./commands.ts";
+import { Budget, costOfBytes } from "./budget.ts";
+import { type LoggedChange, outdated } from "./change-log.ts";
+import {
+  type CheckedFrame,
+  type CommandResult,
+  joinParts,
+  type KeyspaceCommand,
+  type ReplacedState,
+  splitParts,
+  type WriteFrame,
+} from "./commands.ts";
 import { type Engine, isEngineFailure } from "./engine.ts";
 import type { Head } from "./head.ts";
 import {
@@ -40,7 +51,7 @@ import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { type DueEntry, Store } from "./store.ts";
 import { type ReadonlyTable, take } from "./table.ts";
-import { outdated, TableView } from "./tables.ts";
+import { TableView } from "./tables.ts";
 import { Write, type WriteTarget } from "./write.ts";
 
 /** The client of a read. */
@@ -73,7 +84,7 @@ const epochVersionGap = 2 ** 32;
 const clockLeadMsMax = 5_000;
 /** How many expired entries are looked up at a time. */
 const dueBatchEntries = 32;
-const noOutcomes = new Uint8Array();
+const noOutcomes: CommandResult = { outcomes: new Uint8Array(), cost: 0 };
 
 /**
  * The state machine of the key space.
@@ -82,6 +93,7 @@ const noOutcomes = new Uint8Array();
  * 2. The writes of a client's session are applied in order, and each at most once.
  * 3. Versions, tokens and the time never fall.
  * 4. A failure of the engine is thrown, and is never the outcome of a write or a read.
+ * 5. An entry of the log begins no write once its budget is spent, except for its first write.
  */
 export class KeyspaceMachine
   implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
@@ -104,6 +116,10 @@ export class KeyspaceMachine
   readonly #target: WriteTarget;
   /** The wall-clock time in the stamp of the command that is being applied. */
   #wallMs = 0;
+  /** The position of the entry that is being applied, and the work before it. No snapshot falls into an entry. */
+  #entryPosition: number | undefined;
+  #spentBeforeEntry = 0;
+  #readBudget = new Budget();
 
   constructor(engine: Engine, registry: Registry, host: MachineHost) {
     this.store = new Store(engine);
@@ -112,6 +128,15 @@ export class KeyspaceMachine
     this.#registry = registry;
     this.#host = host;
     this.#target = { store: this.store, quota: this.quota, head: this.#head, registry };
+  }
+
+  /** The cost of the last {@link read}, in the units of budgets. */
+  get lastCost(): number {
+    return this.#readBudget.spent;
+  }
+
+  get #isEntryFull(): boolean {
+    return this.store.budget.spent - this.#spentBeforeEntry >= budgets.entry;
   }
 
   get head(): Readonly<Head> {
@@ -134,7 +159,11 @@ export class KeyspaceMachine
     return new TableView(this.store, collection, { version, committedAt: now, readAt: now });
   }
 
-  apply(command: KeyspaceCommand): CommandResult {
+  /** Commands with the same position share the budget of their entry. A command without one has its own. */
+  apply(command: KeyspaceCommand, entry?: Pick<ApplyContext, "position">): CommandResult {
+    if (entry === undefined || entry.position !== this.#entryPosition)
+      this.#spentBeforeEntry = this.store.budget.spent;
+    this.#entryPosition = entry?.position;
     const { version } = this.#head;
     try {
       const result = this.#apply(command);
@@ -165,11 +194,26 @@ export class KeyspaceMachine
       this.#begin(command.instance, command.predecessor);
       return noOutcomes;
     }
+    if (this.#isEntryFull) return "deferred";
     this.#doChores(command.kind === "tick" ? choreWorkPerTick : choreWorkPerFrame);
     this.quota.followData();
-    if (command.kind === "frame") return this.#applyFrame(command.peer, command);
+    const { budget } = this.store;
+    const spentBefore = budget.spent;
+    const outcomes =
+      command.kind === "frame"
+        ? this.#applyFrame(command.peer, command)
+        : this.#applyOwnWrites(command.writes);
+    return typeof outcomes === "string" ? outcomes : { outcomes, cost: budget.spent - spentBefore };
+  }
+
+  /** The writes that do not fit are still due afterwards, so the leader proposes them again. */
+  #applyOwnWrites(writes: readonly Uint8Array[]): Uint8Array {
     return writeBytes((outcomes) => {
-      for (const write of command.writes) this.#applyWrite(write, this.#context(""), outcomes);
+      for (const write of writes) {
+        const isApplied = this.#applyWrite(write, this.#context(""), outcomes);
+        // The next write may be what ends a duty that was refused, which would otherwise come first for ever.
+        if (isApplied && this.#isEntryFull) break;
+      }
     });
   }
 
@@ -185,6 +229,10 @@ export class KeyspaceMachine
     const { version, now } = this.#head;
     let collection: CollectionRef | undefined;
     let table: TableView | undefined;
+    const budget = new Budget();
+    this.#readBudget = budget;
+    budget.begin(true);
+    budget.add(costs.call + costOfBytes(bytes.length));
     try {
       const request = new ByteReader(bytes);
       const askedPoint = readAskedPoint(request);
@@ -198,7 +246,7 @@ export class KeyspaceMachine
         throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
       const point = askedPoint ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
       if (point.version > version) throw outdated();
-      table = new TableView(this.store, collection, point);
+      table = new TableView(this.store, collection, point, budget);
       const context = {
         now: point.readAt,
         peer,
@@ -209,6 +257,7 @@ export class KeyspaceMachine
       if (table.isBlocked) return undefined;
       if (!table.hasReadExpired) {
         const outcome = encodeReadOutcome(operation, point, output);
+        budget.add(costOfBytes(outcome.length));
         checkOutcomeSize(outcome.length);
         return outcome;
       }
@@ -264,6 +313,7 @@ export class KeyspaceMachine
   }
 
   begins(): void {
+    this.#entryPosition = undefined; // positions may start again
     this.#host.settled(this);
   }
 
@@ -321,6 +371,8 @@ export class KeyspaceMachine
       invariant(batch.length > 0, "the next expiry belongs to an entry");
       for (const due of batch) {
         const hasToldKind = this.#expire(due);
+        // A timer may have read far more than it has changed.
+        if (this.#isEntryFull) return;
         // The kind may have replaced or removed other entries of the batch.
         if (hasToldKind || store.work >= workMax) break;
       }
@@ -351,6 +403,7 @@ export class KeyspaceMachine
 
   /** Runs a write of the key space itself, and returns whether it was committed. */
   #housekeep(run: (context: WriteContext) => unknown): boolean {
+    this.store.budget.begin(false);
     try {
       run(this.#context(""));
     } catch (error) {
@@ -366,7 +419,7 @@ export class KeyspaceMachine
   #applyFrame(
     peer: string,
     { frame, refused, withoutOutput, limits }: CheckedFrame,
-  ): CommandResult {
+  ): Uint8Array | FrameFailure {
     const { sequence, settled, sentAfterVersion: givenAt } = frame;
     if (frame.epoch !== this.#head.epoch) return "refused";
     const session = sessionKey(peer, frame.session);
@@ -374,16 +427,14 @@ export class KeyspaceMachine
     const verdict = this.#sessions.admit({ session, sequence, settled, givenAt }, position);
     if (verdict === "gap") return "refused";
     if (verdict === "stale") return "forgotten";
-    if (verdict === "duplicate") {
-      const answer = this.#sessions.lookUp(session, sequence);
-      return typeof answer === "string" ? "forgotten" : concatBytes(...answer.outcomes);
-    }
+    if (verdict === "duplicate") return this.#answerAgain(session, frame);
     const writes = new ByteReader(frame.writes);
     let count = 0;
     const outcomes = writeBytes((writer) => {
       // The writes that are left over keep their numbers. Until their client has sent them again,
       // the session sees a gap before its later frames, so their order is kept.
       for (; writes.left > 0 && writer.length < frameOutcomeBytesMax; count++) {
+        if (count > 0 && this.#isEntryFull) break;
         const write = writes.bytes();
         const refusal = refused?.find(([at]) => at === count);
         if (refusal !== undefined) writer.bytes(refusal[1]);
@@ -400,12 +451,35 @@ export class KeyspaceMachine
     return outcomes;
   }
 
-  /** Applies one atomic write, and appends its outcome to the joined outcomes of its command. */
-  #applyWrite(bytes: Uint8Array, context: WriteContext, outcomes: ByteWriter): void {
+  /** Returns the outcomes of those writes of a repeated frame that were applied before. */
+  #answerAgain(session: string, { sequence, writes }: WriteFrame): Uint8Array {
+    const answer = this.#sessions.lookUp(session, sequence);
+    let outcomes: Uint8Array;
+    if (typeof answer === "string") {
+      // The frame may have been cut short. The writes after the cut never ran, and can still be sent again.
+      const applied = splitParts(writes).filter(
+        (_, at) => this.#sessions.lookUp(session, sequence + at) !== "unseen",
+      );
+      const message =
+        "the write was sent but not confirmed, so it may or may not have been applied: the data nodes no longer remember its outcome";
+      outcomes = joinParts(
+        applied.fill(encodeFailure(new MosaikError("UNKNOWN_OUTCOME", message))),
+      );
+    } else outcomes = concatBytes(...answer.outcomes);
+    this.store.budget.add(costOfBytes(outcomes.length));
+    return outcomes;
+  }
+
+  /** Applies one atomic write, appends its outcome to those of its command, and returns false if it was refused. */
+  #applyWrite(bytes: Uint8Array, context: WriteContext, outcomes: ByteWriter): boolean {
     let collection: CollectionRef | undefined;
     const mark = outcomes.beginBytes();
     const sizeCheck = new SizeCheck(this.store, this.quota, context);
     const { records, recordBytes } = this.store.footprint;
+    const { budget } = this.store;
+    // Nobody could split a write of the data nodes, so refusing it would repeat it for ever.
+    const isOfClient = context.peer !== "";
+    budget.begin(isOfClient);
     try {
       const request = new ByteReader(bytes);
       beginWriteOutcome(outcomes, context.version);
@@ -413,7 +487,12 @@ export class KeyspaceMachine
         const target = readTarget(request);
         collection = target.collection;
         const call = this.#registry.readCall(target, request);
+        budget.isEnforced = isOfClient;
+        budget.charge(costs.call);
+        if (this.#registry.boundsOwnWork(call)) budget.isEnforced = false;
+        const { length } = outcomes;
         call.operation.output.write(outcomes, sizeCheck.run(call));
+        budget.charge(costOfBytes(outcomes.length - length));
         checkOutcomeSize(outcomes.length - mark);
       }
       if (request.left > 0) throw malformedRequest();
@@ -422,11 +501,14 @@ export class KeyspaceMachine
       this.store.rollback();
       const refusal = this.#refusal(error, sizeCheck.subject ?? collection);
       outcomes.truncate(mark).bytes(encodeFailure(refusal));
-      return;
+      return false;
+    } finally {
+      budget.isEnforced = false;
     }
     outcomes.endBytes(mark);
     this.#host.changed(this, this.store.commit());
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
+    return true;
   }
 
   /**

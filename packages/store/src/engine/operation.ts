@@ -32,7 +32,8 @@ export interface CollectionLimit {
  * - `quota`: up to the quota, and up to the limit of its collection.
  * - `reserve`: into the reserve for jobs and schedules above the quota.
  * - `locks`: into the reserve for leases and locks.
- * - `always`: it is never refused. Its growth must be bounded by what is stored already.
+ * - `always`: it is never refused. Its growth must be bounded by what is stored already. Once it has begun, the
+ *   budget does not stop it either, so it must bound its own work.
  */
 export type Allowance = "quota" | "reserve" | "locks" | "always";
 
@@ -93,6 +94,8 @@ export interface WriteContext extends ReadContext {
   readonly limits: WriteLimits | undefined;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
+  /** Whether this write has done so much that it should leave all work that can wait to a later write. */
+  isBudgetLow(): boolean;
   /** Returns a number that is higher than every version and token so far. */
   nextToken(): number;
   /** The table of another collection. */
@@ -270,6 +273,11 @@ export interface Kind {
    * True if the entries are independent of each other, so that a size limit may evict any of them.
    */
   readonly mayEvict?: boolean;
+  /**
+   * True if the budget must not stop a write operation of this kind once it has begun. Such an operation handles a bounded
+   * batch, and asks `isBudgetLow` before all other work. It is charged like any other.
+   */
+  readonly boundsOwnWork?: boolean;
   /**
    * Called in the write that removes an expired entry, so that expiry can serve as a timer. It is not called for an
    * expired entry that was replaced or deleted first.

@@ -51,6 +51,15 @@ export class Registry {
     throw unsupported(`the operation "${name}" of a ${collection.kind}`);
   }
 
+  /** Whether a call runs to its end once it has begun, even if its write then exceeds the budget. */
+  boundsOwnWork({ collection, operation }: Call): boolean {
+    if (operation.access === "read") return false;
+    return (
+      operation.allowance === "always" ||
+      this.#kinds.get(collection.kind)?.kind.boundsOwnWork === true
+    );
+  }
+
   /** Reads the input that follows a target. @throws the errors of `operationOf`, and `INVALID_VALUE`. */
   readCall(target: CallTarget, reader: ByteReader): Call {
     const operation = this.operationOf(target);

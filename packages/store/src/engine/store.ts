@@ -1,5 +1,6 @@
 import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
-import { choreUnitBytes } from "../config.ts";
+import { choreUnitBytes, costs, largeValueBytes, replacedBytesMax } from "../config.ts";
+import { Budget, costOfBytes } from "./budget.ts";
 import { Catalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
@@ -23,6 +24,7 @@ import {
   prefixRange,
   type Range,
   readCounter,
+  valueBytes,
 } from "./table.ts";
 
 /** A change of the catalog that watchers do not see. `limit` and `ages` are what the collection had before. */
@@ -65,6 +67,8 @@ const expiryPrefix = indexPrefixes.expiries;
 export class Store {
   readonly log: ChangeLog = new ChangeLog();
   readonly catalog: Catalog;
+  /** The budget of writes and chores. Each read has its own. */
+  readonly budget: Budget = new Budget();
   readonly #engine: Engine;
   #work = 0;
   /** The changes of the current write, in order. */
@@ -224,9 +228,27 @@ export class Store {
   /** Ends the current write, and returns its changes. */
   commit(): readonly LoggedChange[] {
     const changes = this.#changes.filter(isLogged);
-    for (const logged of changes) this.log.append(logged);
+    const kept = this.#loadReplacedValues(changes);
+    for (const [at, logged] of changes.entries())
+      this.log.append(logged, at < kept || !replacesLargeValue(logged));
     this.#endWrite();
     return changes;
+  }
+
+  /**
+   * Loads the large values that the first changes have replaced, and returns the number of those changes. It comes before
+   * the first append, because the engine may fail, and watchers must never see a part of a write.
+   */
+  #loadReplacedValues(changes: readonly LoggedChange[]): number {
+    let bytes = 0;
+    for (const [at, logged] of changes.entries()) {
+      if (!replacesLargeValue(logged)) continue;
+      if (bytes >= replacedBytesMax) return at;
+      const { length } = logged.before.value;
+      bytes += length;
+      this.budget.add(costs.lookup + costOfBytes(length));
+    }
+    return changes.length;
   }
 
   /** Undoes the current write. */
@@ -393,6 +415,7 @@ export class Store {
       after === undefined ? this.#engine.delete(engineKey) : this.#engine.set(engineKey, after);
     if (before === undefined && after === undefined) return undefined;
     this.#work += workOf(after ?? before);
+    this.budget.add(costs.change);
     this.#moveExpiry(engineKey, before?.expiresAt ?? 0, after?.expiresAt ?? 0);
     return before;
   }
@@ -400,6 +423,7 @@ export class Store {
   #moveExpiry(engineKey: Key, expired: number, expires: number): void {
     if (expired === expires) return;
     this.#work++;
+    this.budget.add(costs.change);
     if (expired !== 0) this.#engine.delete(expiryPrefix + counterKey(expired) + engineKey);
     if (expires !== 0) this.#engine.set(expiryPrefix + counterKey(expires) + engineKey, indexMark);
     if (expired === this.#nextExpiry) this.#nextExpiry = undefined;
@@ -432,13 +456,17 @@ function garbageOf({ id, ages, entries }: StoredCollection): number[] {
   return ages === undefined ? [id] : [id, ages.id];
 }
 
+function replacesLargeValue(logged: LoggedChange): logged is LoggedChange & { before: Entry } {
+  return logged.before !== undefined && valueBytes(logged.before) > largeValueBytes;
+}
+
 function sizeOf(key: Key, entry: Entry | undefined): number {
-  return entry === undefined ? 0 : key.length + entry.value.length;
+  return entry === undefined ? 0 : key.length + valueBytes(entry);
 }
 
 /** The units of work for reading or writing one record. */
 function workOf(entry: Entry | undefined): number {
-  return 1 + Math.floor((entry?.value.length ?? 0) / choreUnitBytes);
+  return 1 + Math.floor((entry === undefined ? 0 : valueBytes(entry)) / choreUnitBytes);
 }
 
 /** An entry that is larger than its whole cache would evict everything, and then itself. */

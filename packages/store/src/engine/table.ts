@@ -1,4 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
+import { ByteReader } from "@mosaik/primitives/binary";
 import { encodedKeyBytesMax, writeBytesMax } from "../config.ts";
 
 /**
@@ -17,6 +18,50 @@ export interface Entry {
   readonly version: number;
   /** When it expires, in the time of the key space (milliseconds since 1970); 0 if it never does. */
   readonly expiresAt: number;
+}
+
+/**
+ * An entry whose value is loaded when it is first read. That must happen during the read or the write that has found the
+ * entry, but may follow a change of its key.
+ */
+export class LazyEntry implements Entry {
+  readonly version: number;
+  readonly expiresAt: number;
+  readonly valueBytes: number;
+  readonly leadingNumber: number;
+  readonly #load: () => Uint8Array;
+  #value: Uint8Array | undefined;
+
+  constructor(
+    { version, expiresAt }: Omit<Entry, "value">,
+    valueBytes: number,
+    leadingNumber: number,
+    load: () => Uint8Array,
+  ) {
+    this.version = version;
+    this.expiresAt = expiresAt;
+    this.valueBytes = valueBytes;
+    this.leadingNumber = leadingNumber;
+    this.#load = load;
+  }
+
+  get value(): Uint8Array {
+    this.#value ??= this.#load();
+    return this.#value;
+  }
+}
+
+/** The size of an entry's value, without loading it. */
+export function valueBytes(entry: Entry): number {
+  return entry instanceof LazyEntry ? entry.valueBytes : entry.value.length;
+}
+
+/**
+ * The first eight bytes of an entry's value as a float, without loading the value. A kind can store there what it needs
+ * to remove the entry from its index, such as a priority.
+ */
+export function leadingNumber(entry: Entry): number {
+  return entry instanceof LazyEntry ? entry.leadingNumber : new ByteReader(entry.value).f64();
 }
 
 /** A range of keys. */

@@ -1,5 +1,7 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
-import { expiredStepsMax } from "../config.ts";
+import { costs, expiredStepsMax } from "../config.ts";
+import { Budget, costOfBytes } from "./budget.ts";
+import { outdated } from "./change-log.ts";
 import type { CollectionRef } from "./operation.ts";
 import type { ReadPoint } from "./requests.ts";
 import type { Store } from "./store.ts";
@@ -27,6 +29,7 @@ export class TableView implements ReadonlyTable {
   isBlocked = false;
   #expiredSteps = 0;
   readonly #store: Store;
+  readonly #budget: Budget;
   readonly #collection: StoredCollection | undefined;
   readonly #now: number;
   readonly #readAt: number;
@@ -35,7 +38,13 @@ export class TableView implements ReadonlyTable {
   #earlier: Map<Key, Entry | undefined> | undefined;
 
   /** @throws `CONFLICT` if the version cannot be reconstructed any more. The methods may throw it too. */
-  constructor(store: Store, ref: CollectionRef, { version, committedAt, readAt }: ReadPoint) {
+  constructor(
+    store: Store,
+    ref: CollectionRef,
+    { version, committedAt, readAt }: ReadPoint,
+    budget: Budget = new Budget(),
+  ) {
+    this.#budget = budget;
     this.#store = store;
     this.#collection = store.peek(ref);
     this.#now = committedAt;
@@ -46,22 +55,29 @@ export class TableView implements ReadonlyTable {
   }
 
   get(key: Key): Entry | undefined {
+    this.#budget.charge(costs.lookup);
     let entry = this.#collection && this.#store.get(this.#collection, key);
     // An entry that is not newer than the version was there at the version, so most reads need no change log.
     if (entry === undefined || entry.version > this.#version)
       entry = this.#earlierEntries().get(key);
-    return entry !== undefined && this.#isVisible(entry) ? entry : undefined;
+    return entry !== undefined && this.#isVisible(entry) ? this.#budget.metered(entry) : undefined;
   }
 
   *scan(range: Range): Generator<readonly [Key, Entry]> {
     const earlier = this.#earlierEntries();
     if (this.#collection === undefined) return;
+    this.#budget.charge(costs.lookup + earlier.size * costs.step);
     const reverse = range.reverse === true;
     const replacements = [...earlier]
       .filter(([key]) => isInRange(key, range))
       .sort(([a], [b]) => (reverse ? compareKeys(b, a) : compareKeys(a, b)));
-    for (const item of overlaid(this.#store.scan(this.#collection, range), replacements, reverse)) {
-      if (this.#isVisible(item[1])) yield item;
+    for (const [key, entry] of overlaid(
+      this.#store.scan(this.#collection, range),
+      replacements,
+      reverse,
+    )) {
+      this.#budget.step(key);
+      if (this.#isVisible(entry)) yield [key, this.#budget.metered(entry)];
       else if (this.#mustWait()) throw tooManyExpired();
     }
   }
@@ -72,12 +88,14 @@ export class TableView implements ReadonlyTable {
     if (collection === undefined) return 0;
     let count = collection.entries;
     for (const due of collection.expiring > 0 ? this.#store.due(this.#readAt) : []) {
+      this.#budget.step(due.key);
       if (this.#mustWait()) break;
       if (due.collectionId !== collection.id) continue;
       if (due.expiresAt > this.#now) this.hasReadExpired = true;
       else count--;
     }
     for (const [key, earlier] of earlierEntries) {
+      this.#budget.charge(costs.lookup);
       const present = this.#store.get(collection, key);
       if (present !== undefined && !hasExpired(present, this.#now)) count--;
       if (earlier !== undefined && this.#isVisible(earlier)) count++;
@@ -90,6 +108,7 @@ export class TableView implements ReadonlyTable {
     if (this.#earlier !== undefined) return this.#earlier;
     const earlier = new Map<Key, Entry | undefined>();
     for (const { change, before } of this.#store.log.after(this.#version, this.#name)) {
+      this.#budget.charge(costs.step);
       if (change.kind === "cleared") throw outdated();
       if (!earlier.has(change.key)) earlier.set(change.key, before);
     }
@@ -110,7 +129,10 @@ export class TableView implements ReadonlyTable {
   }
 }
 
-/** A collection as one write sees and changes it. An operation has no other way to the stored entries. */
+/**
+ * A collection as one write sees and changes it. An operation has no other way to the stored entries, so it
+ * cannot avoid the charges to its budget.
+ */
 export class WritableTable implements Table {
   readonly #store: Store;
   readonly #ref: CollectionRef;
@@ -127,17 +149,22 @@ export class WritableTable implements Table {
   }
 
   get(key: Key): Entry | undefined {
+    const { budget } = this.#store;
+    budget.charge(costs.lookup);
     const collection = this.#store.find(this.#ref);
     const entry = collection && this.#store.get(collection, key);
-    return entry === undefined || hasExpired(entry, this.#now) ? undefined : entry;
+    return entry === undefined || hasExpired(entry, this.#now) ? undefined : budget.metered(entry);
   }
 
   *scan(range: Range): Generator<readonly [Key, Entry]> {
     const collection = this.#store.find(this.#ref);
     if (collection === undefined) return;
+    const { budget } = this.#store;
+    budget.charge(costs.lookup);
     let steps = 0;
-    for (const item of this.#store.scan(collection, range)) {
-      if (!hasExpired(item[1], this.#now)) yield item;
+    for (const [key, entry] of this.#store.scan(collection, range)) {
+      budget.step(key);
+      if (!hasExpired(entry, this.#now)) yield [key, budget.metered(entry)];
       else if (++steps > expiredStepsMax) throw tooManyExpired();
     }
   }
@@ -149,11 +176,13 @@ export class WritableTable implements Table {
 
   put(key: Key, value: Uint8Array, expiresAt = 0): void {
     invariant(Number.isSafeInteger(expiresAt) && expiresAt >= 0, "an expiry is a whole time");
+    this.#store.budget.charge(costs.lookup + costOfBytes(key.length + value.length));
     const entry = { value, version: this.#version, expiresAt };
     this.#store.put(this.#store.create(this.#ref), key, entry);
   }
 
   delete(key: Key): boolean {
+    this.#store.budget.charge(costs.lookup + costOfBytes(key.length));
     const collection = this.#store.find(this.#ref);
     const before = collection && this.#store.delete(collection, key, this.#version, this.#now);
     return before !== undefined && !hasExpired(before, this.#now);
@@ -173,6 +202,7 @@ function countLive(store: Store, collection: StoredCollection, now: number): num
   let steps = 0;
   for (const due of collection.expiring > 0 ? store.due(now) : []) {
     if (++steps > expiredStepsMax) throw tooManyExpired();
+    store.budget.step(due.key);
     if (due.collectionId === collection.id) count--;
   }
   return count;
@@ -183,12 +213,4 @@ function tooManyExpired(): MosaikError {
   const message =
     "many entries have just expired, and the data nodes are still removing them; nothing has changed, so try again";
   return new MosaikError("OVERLOADED", message);
-}
-
-/** The error of a read whose earlier version is no longer available. */
-export function outdated(): MosaikError {
-  return new MosaikError(
-    "CONFLICT",
-    "too much has changed since the first read of the transaction",
-  );
 }

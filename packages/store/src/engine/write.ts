@@ -71,6 +71,10 @@ export class Write implements WriteContext {
     return this.#target.quota.exceeds(1);
   }
 
+  isBudgetLow(): boolean {
+    return this.#target.store.budget.isLow;
+  }
+
   nextToken(): number {
     return ++this.#target.head.version;
   }

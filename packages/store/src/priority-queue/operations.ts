@@ -21,6 +21,7 @@ import {
 import {
   type Entry,
   type Key,
+  leadingNumber,
   prefixRange,
   type Range,
   type ReadonlyTable,
@@ -116,7 +117,7 @@ function rankOf(priority: number, key: Key): Key {
 function store(table: Table, key: Key, priority: number, value: Uint8Array, expiresAt: number) {
   const before = table.get(itemPrefix + key);
   const rank = rankOf(priority, key);
-  const rankBefore = before && rankOf(decodeRankedItem(before).priority, key);
+  const rankBefore = before && rankOf(leadingNumber(before), key);
   if (rankBefore !== undefined && rankBefore !== rank) table.delete(rankBefore);
   table.put(rank, nothing, expiresAt);
   const item = writeBytes((writer) => writer.f64(priority === 0 ? 0 : priority).raw(value));
@@ -125,7 +126,7 @@ function store(table: Table, key: Key, priority: number, value: Uint8Array, expi
 
 function removeByKey(table: Table, key: Key): boolean {
   const item = table.get(itemPrefix + key);
-  if (item !== undefined) removeByRank(table, rankOf(decodeRankedItem(item).priority, key));
+  if (item !== undefined) removeByRank(table, rankOf(leadingNumber(item), key));
   return item !== undefined;
 }
 
@@ -177,13 +178,18 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
     let stored = 0;
     // After the capacity was lowered, the queue shrinks over several writes, so that none of them stalls the log.
     let evictionsLeft = items.length + pageEntriesMax;
+    let surplus: number | undefined;
     for (const [priority, key, value] of items) {
       const before = table.get(itemPrefix + key);
       if (ifAbsent && before !== undefined) continue;
       store(table, key, priority, value, expiryOf(lifetime, before, now));
-      const surplus = capacity === null ? 0 : countItems(table.count()) - capacity;
+      // Counting steps over expired entries, so it is done only once.
+      if (capacity === null) surplus = 0;
+      else if (surplus === undefined) surplus = countItems(table.count()) - capacity;
+      else if (before === undefined) surplus++;
       const evicted = take(table, allRanks, Math.min(surplus, Math.max(1, evictionsLeft)));
       for (const [rank] of evicted) removeByRank(table, rank);
+      surplus -= evicted.length;
       evictionsLeft -= evicted.length;
       if (!evicted.some(([rank]) => keyOfRank(rank) === key)) stored++;
     }

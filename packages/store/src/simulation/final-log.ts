@@ -30,9 +30,9 @@ type Recorded = Omit<Step, "state">;
 let recording: FinalLog | undefined;
 
 const { apply } = KeyspaceMachine.prototype;
-KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command) {
+KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entry) {
   const { version, epoch } = this.head;
-  const result = apply.call(this, command);
+  const result = apply.call(this, command, entry);
   recording?.add(this, version, epoch !== this.head.epoch);
   if ("wallMs" in command) recording?.addScheduledJobs(this, version, command.wallMs);
   return result;

@@ -15,6 +15,7 @@ export class DraftContext implements WriteContext {
   readonly collections: () => never = unsupported;
   readonly has: () => never = unsupported;
   readonly isReserveSpent: () => never = unsupported;
+  readonly isBudgetLow: () => never = unsupported;
   readonly nextToken: () => never = unsupported;
   readonly create: () => never = unsupported;
   readonly drop: () => never = unsupported;

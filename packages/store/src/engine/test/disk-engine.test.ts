@@ -141,7 +141,7 @@ describe("the disk engine", () => {
     const [first = [], second = []] = commits;
     const missing = second.filter(({ bytes }) => bytes).map((row) => ({ id: row.id }));
     const outdated = first.filter((row) => missing.some((other) => other.id === row.id));
-    expect([missing.length, outdated.length]).toEqual([7, 6]);
+    expect([missing.length, outdated.length]).toEqual([8, 7]);
     for (const damage of [...missing, ...outdated]) {
       const damagedRows = await modelRows(disk.fork());
       await damagedRows.commit([damage]);

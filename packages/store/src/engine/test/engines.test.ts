@@ -68,7 +68,7 @@ function shown(entries: Iterable<readonly [Key, Entry | undefined]>): string[] {
   return Array.from(entries, ([key, entry]) =>
     JSON.stringify([
       key,
-      entry && { ...entry, value: Buffer.from(entry.value).toString("base64") },
+      entry && [entry.version, entry.expiresAt, Buffer.from(entry.value).toString("base64")],
     ]),
   );
 }

@@ -92,7 +92,7 @@ function applyBetweenGoodWrites(write: Uint8Array): unknown {
     frame: frameOf([good, write, good]),
   });
   if (typeof result === "string") throw new Error(`the frame was ${result}`);
-  const errors = splitParts(result).map(decodeFailure);
+  const errors = splitParts(result.outcomes).map(decodeFailure);
   expect(errors).toStrictEqual([undefined, errors[1], undefined]);
   return errors[1];
 }

@@ -85,7 +85,9 @@ function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
     queue.wakeBy(limitedUntil);
     return false;
   }
-  if (handedOut.jobs >= queueLimits.batchJobs || handedOut.bytes >= queueLimits.startedBytes) {
+  const isBatchFull =
+    handedOut.jobs >= queueLimits.batchJobs || handedOut.bytes >= queueLimits.startedBytes;
+  if (isBatchFull || (handedOut.jobs > 0 && queue.context.isBudgetLow())) {
     queue.wakeBy(now);
     return false;
   }

@@ -22,6 +22,8 @@ import { expireEndedJobs } from "./retention.ts";
 /** A job queue. It has no plain writes, because its entries only make sense together. */
 export const queueKind: Kind = {
   name: "queue",
+  // The cost of a call depends on the jobs that it starts and removes on the way, which its client cannot influence.
+  boundsOwnWork: true,
   operations: [
     addJob,
     addJobs,

@@ -157,7 +157,7 @@ export class QueueWrite {
   }
 
   /** A batch of the jobs in a state whose time lies `afterMs` in the past. It sets the timer for the next such job. */
-  dueJobs(state: "delayed" | "sleeping" | EndState, afterMs: number): Key[] {
+  dueJobs(state: "delayed" | "sleeping" | EndState, afterMs: number): Iterable<Key> {
     if (this.head.counts[state] === 0) return [];
     const prefix = indexPrefixes[state];
     const end = prefix + counterKey(Math.max(0, this.context.now - afterMs + 1));
@@ -168,7 +168,15 @@ export class QueueWrite {
     );
     const nextAt = next === undefined ? neverMs : readCounter(next, 1);
     if (nextAt !== neverMs) this.wakeBy(nextAt + afterMs);
-    return due.map(idInIndex);
+    return this.withinBudget(due.map(idInIndex));
+  }
+
+  /** Yields items of work that can wait: the first, and more until the budget is low. It sets the timer for the rest. */
+  *withinBudget<Item>(items: readonly Item[]): Generator<Item> {
+    for (const [at, item] of items.entries()) {
+      if (at > 0 && this.context.isBudgetLow()) return this.wakeBy(this.context.now);
+      yield item;
+    }
   }
 
   /**

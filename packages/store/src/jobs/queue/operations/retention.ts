@@ -17,9 +17,8 @@ export function trimEndedJobs(queue: QueueWrite): void {
     const excess = queue.head.counts[state] - queue.retention(state).jobs;
     if (excess <= 0) continue;
     const range = prefixRange(indexPrefixes[state]);
-    for (const key of queue.index.read(range, Math.min(excess, queueLimits.batchJobs))) {
-      queue.remove(idInIndex(key));
-    }
+    const oldest = queue.index.read(range, Math.min(excess, queueLimits.batchJobs));
+    for (const key of queue.withinBudget(oldest)) queue.remove(idInIndex(key));
     if (excess > queueLimits.batchJobs) queue.wakeBy(queue.context.now);
   }
 }
