@@ -1,7 +1,9 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
+import { encodeKey } from "../../../encoding/key-format.ts";
 import {
   type CollectionRef,
+  collectionLayout,
   defineWrite,
   keyLayout,
   type WriteContext,
@@ -84,6 +86,10 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
     }
     const parent = { queue: queueOf(collection), id, order: held.order };
     const childTable = context.table(queue);
+    if (queue.name !== collection.name && table.get(relativeKey(queue)) === undefined) {
+      table.put(relativeKey(queue), layout.encode(collectionLayout, queue));
+      childTable.put(relativeKey(collection), layout.encode(collectionLayout, collection));
+    }
     const linkTo = (childId: Key, { order }: JobRecord): FamilyLink => ({
       parent,
       child: { queue, id: childId, order },
@@ -159,21 +165,22 @@ function storedJob(queue: QueueWrite, id: Key): JobRecord {
 /** Lets the other queues know that a queue is being dropped, if it has parents or children. */
 export function tellRelatives(table: Table, context: WriteContext, dropped: CollectionRef): void {
   const { parent, children } = queueKeys;
-  for (const [own, theirs] of [
-    [parent, children],
-    [children, parent],
-  ] as const) {
-    if (!hasEntries(table, own)) continue;
-    for (const other of context.collections({
-      onlyQueues: true,
-      limit: Number.POSITIVE_INFINITY,
-    })) {
-      if (other.name === dropped.name) continue;
-      const otherTable = context.table(queueOf(other));
-      if (!hasEntries(otherTable, theirs)) continue;
-      change(otherTable, context, (queue) => queue.family.dropped(dropped.name, theirs));
+  const theirLinks = [
+    ...(hasEntries(table, parent) ? [children] : []),
+    ...(hasEntries(table, children) ? [parent] : []),
+  ];
+  for (const [, { value }] of [...table.scan(prefixRange(queueKeys.relative))]) {
+    const other = context.table(layout.decode(collectionLayout, value));
+    other.delete(relativeKey(dropped));
+    for (const prefix of theirLinks) {
+      if (hasEntries(other, prefix))
+        change(other, context, (queue) => queue.family.dropped(dropped.name, prefix));
     }
   }
+}
+
+function relativeKey({ name }: CollectionRef): Key {
+  return queueKeys.relative + encodeKey(name);
 }
 
 function hasEntries(table: ReadonlyTable, prefix: Key): boolean {
