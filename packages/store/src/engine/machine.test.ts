@@ -1,6 +1,7 @@
 import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
 import { ByteReader, layout } from "@mosaik/primitives/binary";
 import { describe, expect, test } from "vitest";
+import { cachedCollectionsMax } from "../config.ts";
 import type { WriteFrame } from "./commands.ts";
 import { joinParts, splitParts } from "./commands.ts";
 import { countEntries, dropCollection, getEntry, readPage } from "./common-operations.ts";
@@ -335,6 +336,26 @@ describe("the state machine of the key space", () => {
     const input = registry.readCall(readTarget(request), request).input as { value: Uint8Array };
     expect(input.value).toStrictEqual(value);
     expect(input.value.buffer).toBe(bytes.buffer);
+  });
+
+  test("has the same state whichever collections are in the cache of its catalog", () => {
+    const count = cachedCollectionsMax + 100;
+    const carts = Array.from({ length: count }, (_, at) => ({ ...prices, name: `cart ü${at}` }));
+    const [warm, cold] = [new Subject(), new Subject()];
+    for (const ttlMs of [undefined, 100]) {
+      for (const cart of carts)
+        for (const subject of [warm, cold]) subject.write(put(`${ttlMs}`, 1, ttlMs, cart));
+      cold.load();
+    }
+    for (const subject of [warm, cold]) {
+      const { store } = subject.machine;
+      const sizes = () => store.catalog.list({ limit: count }).map(({ entries }) => entries);
+      expect(sizes()).toEqual(carts.map(() => 2));
+      subject.now += 100;
+      while (store.nextExpiry <= subject.now) subject.tick();
+      expect(sizes()).toEqual(carts.map(() => 1));
+    }
+    expect(Buffer.concat(cold.backup()).equals(Buffer.concat(warm.backup()))).toBe(true);
   });
 
   test("leaves nothing behind of a dropped collection", () => {

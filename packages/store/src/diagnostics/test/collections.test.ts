@@ -7,6 +7,8 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../test/cluster.ts";
 import { dataNode } from "../../data-node/data-node.ts";
+import { putEntry } from "../../engine/entry-operations.ts";
+import { call } from "../../engine/operation.ts";
 import {
   defineCell,
   defineList,
@@ -212,4 +214,16 @@ test("a lock is listed with its holder, its token and its waiters", () =>
       locks: [{ name: "façade", kind: "lock", holder, waiting: 1, waiters: [waiter.peer] }],
       total: 1,
     });
+  }));
+
+test("a collection with a malformed entry is reported as such, beside the others", () =>
+  inCluster(async (cluster) => {
+    const { client, tool } = await start(cluster);
+    const Best = definePriorityQueue("best", { schema: z.string() });
+    await client.open(Prices);
+    await client.data.client.run(call(Best, putEntry, { key: "x", value: new Uint8Array(1) }));
+    expect((await tool.read(CollectionsSection)).collections).toMatchObject([
+      { name: "best", size: 1, problem: expect.stringContaining("malformed item") },
+      { name: "prices", size: 0 },
+    ]);
   }));

@@ -6,6 +6,7 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../../test/cluster.ts";
 import { dataNode } from "../../../data-node/data-node.ts";
+import { browseLimits } from "../../../diagnostics/limits.ts";
 import { queueMetrics } from "../../../diagnostics/metrics.ts";
 import {
   AddJobAction,
@@ -16,7 +17,7 @@ import {
   StepsSection,
 } from "../../../diagnostics/sections.ts";
 import { keyspaceClient } from "../../../services.ts";
-import { defineSignal } from "../../index.ts";
+import { defineQueue, defineSignal } from "../../index.ts";
 import { hang, numbers } from "../../test/setup.ts";
 
 /** Starts a data node, and a client that inspects it and has opened a queue. */
@@ -35,7 +36,7 @@ async function start(cluster: Cluster) {
   const queue = await client.open(
     numbers({ retry: { attempts: 2, backoffMs: 0 }, timeoutMs: 1_000 }),
   );
-  return { queue, tool: await server.diagnostics.inspect(server.peer) };
+  return { client, queue, tool: await server.diagnostics.inspect(server.peer) };
 }
 
 it("jobs in any state are found by the beginning of their ids, and one job is shown in detail", () =>
@@ -76,6 +77,20 @@ it("a data node reports dead letters, stuck handlers and jobs without a worker",
     await worker.close();
     await cluster.sleep(240_000);
     expect(await troubles()).toEqual([{ name: "jobs", deadLetters: 1, stuck: 0, unserved: 1 }]);
+  }));
+
+it("a queue behind many others gets its metrics, and is reported while it is in trouble", () =>
+  inCluster(async (cluster) => {
+    const { client, queue, tool } = await start(cluster);
+    const names = Array.from({ length: browseLimits.surveyedQueues }, (_, at) => `a${at}`);
+    await Promise.all(names.map((name) => client.open(defineQueue(name, { schema: z.number() }))));
+    queue.work(() => Promise.reject(new Error("no")));
+    await queue.waitFor(await queue.add(1, { id: "bad" })).catch(String);
+    await cluster.sleep(6_000);
+    expect((await tool.read(MetricsSection))[queueMetrics.failed.name]?.numbers["jobs"]).toBe(1);
+    expect((await tool.read(DataNodeSection)).troubledQueues).toMatchObject([{ name: "jobs" }]);
+    await queue.remove("bad");
+    expect((await tool.read(DataNodeSection)).troubledQueues).toBeUndefined();
   }));
 
 it("a retry of dead letters takes the oldest, and no more than its limit", () =>
