@@ -79,7 +79,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   QUOTA_EXCEEDED: {
     meaning:
-      "The key space has reached its quota, or a collection has reached its limit, so nothing was written.",
+      "The key space or a ticket has reached its quota, or a collection its limit, so nothing was written.",
     hint: "find the large collections with mosaik collections ls and delete data, or restart the data nodes with a higher --quota",
   },
   TOO_LARGE: {

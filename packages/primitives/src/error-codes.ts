@@ -88,8 +88,8 @@ export type ErrorCode =
   /** A value exceeds a size limit, so it was not sent. Split it, or send a reference to it. */
   | "TOO_LARGE"
   /**
-   * The write would have grown the key space beyond its quota, or a collection beyond its limit, so
-   * nothing was written. Delete data, or raise the quota or the limit.
+   * The write would have grown the data beyond the quota of the key space or of a ticket, or a
+   * collection beyond its limit, so nothing was written. Delete data, or raise the quota or the limit.
    */
   | "QUOTA_EXCEEDED"
   /** The thing that was named does not exist, or no longer does. Check the name or the id. */
@@ -172,7 +172,7 @@ interface Details {
     | "unencodable"
     | "too-deep"
     | "forbidden-key";
-  QUOTA_EXCEEDED: "key-space" | "collection-limit";
+  QUOTA_EXCEEDED: "key-space" | "collection-limit" | "ticket";
   NOT_ALLOWED: "not-admitted" | "grant" | "diagnostics-key" | "diagnostics-grant" | "zone-key";
   WRONG_NETWORK: "different-network" | "wrong-secret";
   VERIFICATION_FAILED:

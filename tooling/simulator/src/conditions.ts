@@ -1,3 +1,4 @@
+import type { TicketRule } from "@mosaik/transport";
 import type { Dice } from "./dice.ts";
 import type { FaultName } from "./faults/index.ts";
 
@@ -17,6 +18,8 @@ export interface Conditions {
   readonly faultEveryMs: number;
   /** For how long faults begin, in milliseconds. Each then lasts for its own time. */
   readonly stormMs: number;
+  /** The rule by which all nodes read tickets. A machine shows the ticket "member" unless it has others. Default: none. */
+  readonly admit?: TicketRule | undefined;
 }
 
 const defaults: Conditions = {
@@ -47,5 +50,6 @@ export function combineConditions(
     faults: faults.filter((fault) => !excludedFaults.includes(fault)),
     faultEveryMs: Math.min(...all.map((one) => one.faultEveryMs)),
     stormMs: Math.max(...all.map((one) => one.stormMs)),
+    admit: all.find((one) => one.admit)?.admit,
   };
 }

@@ -38,7 +38,7 @@ export interface MachineOptions {
   readonly clockErrorMs?: number;
   /** Keeps its wall clock exactly right, for a model that cannot judge wrong clocks. Default: false. */
   readonly hasTrueClock?: boolean;
-  readonly options?: Pick<NodeOptions, "tags" | "seeds" | "tuning">;
+  readonly options?: Pick<NodeOptions, "tags" | "tickets" | "seeds" | "tuning">;
   /** Adds services to each of its nodes, or replaces standard ones. */
   readonly services?: (machine: Machine) => ServiceFactories;
   readonly program?: StartProgram;
@@ -167,6 +167,7 @@ export class Machine {
     const skewMs = this.#options.hasTrueClock ? 0 : errorAtStartMs + 40 * (dice.next() - 0.5);
     const clock = sim.world.clock({ skewMs, uptimeMs: 1e6 * dice.next() });
     const transport = sim.network.transport({ address: this.address });
+    const { admit } = sim.conditions;
     const started = await NodeProcess.start({
       name: this.name,
       network: sim.network,
@@ -175,6 +176,7 @@ export class Machine {
       options: {
         network: "simulation",
         seeds: sim.seedsOf(this),
+        ...(admit && { admit, tickets: ["member"] }),
         ...options,
         ...(this.isDataNode && { data: "memory" }),
         secretKey: this.#key,

@@ -91,6 +91,8 @@ export async function printNewTicket(
     throw new CliError("USAGE", "expected either --sub PEER or --any");
   }
   if (sub !== undefined && !isId(sub)) throw new CliError("USAGE", `'${sub}' is not a peer id`);
+  if (sub === undefined && options.quota !== undefined)
+    throw new CliError("USAGE", "--quota counts for each peer id, so it needs --sub PEER");
   const permission = requireOption(options.class, "--class");
   const file = requireOption(options.issuerKey, "--issuer-key");
   const network = requireOption(options.network, "--network");

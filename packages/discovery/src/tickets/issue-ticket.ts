@@ -87,7 +87,7 @@ const lifetimeMsDefault = 3_600_000;
  * `issueRevocation()`.
  *
  * @throws `TypeError` if an option is unknown, `network` is missing, or `peer` is neither a peer id
- * nor `"any"`.
+ * nor `"any"`. A ticket for `"any"` cannot have a quota.
  * @throws `RangeError` if a grant is unknown, a limit is not a positive integer, or `lifetimeMs`
  * is not a finite number of at least 0.
  * @example
@@ -110,6 +110,11 @@ export async function issueTicket(content: TicketContent): Promise<IssuedTicket>
   checkType("network", "the name of the network that the ticket is for", network, isName);
   if (grants !== undefined) checkGrants("grants", grants);
   checkLimits(limits);
+  if (content.peer === "any" && limits?.quotaBytes !== undefined) {
+    throw new TypeError(
+      'limits.quotaBytes counts for each peer id, and the holder of a ticket for "any" can make new ids; issue the ticket for one peer',
+    );
+  }
   return signTicket({
     ...content,
     claims: { ...claims, network, ...(grants && { grants }), ...(limits && { limits }) },

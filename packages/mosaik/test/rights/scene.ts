@@ -1,7 +1,13 @@
 import { networkId, type PeerId, silentLogger } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
-import type { Grant, ServiceContext, ServiceFactory, TicketRule } from "@mosaik/transport";
+import type {
+  Grant,
+  ServiceContext,
+  ServiceFactory,
+  TicketLimits,
+  TicketRule,
+} from "@mosaik/transport";
 import { signRevocation, ticketId } from "@mosaik/transport/advanced";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { createNode, type NodeOptions } from "../../src/index.ts";
@@ -15,6 +21,7 @@ export interface Claims {
   /** `join` admits a peer and carries its grants. */
   readonly class: string;
   readonly grants?: readonly Grant[];
+  readonly limits?: TicketLimits;
   /** Default: it does not expire. */
   readonly expiresAt?: number;
 }
@@ -26,7 +33,7 @@ export function holds(wanted: string): TicketRule {
       const claims: Claims & { readonly peer: PeerId } = JSON.parse(ticket);
       const { expiresAt: until = Number.POSITIVE_INFINITY, grants = [] } = claims;
       const isValid = claims.peer === peer && claims.class === wanted && now < until;
-      return isValid ? [{ ticket, until, grants }] : [];
+      return isValid ? [{ ticket, until, grants, limits: claims.limits }] : [];
     });
     return { until: Math.max(0, ...valid.map(({ until }) => until)), grants: valid };
   };

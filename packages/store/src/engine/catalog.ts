@@ -22,6 +22,7 @@ interface CatalogTotals {
   /** The number of ids whose records are garbage. */
   garbage: number;
   untidyCaches: number;
+  charges: number;
 }
 
 /** The part of the catalog that is not in the engine. Its size does not depend on the data. */
@@ -63,6 +64,7 @@ export class Catalog {
     recordBytes: 0,
     garbage: 0,
     untidyCaches: 0,
+    charges: 0,
   };
   readonly #engine: Engine;
   /** mosaik's own few collections stay in memory, because the quota needs their sizes even if the engine has failed. */
@@ -146,10 +148,16 @@ export class Catalog {
     if (collection.kind === "queue") this.#engine.delete(indexPrefixes.queues + nameKey(name));
   }
 
+  /** Whether a record that the current command has opened is still in the catalog. */
+  holds(collection: StoredCollection): boolean {
+    const { name } = collection;
+    return (this.#opened.get(name) ?? this.#own.get(name)) === collection;
+  }
+
   /** Notes whether a cache has to be tidied. It ignores a cache that has been removed. */
   reviewCache(cache: StoredCollection): void {
     if (cache.ages === undefined && !cache.isUntidy) return;
-    if (this.#opened.get(cache.name) !== cache) return;
+    if (!this.holds(cache)) return;
     const isTooLarge = cache.limit?.evicts === true && isOverLimit(cache);
     this.#setUntidy(cache, isTooLarge || cache.ages?.missingFrom !== undefined);
   }

@@ -14,6 +14,10 @@ export const indexPrefixes = {
   garbage: counterKey(4),
   /** The id of a cache that has to be tidied. */
   untidyCaches: counterKey(5),
+  /** The engine key of a record that a peer with a quota has stored, with the peer and the size as the value. */
+  charges: counterKey(6),
+  /** A peer id, with the sum of its charges as the value. */
+  balances: counterKey(7),
 } as const;
 
 /** The highest id that is set aside for indexes. */

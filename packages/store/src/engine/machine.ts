@@ -506,7 +506,7 @@ export class KeyspaceMachine
       budget.isEnforced = false;
     }
     outcomes.endBytes(mark);
-    this.#host.changed(this, this.store.commit());
+    this.#host.changed(this, this.store.commit(sizeCheck.payer));
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
     return true;
   }

@@ -4,7 +4,7 @@ import { leasesCollection } from "../lock/lease-operations.ts";
 import { electionsCollection, locksCollection, schedulersCollection } from "../lock/operations.ts";
 import type { Capacity, QuotaState } from "./head.ts";
 import type { Store } from "./store.ts";
-import type { StoredCollection } from "./stored-collection.ts";
+import type { Footprint } from "./stored-collection.ts";
 import { compareKeys } from "./table.ts";
 
 /** The state before the key space has begun. */
@@ -19,6 +19,11 @@ const coordinationCollections = [
   electionsCollection,
   schedulersCollection,
 ];
+
+/** The size of a reserve above a quota, in bytes. */
+export function reserveAbove(quotaBytes: number): number {
+  return Math.max(quotaReserveBytesMin, Math.floor(quotaBytes * quotaReserveShare));
+}
 
 /**
  * Measures a store against its quota.
@@ -42,7 +47,7 @@ export class Quota {
 
   /** The size of each reserve. */
   get reserveBytes(): number {
-    return Math.max(quotaReserveBytesMin, Math.floor(this.limitBytes * quotaReserveShare));
+    return reserveAbove(this.limitBytes);
   }
 
   /** The size of everything in the store, which is cheaper to get than {@link usedBytes}. */
@@ -72,7 +77,7 @@ export class Quota {
     return share >= quotaWarningShare ? "nearly-full" : "ok";
   }
 
-  sizeOf({ records, recordBytes }: Pick<StoredCollection, "records" | "recordBytes">): number {
+  sizeOf({ records, recordBytes }: Footprint): number {
     return recordBytes + records * this.#head.quota.overheadBytes;
   }
 

@@ -1,7 +1,7 @@
 import { formatBytes, MosaikError } from "@mosaik/primitives";
-import { choreWorkPerWrite } from "../config.ts";
+import { choreWorkPerWrite, reservedPrefix } from "../config.ts";
 import type { Allowance, Call, CollectionRef, WriteContext } from "./operation.ts";
-import type { Quota } from "./quota.ts";
+import { type Quota, reserveAbove } from "./quota.ts";
 import type { Store } from "./store.ts";
 import { isOverLimit, type StoredCollection } from "./stored-collection.ts";
 
@@ -12,7 +12,7 @@ type Size = Pick<StoredCollection, "entries" | "bytes">;
 const scheduledReserveShare = 0.5;
 
 /**
- * Decides whether one write fits into the quota and into the limits of its collections, and evicts entries of caches to
+ * Decides whether one write fits into the quotas and into the limits of its collections, and evicts entries of caches to
  * make it fit. The calls run first and are judged together afterwards, so a transaction may store before it deletes.
  */
 export class SizeCheck {
@@ -23,6 +23,8 @@ export class SizeCheck {
   readonly #context: WriteContext;
   /** By how many bytes the calls with each allowance have grown the store. */
   readonly #growth: Record<Allowance, number> = { quota: 0, reserve: 0, locks: 0, always: 0 };
+  /** The part of that growth which the quota of a ticket may refuse. */
+  #ticketGrowth = 0;
   /** The collections with a limit that the write has used, by name. */
   #limited: Map<string, { readonly call: Call; readonly before: Size }> | undefined;
   /** The collection that has grown last. */
@@ -32,6 +34,12 @@ export class SizeCheck {
     this.#store = store;
     this.#quota = quota;
     this.#context = context;
+  }
+
+  /** The peer that the write is charged to, if that peer has a quota. */
+  get payer(): string | undefined {
+    const { peer, limits } = this.#context;
+    return limits?.quotaBytes === undefined ? undefined : peer;
   }
 
   /** Carries out a call of the write, and returns its output. */
@@ -50,6 +58,8 @@ export class SizeCheck {
     const output = this.#context.call(call);
     const bytes = this.#quota.storedBytes - bytesBefore;
     this.#growth[allowance] += bytes;
+    if (this.payer !== undefined && !isRunningWork(allowance, collection))
+      this.#ticketGrowth += bytes;
     if (bytes > 0) this.#grown = collection;
     return output;
   }
@@ -65,6 +75,7 @@ export class SizeCheck {
       else if (collection !== undefined) checkLimit(collection, before);
     }
     this.subject = this.#grown;
+    this.#checkTicket();
     PLANTED: if (
       globalThis.plantedBug === "refuses-shrinking" &&
       growth.quota < 0 &&
@@ -82,6 +93,25 @@ export class SizeCheck {
     }
   }
 
+  /** A peer has one reserve above its quota, so that it can still take a lock or start a worker in order to clean up. */
+  #checkTicket(): void {
+    const { peer, limits } = this.#context;
+    const quotaBytes = limits?.quotaBytes;
+    if (quotaBytes === undefined) return;
+    const bytes = this.#ticketGrowth;
+    if (bytes <= 0) return;
+    const usedBytes = this.#quota.sizeOf(this.#store.accounts.balanceOf(peer));
+    PLANTED: if (globalThis.plantedBug === "ticket-limits-one-write" && bytes <= quotaBytes) return;
+    const reserveBytes = this.#growth.quota > 0 ? 0 : reserveAbove(quotaBytes);
+    if (usedBytes + bytes <= quotaBytes + reserveBytes) return;
+    const message =
+      `the quota in this node's ticket is used up, so nothing was written: the node has stored ${formatBytes(usedBytes)} ` +
+      `of ${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. Delete data that this node has ` +
+      "written, or give it a ticket with a higher limits.quotaBytes";
+    const data = { usedBytes, quotaBytes };
+    throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "ticket", data });
+  }
+
   /** Evicts a bounded number of entries. The chores of later commands go on if the cache is still too large. */
   #makeRoom(cache: StoredCollection): void {
     const store = this.#store;
@@ -94,9 +124,19 @@ export class SizeCheck {
       const bytesBefore = quota.storedBytes;
       // In a full key space, a write that would have to evict itself is refused instead.
       if (!store.evictOldest(cache, { version, now, sparesOwn: !isTooLarge })) return;
-      this.#growth.quota += quota.storedBytes - bytesBefore;
+      const freedBytes = bytesBefore - quota.storedBytes;
+      this.#growth.quota -= freedBytes;
+      this.#ticketGrowth -= freedBytes;
     }
   }
+}
+
+/**
+ * Whether a call belongs to a running job or a held lease, which no ticket may stop. Setting a TTL does not: a client
+ * could turn the room for it into a larger value, again and again.
+ */
+function isRunningWork(allowance: Allowance, { name, kind }: CollectionRef): boolean {
+  return allowance === "always" && (kind === "queue" || name.startsWith(reservedPrefix));
 }
 
 /**

@@ -1,6 +1,7 @@
 import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
 import { choreUnitBytes, costs, largeValueBytes, replacedBytesMax } from "../config.ts";
 import { Budget, costOfBytes } from "./budget.ts";
+import { Accounts, type Charge, chargeValueBytes } from "./accounts.ts";
 import { Catalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
@@ -8,7 +9,9 @@ import { indexMark, indexPrefixes } from "./indexes.ts";
 import type { CollectionLimit, CollectionRef } from "./operation.ts";
 import {
   type AgeIndex,
+  catalogFootprint,
   emptyCollection,
+  type Footprint,
   isOverLimit,
   type StoredCollection,
 } from "./stored-collection.ts";
@@ -69,6 +72,7 @@ export class Store {
   readonly catalog: Catalog;
   /** The budget of writes and chores. Each read has its own. */
   readonly budget: Budget = new Budget();
+  readonly accounts: Accounts;
   readonly #engine: Engine;
   #work = 0;
   /** The changes of the current write, in order. */
@@ -78,6 +82,7 @@ export class Store {
 
   constructor(engine: Engine) {
     this.catalog = new Catalog(engine);
+    this.accounts = new Accounts(engine, this.catalog.totals, this.budget);
     this.#engine = engine;
   }
 
@@ -104,7 +109,7 @@ export class Store {
   }
 
   /** The number and the size of the records of all collections. Garbage is not included. */
-  get footprint(): Readonly<Pick<StoredCollection, "records" | "recordBytes">> {
+  get footprint(): Footprint {
     return this.catalog.totals;
   }
 
@@ -225,8 +230,10 @@ export class Store {
     }
   }
 
-  /** Ends the current write, and returns its changes. */
-  commit(): readonly LoggedChange[] {
+  /** Ends the current write, and returns its changes. `payer` is the peer that made the write, if it has a quota. */
+  commit(payer?: string): readonly LoggedChange[] {
+    if (payer !== undefined || !this.accounts.isEmpty)
+      for (const one of this.#changes) this.#account(one, payer);
     const changes = this.#changes.filter(isLogged);
     const kept = this.#loadReplacedValues(changes);
     for (const [at, logged] of changes.entries())
@@ -249,6 +256,37 @@ export class Store {
       this.budget.add(costs.lookup + costOfBytes(length));
     }
     return changes.length;
+  }
+
+  /** Charges what a change has stored, or refunds what it has removed. At the commit, this never has to be undone. */
+  #account(one: LoggedChange | CatalogChange, payer: string | undefined): void {
+    const { collection } = one;
+    if (!isLogged(one)) {
+      if (one.kind === "created" && payer !== undefined)
+        this.#setCharge(collection, undefined, { peer: payer, ...catalogFootprint(collection) });
+      return;
+    }
+    const { change } = one;
+    // The entries of a cleared collection are refunded when they are discarded as garbage.
+    if (change.kind === "cleared") this.#setCharge(collection, undefined, undefined);
+    else if (change.kind !== "put") this.#setCharge(collection, change.key, undefined);
+    else if (payer !== undefined) {
+      const { key, entry } = change;
+      const indexes = Number(entry.expiresAt !== 0) + Number(collection.ages !== undefined);
+      const recordBytes = sizeOf(key, entry) + indexes * key.length;
+      this.#setCharge(collection, key, { peer: payer, records: 1 + indexes, recordBytes });
+    }
+  }
+
+  /** Sets the charge for an entry, or without a key for the collection itself. The charge is a record that counts too. */
+  #setCharge(collection: StoredCollection, key: Key | undefined, cost: Charge | undefined): void {
+    const { prefix } = collection;
+    const ownBytes = (key?.length ?? 0) + chargeValueBytes;
+    const added = this.accounts.set(
+      key === undefined ? indexPrefixes.names + prefix : prefix + key,
+      cost && { ...cost, records: cost.records + 1, recordBytes: cost.recordBytes + ownBytes },
+    );
+    if (this.catalog.holds(collection)) this.#count(collection, added, added * ownBytes);
   }
 
   /** Undoes the current write. */
@@ -300,6 +338,8 @@ export class Store {
   /** Removes an entry of a collection that was cleared or dropped. Nobody can see this, so it is never undone. */
   discard(engineKey: Key): void {
     this.#write(engineKey, undefined);
+    PLANTED: if (globalThis.plantedBug === "garbage-stays-charged") return;
+    this.accounts.set(engineKey, undefined);
   }
 
   /** Removes records of collections that were cleared or dropped, for about this many units of work. */
@@ -316,7 +356,7 @@ export class Store {
         isLast = left > 0;
         if (!isLast) break;
       }
-      for (const [key] of found) this.#write(key, undefined);
+      for (const [key] of found) this.discard(key);
       if (isLast) this.catalog.removeGarbage(id);
     }
   }

@@ -23,6 +23,9 @@ export interface StoredCollection extends CollectionRef {
   isUntidy: boolean;
 }
 
+/** The number and the size of some records, from which the quota computes what they count. */
+export type Footprint = Readonly<Pick<StoredCollection, "records" | "recordBytes">>;
+
 /** The index of a cache that sorts its entries by their last write. Its keys are a version, followed by the key. */
 export interface AgeIndex {
   /** The number with which its keys begin in the engine. */
@@ -34,13 +37,16 @@ export interface AgeIndex {
   readonly missingFrom?: Key | undefined;
 }
 
-/** The record of a new collection without a limit. */
-export function emptyCollection(
-  { name, kind, codec }: CollectionRef,
-  id: number,
-): StoredCollection {
-  // Its records in the catalog count too, or empty collections could fill a data node.
+/** The records of a collection in the catalog. They count too, or empty collections could fill a data node. */
+export function catalogFootprint({ name, kind, codec }: CollectionRef): Footprint {
   const records = kind === "queue" ? 3 : 2;
+  return { records, recordBytes: records * name.length + codec.length };
+}
+
+/** The record of a new collection without a limit. */
+export function emptyCollection(ref: CollectionRef, id: number): StoredCollection {
+  const { name, kind, codec } = ref;
+  const { records, recordBytes } = catalogFootprint(ref);
   return {
     name,
     kind,
@@ -51,7 +57,7 @@ export function emptyCollection(
     bytes: 0,
     expiring: 0,
     records,
-    recordBytes: records * name.length + codec.length,
+    recordBytes,
     limit: undefined,
     ages: undefined,
     isUntidy: false,

@@ -6,7 +6,10 @@ import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives
  * shows, so put the limits into the ticket that has the grants.
  */
 export interface TicketLimits {
-  /** How many bytes the peer may store. Default: only the quota of the key space applies. */
+  /**
+   * How many bytes the peer may store. An entry counts against the last peer with a quota that wrote it, until it is
+   * removed. Further writes fail with `QUOTA_EXCEEDED`. Default: only the quota of the key space applies.
+   */
   readonly quotaBytes?: number | undefined;
   /**
    * How many reads and writes each data node carries out for the peer in a second. Further requests

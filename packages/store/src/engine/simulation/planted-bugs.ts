@@ -7,4 +7,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   { name: "silent-eviction", bug: "watchers take an eviction for a deletion" },
   { name: "endless-locks", bug: "locks are granted without limit" },
   { name: "locks-stop", bug: "locks share the reserve that results have spent" },
+  { name: "ticket-limits-one-write", bug: "the quota of a ticket ignores earlier writes" },
+  { name: "garbage-stays-charged", bug: "clearing a collection gives its writers no room" },
 ];

@@ -7,6 +7,8 @@ test.each([1, 3])(
   async (seed) => {
     const { violations, errors, counts } = await simulate([quota], seed);
     expect([...errors, ...violations]).toEqual([]);
-    expect(Object.keys(counts)).toEqual(expect.arrayContaining(["written", "evicted", "filled"]));
+    expect(Object.keys(counts)).toEqual(
+      expect.arrayContaining(["written", "evicted", "ticket", "filled"]),
+    );
   },
 );

@@ -7,6 +7,7 @@ import { defineMap, defineQueue, isMosaikError, type Node, rawCodec, type Shared
 import { z } from "zod";
 import { type Edit, Model, type ModelMap } from "./model.ts";
 import { plantedBugs } from "./planted-bugs.ts";
+import { admitTenant, checkTenant } from "./tenant.ts";
 
 const KiB = 1_024;
 /** The reserves of a quota that is as small as those here. */
@@ -24,7 +25,13 @@ interface Plan {
 export const quota: Workload<Plan> = {
   name: "quota",
   plan: (_, seed) => ({ dataNodes: seed % 3 === 0 ? 1 : 3 }),
-  conditions: ({ dataNodes }) => ({ dataNodes, snapshotEntries: 50, latencyMsMax: 3, stormMs: 0 }),
+  conditions: ({ dataNodes }) => ({
+    dataNodes,
+    snapshotEntries: 50,
+    latencyMsMax: 3,
+    stormMs: 0,
+    admit: admitTenant,
+  }),
   plantedBugs,
   create: (sim, _, dice) => new QuotaRun(sim, dice),
 };
@@ -65,6 +72,16 @@ class QuotaRun implements WorkloadRun {
   async act(): Promise<void> {
     try {
       await this.#writeInRounds();
+      for (const [name, { entries }] of this.#model.maps) {
+        await (await this.#open(name)).clear();
+        entries.clear();
+      }
+      await checkTenant(this.#sim, this.#dice, {
+        landlord: this.#client,
+        extra: this.#extra,
+        restartDataNode: () => this.#restartOne(),
+      });
+      await this.#compareContents();
       await this.#checkWhatGoesOn();
     } catch (error) {
       if (!(error instanceof AssertionError)) throw error;
@@ -291,7 +308,6 @@ class QuotaRun implements WorkloadRun {
 
   async #checkWhatGoesOn(): Promise<void> {
     const client = this.#client;
-    for (const name of this.#model.maps.keys()) await (await this.#open(name)).clear();
     const queue = await client.open(
       defineQueue("jobs", { schema: z.number(), result: z.string() }),
     );

@@ -1,0 +1,54 @@
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineMap, defineQueue } from "../../src/index.ts";
+import { Scene, type SceneNode } from "../rights/scene.ts";
+
+const Emails = defineQueue("emails", { schema: z.string() });
+const refusal = { code: "QUOTA_EXCEEDED", detail: "ticket" };
+
+function withTenant(run: (tenant: SceneNode, db: SceneNode, scene: Scene) => Promise<void>) {
+  const scene = new Scene();
+  return scene.play(async () => {
+    const db = await scene.start({ data: "memory" });
+    const limits = { quotaBytes: 20_000 };
+    await run(await scene.visit([{ class: "join", grants: ["*"], limits }]), db, scene);
+  });
+}
+
+async function repeat(times: number, write: (at: number) => Promise<unknown>): Promise<void> {
+  for (let at = 0; at < times; at++) await write(at);
+}
+
+test.each([{}, { delayMs: 1 }, { key: "ann" }])(
+  "jobs with %o count against the ticket until they are removed",
+  (options) =>
+    withTenant(async (tenant, db, scene) => {
+      const [own, theirs] = [await tenant.open(Emails), await db.open(Emails)];
+      const add = (at: number) => own.add("x".repeat(4_000), { ...options, id: `${at}` });
+      const filling = repeat(6, (at) => add(at).then(() => scene.world.sleep(100)));
+      await expect(filling).rejects.toMatchObject(refusal);
+      await theirs.add("x".repeat(40_000));
+      await (await tenant.lock("clean-up")).release();
+      for (const id of ["0", "1"]) await theirs.remove(id);
+      await add(9);
+    }),
+);
+
+test("empty collections count against the ticket until they are dropped", () =>
+  withTenant(async (tenant, db) => {
+    const open = (at: number) => tenant.open(defineMap(`cart.${at}`, { schema: z.number() }));
+    await expect(repeat(300, open)).rejects.toMatchObject(refusal);
+    for (const name of ["cart.0", "cart.1"]) await db.data.drop(name);
+    await open(300);
+  }));
+
+test("a client cannot grow a value without end by trading the room of a TTL for it", () =>
+  withTenant(async (tenant) => {
+    const map = await tenant.open(defineMap("notes", { schema: z.string() }));
+    const key = "k".repeat(900);
+    const growing = repeat(300, async (at) => {
+      await map.set(key, "x".repeat(1_200 * at));
+      await map.expire(key, 60_000);
+    });
+    await expect(growing).rejects.toMatchObject(refusal);
+  }));
