@@ -30,7 +30,7 @@ export async function printListing<Row extends Facts>(
       dataNode.read(CollectionsSection, { query: { start, onlyQueues }, signal });
     async function* pages(): AsyncGenerator<Row[]> {
       for await (const { collections } of pagesOf(session, read)) {
-        yield collections.flatMap((report) => rowOf(report) ?? []);
+        yield collections.map(rowOf).filter((row) => row !== undefined);
         for (const { name, problem } of collections)
           if (problem !== undefined)
             notice(environment, options, `'${name}' cannot be described: ${problem}`);

@@ -90,6 +90,7 @@ it("a queue behind many others gets its metrics, and is reported while it is in 
     expect((await tool.read(MetricsSection))[queueMetrics.failed.name]?.numbers["jobs"]).toBe(1);
     expect((await tool.read(DataNodeSection)).troubledQueues).toMatchObject([{ name: "jobs" }]);
     await queue.remove("bad");
+    await cluster.sleep(1_000);
     expect((await tool.read(DataNodeSection)).troubledQueues).toBeUndefined();
   }));
 
