@@ -2,6 +2,7 @@ import { benchCases as confirmedCases } from "./confirmed/bench.ts";
 import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
+import { benchCases as greedyCases } from "./greedy/bench.ts";
 import { benchGroups } from "./groups/bench.ts";
 import { benchCases as groupCases } from "./groups/cases.ts";
 import { benchCases as jobCases } from "./jobs/bench.ts";
@@ -102,6 +103,22 @@ export const subjects: Readonly<Record<string, Subject>> = {
       expiry: "Many entries that expire at once",
     },
     sides: { redis: "Redis" },
+    packages: [],
+  },
+  greedy: {
+    summary: "A polite client beside a client that floods the data node",
+    ...eachOf(greedyCases),
+    quick: greedyCases.map(({ name }) => name),
+    titles: {
+      "small-writes": "Small writes, 4,096 at a time",
+      "bulk-writes": "Writes of 1,000 entries, 64 at a time",
+      "large-writes": "Writes of 400 kB, 16 at a time",
+      "list-writes": "Writes to the middle of a list of 30,000 values, 256 at a time",
+      "small-reads": "Small reads, 4,096 at a time",
+      "bulk-reads": "Reads of 1,000 entries, 64 at a time",
+      watches: "5,000 watches of the polite client's map",
+    },
+    sides: {},
     packages: [],
   },
   jobs: {

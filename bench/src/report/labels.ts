@@ -66,6 +66,21 @@ export const labels: Readonly<Record<string, string>> = {
   afterMegabytes: "Memory afterwards (MB)",
   afterDiskMegabytes: "Disk space afterwards (MB)",
 
+  // greedy
+  writeAloneP50us: "Median write alone (µs)",
+  writeBesideP50us: "Median write beside the flood (µs)",
+  writeSlowdown: "Median write beside the flood ÷ alone",
+  writeAloneP99us: "p99 write alone (µs)",
+  writeBesideP99us: "p99 write beside the flood (µs)",
+  readAloneP50us: "Median read alone (µs)",
+  readBesideP50us: "Median read beside the flood (µs)",
+  readSlowdown: "Median read beside the flood ÷ alone",
+  readAloneP99us: "p99 read alone (µs)",
+  readBesideP99us: "p99 read beside the flood (µs)",
+  greedyPerSecond: "Calls of the greedy client per second",
+  longestTurnMs: "CPU time of the data node's longest turn (ms)",
+  peakMegabytes: "Peak memory of the data node (MB)",
+
   // jobs and workflows
   jobsPerSecond: "Jobs per second",
   jobsPerCpuSecond: "Jobs per second of CPU time",

@@ -1,0 +1,62 @@
+import { defineList, type Node } from "mosaik";
+import { z } from "zod";
+import { openTexts } from "../data/network.ts";
+
+/** A call that a greedy client makes again and again, and how many of them it keeps pending. */
+interface Flood {
+  readonly pending: number;
+  call(number: number): Promise<unknown>;
+}
+
+const rows = Array.from({ length: 1_000 }, (_, at) => [`row-${at}`, "x"] as const);
+
+/** Opens a map of 1,000 entries. The polite client uses another. */
+async function openRows(node: Node) {
+  const map = await openTexts(node, 1);
+  await map.setMany(rows);
+  return map;
+}
+
+/** Prepares each kind of flood. They all use only the public API. */
+export const floods = {
+  async "small-writes"(node) {
+    const map = await openRows(node);
+    return { pending: 4_096, call: (number) => map.set(`row-${number % 1_000}`, "x") };
+  },
+  async "bulk-writes"(node) {
+    const map = await openRows(node);
+    return { pending: 64, call: () => map.setMany(rows) };
+  },
+  async "large-writes"(node) {
+    const map = await openRows(node);
+    const value = "x".repeat(400_000);
+    return { pending: 16, call: (number) => map.set(`row-${number % 16}`, value) };
+  },
+  async "list-writes"(node) {
+    const list = await node.open(defineList("line", { schema: z.number() }));
+    await list.pushMany(Array.from({ length: 30_000 }, (_, at) => at));
+    return { pending: 256, call: (number) => list.set(15_000, number) };
+  },
+  async "small-reads"(node) {
+    const map = await openRows(node);
+    return { pending: 4_096, call: (number) => map.get(`row-${number % 1_000}`) };
+  },
+  async "bulk-reads"(node) {
+    const map = await openRows(node);
+    const keys = rows.map(([key]) => key);
+    return { pending: 64, call: () => map.getMany(keys) };
+  },
+  async watches(node) {
+    const map = await openTexts(node);
+    const idle = Array.from({ length: 5_000 }, () => map.watch()[Symbol.asyncIterator]());
+    const call = async (): Promise<void> => {
+      const watch = idle.pop();
+      if (watch === undefined) throw new Error("there are more calls than watches");
+      await watch.next();
+      idle.push(watch);
+    };
+    return { pending: idle.length, call };
+  },
+} satisfies Record<string, (node: Node) => Promise<Flood>>;
+
+export type FloodName = keyof typeof floods;
