@@ -70,6 +70,17 @@ describe("tickets", () => {
     }
   });
 
+  test("a ticket carries a quota, a rate and a longest lease", async () => {
+    const limits = ["--quota", "4096", "--rate", "200", "--max-lease", "30s"];
+    const ticket = (await output([...issue, "--sub", peer, ...limits])).trim();
+    const { claims } = JSON.parse(await output(["ticket", "inspect", ticket]));
+    expect(claims.limits).toEqual({
+      quotaBytes: 4_096,
+      requestsPerSecond: 200,
+      leaseMsMax: 30_000,
+    });
+  });
+
   test("an altered, expired or foreign ticket is refused", async () => {
     const ticket = (await output([...issue, "--any"])).trim();
     const [head, , signature] = ticket.split(".");

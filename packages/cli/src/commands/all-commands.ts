@@ -179,7 +179,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
           collect,
         )
         .option("--quota <size>", "how much shared data the peer may store, such as 50M", parseSize)
-        .option("--rate <count>", "reads and writes per second that the peer may make", parseCount)
+        .option(
+          "--rate <count>",
+          "reads, and writes, that the peer may make per second",
+          parseCount,
+        )
         .option("--max-lease <duration>", "longest lease that the peer may ask for", parseDuration)
         .option("--ttl <duration>", "how long the ticket is valid (default: 1h)", parseDuration)
         .option("--claims <json>", "additional claims as a JSON object")

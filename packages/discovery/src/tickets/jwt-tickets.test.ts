@@ -66,6 +66,19 @@ describe("a rule for tickets", () => {
     });
   });
 
+  it("reports the limits of a ticket, even if it has no grants", async () => {
+    const limits = { quotaBytes: 1_000, requestsPerSecond: 5, leaseMsMax: 9_000 };
+    const { ticket } = await issueTicket({ ...content, limits });
+    expect(await rule(holder(ticket), now)).toMatchObject({ grants: [{ ticket, limits }] });
+  });
+
+  it.each([
+    ['{ "quota": 1 }', 'has no option "quota"'],
+    ['{ "quotaBytes": 0 }', "limits.quotaBytes must be an integer of at least 1, got 0"],
+  ])("no ticket is issued with the limits %s", async (limits, message) => {
+    await expect(issueTicket({ ...content, limits: JSON.parse(limits) })).rejects.toThrow(message);
+  });
+
   it("no ticket is issued without a network, or with an unknown grant", async () => {
     await expect(issueTicket({ ...content, network: "" })).rejects.toThrow(TypeError);
     const grants = JSON.parse('["read:map:prices"]');

@@ -149,11 +149,17 @@ export class Answers<Peer extends Question> {
 
   #read({ peer, tickets }: Peer, decision: unknown, log: Log): Answer {
     const until = endOf(decision);
-    const grants = until === undefined ? undefined : grantsOf(decision as PeerDecision); // it has an end
-    if (until !== undefined && grants !== undefined) return { tickets, until, grants };
-    const message =
-      "a rule about peers answered neither true, false nor `until`: the peer is refused";
-    return this.#refuse(log, message, { peer, answer: typeof decision });
+    if (until === undefined) {
+      const message =
+        "a rule about peers answered neither true, false nor `until`: the peer is refused";
+      return this.#refuse(log, message, { peer, answer: typeof decision });
+    }
+    try {
+      return { tickets, until, grants: grantsOf(decision as PeerDecision) }; // it has an end
+    } catch (error) {
+      const message = "a ticket has malformed grants or limits, so the peer is refused";
+      return this.#refuse(log, message, { peer, error });
+    }
   }
 
   #failed({ peer }: Peer, error: unknown, log: Log): Answer {
@@ -167,17 +173,13 @@ export class Answers<Peer extends Question> {
   }
 }
 
-/** The grants in a decision; `undefined` if they are malformed. */
-function grantsOf(decision: PeerDecision): Answer["grants"] | undefined {
+/** The grants in a decision. @throws if they or their limits are malformed. */
+function grantsOf(decision: PeerDecision): Answer["grants"] {
   if (typeof decision === "boolean" || decision.grants === undefined) return [];
-  try {
-    return decision.grants.map(({ ticket, until, grants, limits }) => {
-      checkLimits(limits);
-      return { ticket, until, set: new GrantSet(grants), limits };
-    });
-  } catch {
-    return undefined;
-  }
+  return decision.grants.map(({ ticket, until, grants, limits }) => {
+    checkLimits(limits);
+    return { ticket, until, set: new GrantSet(grants), limits };
+  });
 }
 
 /** True if a peer has other tickets or a newer catalog entry than the rule last saw. */
