@@ -40,8 +40,8 @@ jobs:
             run: pnpm sim workflows --planted
           - name: all workloads together
             run: pnpm sim all --seeds 1000 --from "$FROM"
-          - name: planted bugs in data and the quota
-            run: pnpm sim data --planted && pnpm sim quota --planted
+          - name: planted bugs in data, the quota and turns
+            run: pnpm sim data --planted && pnpm sim quota --planted && pnpm sim greedy --planted
           - name: streams in processes
             run: pnpm soak streams --minutes 30 --seed "$FROM"
           - name: shared data in processes

@@ -75,7 +75,7 @@ export const frameWritesMax = 256;
  * frame. So the answer fits into one message, even if the last outcome has `resultBytesMax`.
  */
 export const frameOutcomeBytesMax: number = 1 * MiB;
-/** A session begins no frame this far after its oldest unanswered write, because the data nodes would refuse it. */
+/** A session sends no write this far after its oldest unanswered write, because the data nodes would refuse it. */
 export const writesInFlightMax = 4_096;
 /** The most items, and bytes of items, that a client gathers into one write. A larger item travels alone. */
 export const gatheredItemsMax = 256;
@@ -120,12 +120,37 @@ export const peerLimits = {
    * of one session.
    */
   frameBytes: (8 * bytesInFlightMax) as number,
+  frames: (8 * framesInFlightMax) as number,
+  /**
+   * Frames of lease renewals pass every queue, up to this rate and size. The shortest lease needs 16
+   * of them a second.
+   */
+  renewals: { burst: 40, perSecond: 40 },
+  renewalBytes: (2 * KiB) as number,
   /**
    * Frames that contain only refused writes, read checks and lease releases pass through the log
    * too. A peer without write access must not be able to fill the log with them.
    */
   idleBytes: { burst: (4 * MiB) as number, perSecond: (256 * KiB) as number },
 };
+
+/** How the clients of a data node take turns. Costs are in the units of {@link costs}, and times in milliseconds. */
+export const turnLimits = {
+  /** A peer that asks for more than this at a time is busy, and stays so for `busyMs`. */
+  politeCost: 2_000,
+  busyMs: 500,
+  /** For how long after a polite request the data node expects another. */
+  politeMs: 2_000,
+  /** How much all busy peers together may have in the log. Two entries let the disks work while one is applied. */
+  windowCost: 40_000,
+  /** The same beside polite peers. A smaller window would spend most of its time on syncs. */
+  smallWindowCost: 3_000,
+  /** Timers cannot measure a shorter rest, and a longer one would follow only a pause of the process. */
+  restMsMin: 2,
+  restMsMax: 250,
+  /** How long a unit of cost takes on a slow machine. */
+  msPerCostMax: 0.005,
+} as const;
 
 /** How often a busy client checks its deadlines and asks its data node for a sign of life, in milliseconds. */
 export const pingIntervalMs = 400;

@@ -109,7 +109,7 @@ export type Request =
 /** A message of a data node to a client. */
 export type Reply =
   | { readonly kind: "status"; readonly status: DataNodeStatus }
-  /** The joined outcomes of the first writes of a frame. Any further writes were deferred, and must be sent again. */
+  /** The joined outcomes of the first writes of a frame. If there are more writes, further replies with this id follow. */
   | { readonly kind: "written"; readonly id: number; readonly outcomes: Uint8Array }
   | {
       readonly kind: "not-written";

@@ -1,3 +1,4 @@
+import { greedy } from "../../../packages/store/src/data-node/simulation/workload.ts";
 import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
 import { streams } from "../../../packages/store/src/history/simulation/workload.ts";
 import { queue } from "../../../packages/store/src/jobs/queue/simulation/workload.ts";
@@ -13,6 +14,8 @@ const sociable: readonly Workload[] = [data, queue, workflows, streams, topics];
 const solitary: readonly Workload[] = [
   // Its model predicts the size of the whole key space to the byte, and in the end it fills the key space.
   quota,
+  // Its clients must live through the whole run, and its floods would make every seed of `all` slow.
+  greedy,
 ];
 
 /** What `pnpm sim` can run, by name. */

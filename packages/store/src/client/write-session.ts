@@ -122,10 +122,8 @@ export class WriteSession {
     });
     this.#deliver(answers);
     if (frame.writes.length === 0) return this.#finish(frame);
-    // The rest was deferred. No copy of the old frame can apply it, because that now counts as a duplicate.
+    // The data node keeps the rest, and answers it under the same id.
     frame.sequence += outcomes.length;
-    frame.id = undefined;
-    frame.uncertain = 0;
     this.resume();
   }
 
@@ -237,7 +235,7 @@ export class WriteSession {
       at < waiting.length &&
       this.#frames.length < framesInFlightMax &&
       inFlight < bytesInFlightMax &&
-      this.#sequence - this.#settled < writesInFlightMax
+      this.#sequence - this.#settled + frameWritesMax <= writesInFlightMax
     ) {
       const writes: PendingRequest[] = [];
       let bytes = 0;

@@ -6,8 +6,9 @@ import {
   messageBytesTarget,
   peerLimits,
   readBytesMax,
+  turnLimits,
 } from "../config.ts";
-import type { FrameFailure, Stamp, WriteFrame } from "../engine/commands.ts";
+import type { CommandResult, FrameFailure, Stamp, WriteFrame } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import type { Requirement } from "../engine/operation.ts";
 import type { Registry } from "../engine/registry.ts";
@@ -24,7 +25,10 @@ import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
 import type { KeyspaceMember } from "./member.ts";
 import type { PeerLoad } from "./peer-loads.ts";
 import type { ReadSlices } from "./read-slices.ts";
+import type { Turns } from "./turns.ts";
 import type { ServedWatch, Watches } from "./watches.ts";
+import type { FrameSource, Piece } from "./write-queue.ts";
+import type { WriteTurns } from "./write-turns.ts";
 
 /** What a link needs from its data node. */
 export interface Server {
@@ -33,6 +37,8 @@ export interface Server {
   readonly registry: Registry;
   readonly watches: Watches;
   readonly readSlices: ReadSlices;
+  readonly turns: Turns;
+  readonly writeTurns: WriteTurns;
   /** The time for a request; `undefined` if this data node cannot serve requests yet. */
   stamp(): Stamp | undefined;
   status(): Omit<DataNodeStatus, "areWatchesCurrent">;
@@ -45,7 +51,7 @@ interface ReadyRead {
 }
 
 /** A data node's end of the link to one client. */
-export class ClientLink {
+export class ClientLink implements FrameSource {
   readonly #link: KeyspaceLink;
   readonly #server: Server;
   readonly #load: PeerLoad;
@@ -61,10 +67,18 @@ export class ClientLink {
     this.#behind.add(watch);
     this.#nextCatchUp.schedule();
   };
+  /** Answers reads, and lets watches catch up, for as long as it is this peer's turn. */
   readonly #work = (): void => {
+    const { turns, context } = this.#server;
+    const startMs = context.clock.monotonic();
     this.#answerReads();
     this.#catchUp();
+    turns.demanded(this.#load, this.#backlogCost);
+    if (this.#readyReads.length + this.#behind.size === 0) this.#backlogCost = 0;
+    if (turns.isBusy(this.#load)) turns.worked(context.clock.monotonic() - startMs);
   };
+  /** The cost of that work since there was last none left. */
+  #backlogCost = 0;
   /** The refusals that were sent since the link was last seen to have room. */
   #unreadRefusals = 0;
   /** Whether the peer has asked for the status, and so wants to hear when it changes. */
@@ -75,16 +89,22 @@ export class ClientLink {
     this.#server = server;
     this.#load = load;
     const { gate, clock } = server.context;
-    this.#nextCatchUp = new OncePerTurn(clock, () => this.#catchUp());
+    this.#nextCatchUp = new OncePerTurn(clock, this.#work);
     this.#rights = new ClientRights(gate, server.registry, link.peer);
     load.links++;
+    this.#followRate();
     link.listen({
       message: (message) => this.#receive(message),
       drained: () => this.#resume(),
       closed: () => {
         for (const id of this.#watches.keys()) this.#unwatch(id);
         load.reads -= this.#readyReads.splice(0).length;
-        load.links--;
+        load.writes.closed(this);
+        if (--load.links === 0) {
+          server.turns.left(load);
+          load.readRate.stopWaiting();
+          load.writes.rate.stopWaiting();
+        }
         closed();
       },
     });
@@ -99,6 +119,48 @@ export class ClientLink {
     return this.#watches.size;
   }
 
+  get isFull(): boolean {
+    return this.#link.full;
+  }
+
+  /** Rights and the time are looked up only now, because the writes may have waited for long. */
+  async propose({ frame, queued }: Piece): Promise<CommandResult> {
+    const stamp = this.#server.stamp();
+    if (stamp === undefined) return "refused";
+    const { checked, isOfWriter } = this.#rights.checkFrame(frame);
+    // The client may have shown a new ticket just before this frame. It sends the frame again in a moment.
+    const isLimited = checked.refused !== undefined || checked.withoutOutput !== undefined;
+    if (isLimited && this.#rights.pending !== undefined) return "refused";
+    if (!isOfWriter && !queued.isRenewal) {
+      const { idleBytes } = this.#load;
+      const nowMs = this.#server.context.clock.monotonic();
+      if (idleBytes.available(nowMs) <= 0) return "refused";
+      const refusalBytes = checked.refused?.reduce((sum, one) => sum + numberedBytes(one), 0) ?? 0;
+      idleBytes.spend(nowMs, frame.writes.length + 1_024 + refusalBytes);
+    }
+    try {
+      return await this.#server.member.group.propose(
+        { kind: "frame", ...stamp, peer: this.#link.peer, ...checked },
+        // It could otherwise land behind the frames of other peers each time.
+        { startsEntry: queued.wasDeferred },
+      );
+    } catch (error) {
+      if (isMosaikError(error, "TOO_LARGE")) this.#link.close("protocol-violation", error.message);
+      const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");
+      return hadNoEffect ? "refused" : "uncertain";
+    }
+  }
+
+  written(id: number, outcomes: Uint8Array): void {
+    // The changes go first, so that a client's own watches have seen its write when the write resolves.
+    this.#server.watches.flush();
+    this.#link.send({ kind: "written", id, outcomes });
+  }
+
+  notWritten(id: number, failure: FrameFailure): void {
+    this.#sendRefusal({ kind: "not-written", id, failure, version: this.#server.status().version });
+  }
+
   sendStatus(): void {
     // The traffic on a full link already shows that this node is alive. The status is sent once the
     // link has drained.
@@ -108,8 +170,9 @@ export class ClientLink {
     this.#link.send({ kind: "status", status: { ...this.#server.status(), areWatchesCurrent } });
   }
 
-  /** Ends the watches for which the peer no longer has the right. */
+  /** Ends the watches for which the peer no longer has the right, and follows its rate. */
   reviewRights(): void {
+    this.#followRate();
     // A peer may have thousands of watches, but they depend on only a few grants.
     const verdicts = new Map<string, boolean>();
     for (const watch of this.#watches.values()) {
@@ -129,7 +192,7 @@ export class ClientLink {
   #receive(message: KeyspaceMessage): void {
     switch (message.kind) {
       case "write":
-        return void this.#write(message.id, message.frame);
+        return this.#write(message.id, message.frame);
       case "read":
         return void this.#read(message.reads);
       case "watch":
@@ -151,74 +214,61 @@ export class ClientLink {
     }
   }
 
+  #followRate(): void {
+    const perSecond = this.#rights.limits?.requestsPerSecond;
+    this.#load.readRate.limitTo(perSecond);
+    this.#load.writes.rate.limitTo(perSecond);
+  }
+
   #resume(): void {
     this.sendStatus();
+    this.#load.writes.drained(this);
+    this.#server.writeTurns.serve(this.#load);
     this.#work();
   }
 
   /**
    * True if this peer may use processor time now. If not, its work continues in a later time slice.
    */
-  #admit(): boolean {
-    if (this.#server.readSlices.admit(this.#load.resume)) return true;
-    this.#load.waiting.add(this.#work);
+  #admit(isBusy: boolean): boolean {
+    const { turns, readSlices } = this.#server;
+    const load = this.#load;
+    if ((!isBusy || turns.admit(load.resume)) && readSlices.admit(load.resume))
+      return true;
+    load.waiting.add(this.#work);
+    return false;
+  }
+
+  /** Like `#admit`, but a read also has to be within the rate of the peer's tickets. */
+  #admitRead(): boolean {
+    const load = this.#load;
+    if (load.readRate.available(load.resume) > 0) return this.#admit(this.#server.turns.isBusy(load));
+    load.waiting.add(this.#work);
     return false;
   }
 
   /** Lets lagging watches catch up for as long as the link has room for their changes. */
   #catchUp(): void {
-    const { readSlices, watches } = this.#server;
+    const { readSlices, watches, context } = this.#server;
     for (const watch of this.#behind) {
-      if (this.#link.full || !this.#admit()) return;
+      // A watch that is only a little behind need not wait because its peer also writes a lot.
+      if (this.#link.full || !this.#admit(this.#backlogCost > turnLimits.politeCost)) return;
+      const startMs = context.clock.monotonic();
       readSlices.run(() => watches.catchUp(watch));
+      // No budget counts this work, but a unit of cost is about a microsecond.
+      this.#backlogCost += 1_000 * (context.clock.monotonic() - startMs);
       if (watch.feed !== undefined) this.#behind.delete(watch);
     }
   }
 
-  async #write(id: number, frame: WriteFrame): Promise<void> {
-    const link = this.#link;
-    const stamp = this.#server.stamp();
+  #write(id: number, frame: WriteFrame): void {
     const load = this.#load;
-    if (stamp === undefined || load.frameBytes > peerLimits.frameBytes) {
-      return this.#notWritten(id, "refused");
-    }
-    const { checked, isOfWriter } = this.#rights.checkFrame(frame);
-    // The client may have shown a new ticket just before this frame. It sends the frame again in a moment.
-    const isLimited = checked.refused !== undefined || checked.withoutOutput !== undefined;
-    if (isLimited && this.#rights.pending !== undefined) return this.#notWritten(id, "refused");
-    const bytes = frame.writes.length + 1_024;
-    if (!isOfWriter) {
-      const nowMs = this.#server.context.clock.monotonic();
-      if (load.idleBytes.available(nowMs) <= 0) return this.#notWritten(id, "refused");
-      const refusals = checked.refused ?? [];
-      load.idleBytes.spend(
-        nowMs,
-        refusals.reduce((sum, one) => sum + numberedBytes(one), bytes),
-      );
-    }
-    load.frameBytes += bytes;
-    try {
-      const result = await this.#server.member.group.propose({
-        kind: "frame",
-        ...stamp,
-        peer: link.peer,
-        ...checked,
-      });
-      if (typeof result === "string") return this.#notWritten(id, result);
-      // The changes go first, so that a client's own watches have seen its write when the write resolves.
-      this.#server.watches.flush();
-      link.send({ kind: "written", id, outcomes: result.outcomes });
-    } catch (error) {
-      if (isMosaikError(error, "TOO_LARGE")) return link.close("protocol-violation", error.message);
-      const hadNoEffect = isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED");
-      this.#notWritten(id, hadNoEffect ? "refused" : "uncertain");
-    } finally {
-      load.frameBytes -= bytes;
-    }
-  }
-
-  #notWritten(id: number, failure: FrameFailure): void {
-    this.#sendRefusal({ kind: "not-written", id, failure, version: this.#server.status().version });
+    this.#followRate();
+    const added = load.writes.add(this, id, frame);
+    if (added === "full") return this.notWritten(id, "refused");
+    // A peer that only holds locks is no reason to slow others down.
+    if (added !== "renewal") this.#server.turns.arrived(load);
+    this.#server.writeTurns.serve(load);
   }
 
   /** Refusals are sent even if the link is full, so a peer that never reads them is cut off before they pile up. */
@@ -237,6 +287,7 @@ export class ClientLink {
     }
     if (reads.length === 0) return; // it would wait at the barrier without counting against the limit
     this.#load.reads += reads.length;
+    this.#server.turns.arrived(this.#load);
     const readAt = this.#server.stamp()?.now;
     if (readAt === undefined || !(await this.#barrier())) return this.#notRead(reads);
     // The client may have shown a new ticket just before these reads.
@@ -247,8 +298,9 @@ export class ClientLink {
 
   #makeReady(reads: readonly ReadyRead[]): void {
     if (this.#link.closed) return this.#notRead(reads.map(({ read }) => read));
+    this.#followRate();
     this.#readyReads.push(...reads);
-    this.#answerReads();
+    this.#work();
   }
 
   /** Waits until the state has every write that was acknowledged before; false if no majority confirms that. */
@@ -270,6 +322,7 @@ export class ClientLink {
     const link = this.#link;
     const { readSlices, member } = this.#server;
     const waiting = this.#readyReads;
+    if (waiting.length === 0) return;
     this.#readyReads = [];
     const needTime: ReadyRead[] = [];
     let answers: Numbered[] = [];
@@ -283,7 +336,7 @@ export class ClientLink {
     };
     for (
       let next = waiting[at];
-      next !== undefined && !link.full && !link.closed && this.#admit();
+      next !== undefined && !link.full && !link.closed && this.#admitRead();
       next = waiting[++at]
     ) {
       const {
@@ -295,6 +348,8 @@ export class ClientLink {
           () => member.machine.read(request, readAt, this.#rights.reader) ?? "needs-time",
         ),
       );
+      this.#load.readRate.spend(1);
+      this.#backlogCost += member.machine.lastCost;
       if (outcome === undefined) this.#notRead([next.read]);
       else if (outcome === "needs-time") needTime.push(next);
       else {
@@ -381,7 +436,7 @@ export class ClientLink {
     if (cursor === this.#server.member.machine.head.version) this.#server.watches.catchUp(watch);
     if (watch.feed !== undefined) return;
     this.#behind.add(watch);
-    this.#catchUp();
+    this.#work();
   }
 
   #refuse(watch: ServedWatch, requirement: Requirement): void {

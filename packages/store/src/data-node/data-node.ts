@@ -65,7 +65,9 @@ import { OtherKeyspaces } from "./other-keyspaces.ts";
 import { PeerLoads } from "./peer-loads.ts";
 import { QuotaKeeper } from "./quota-keeper.ts";
 import { ReadSlices } from "./read-slices.ts";
+import { Turns } from "./turns.ts";
 import { Watches } from "./watches.ts";
+import { WriteTurns } from "./write-turns.ts";
 
 /** Options of {@link dataNode}. */
 export interface DataNodeOptions {
@@ -266,6 +268,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
   readonly readSlices: ReadSlices;
+  readonly turns: Turns;
+  readonly writeTurns: WriteTurns;
   readonly registry = new Registry(builtInKinds);
   readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
@@ -299,6 +303,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#remedy = remedy;
     this.watches = new Watches(machine);
     this.readSlices = new ReadSlices(context.clock);
+    this.turns = new Turns(context.clock);
+    this.writeTurns = new WriteTurns(context.clock, this.turns);
     this.leases = new LeaseTimers(context.clock);
     this.schedules = new ScheduleTimers(context.log);
     this.#loadTimers();
@@ -318,6 +324,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#resources = [
       { [Symbol.dispose]: () => void localReaders.delete(discovery) },
       this.#crashes,
+      this.turns,
       new Reporter(context, discovery, this),
       context.serve(KeyspaceProtocol, (link) => {
         const load = loads.of(link.peer);

@@ -12,8 +12,9 @@ export interface TicketLimits {
    */
   readonly quotaBytes?: number | undefined;
   /**
-   * How many reads and writes each data node carries out for the peer in a second. Further requests
-   * wait. Default: no limit, but the peer takes turns with other clients.
+   * How many reads, and how many writes, a data node carries out for the peer in a second. Further
+   * requests wait. A bulk write counts once, and lease renewals do not count.
+   * Default: no limit, but the peer takes turns with other clients.
    */
   readonly requestsPerSecond?: number | undefined;
   /** The longest lease that the peer may ask for, in milliseconds. Default: as without a ticket. */

@@ -1,0 +1,10 @@
+import { simulate } from "@mosaik/simulator";
+import { expect, test } from "vitest";
+import { greedy } from "./workload.ts";
+
+// More seeds: pnpm sim greedy --seeds 200
+test.each([1, 2])("greedy clients take turns with a polite client in seed %i", async (seed) => {
+  const { violations, errors, counts } = await simulate([greedy], seed);
+  expect([...errors, ...violations]).toEqual([]);
+  expect(Object.keys(counts)).toEqual(expect.arrayContaining(["writes", "politeWrites"]));
+});
