@@ -60,6 +60,11 @@ export interface MachineOptions<Command, Result, Query, Answer, Input = Command>
    * concurrent commands. Default: false, so each `execute` has its own position.
    */
   readonly sharesPositions?: boolean;
+  /**
+   * Returns the id of the peer on whose behalf a member has sent a command. A member that halts because
+   * the command ends its process names that peer. Default: it names the member that sent the command.
+   */
+  readonly authorOf?: (command: Command) => string | undefined;
   /** Creates an in-memory machine in its initial state. */
   readonly create: () => StateMachine<Command, Result, Query, Answer>;
   /**
@@ -87,6 +92,7 @@ const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = 
   resultCodec: true,
   sameResult: true,
   allow: true,
+  authorOf: true,
   sharesPositions: "boolean",
 };
 
@@ -145,6 +151,7 @@ export function defineMachine<Command, Result, Query, Answer, Input = Command>(
     result: { codec: resultCodec, isSame: options.sameResult },
     versions,
     ...(options.allow && { allow: options.allow }),
+    ...(options.authorOf && { authorOf: options.authorOf }),
     ...(options.sharesPositions && { sharesPositions: true }),
     create: () => new VersionedMachine(versions),
     ...(open && { open }),

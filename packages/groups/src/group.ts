@@ -135,6 +135,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     if (this.#closing === undefined && member.mayReadAtOnce) return undefined;
     return new Promise((resolve, failed) => {
       this.#checkOpen();
+      if (member.blockedBy) throw member.blockedBy;
       if (member.isWitness) throw noState();
       member.reads.read(resolve, failed);
     });
@@ -152,6 +153,7 @@ export class GroupHandle<Command, Result, Query, Answer>
     this.#checkOpen();
     if (member.isWitness) throw noState();
     if (consistency === "strong") {
+      if (member.blockedBy) throw member.blockedBy;
       const ready = new Promise<void>((resolve, failed) => member.reads.read(resolve, failed));
       await (signal === undefined ? ready : abortable(ready, signal));
     }
@@ -328,6 +330,7 @@ export class GroupHandle<Command, Result, Query, Answer>
 
   #checkMayWrite(): void {
     this.#checkOpen();
+    if (this.#member.blockedBy) throw this.#member.blockedBy;
     if (this.#member.isWitness) throw noState();
     if (!this.#member.bonds.mayWrite) {
       const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;

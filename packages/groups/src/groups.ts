@@ -212,8 +212,11 @@ export interface GroupStatus {
    * Why the member has halted. Before the group is bootstrapped, what the member is waiting for.
    */
   readonly reason: string | undefined;
-  /** What halted the member: a full disk, another failure of the storage, or a failed consistency check. */
-  readonly haltedBy?: "full-disk" | "storage" | "check";
+  /**
+   * What halted the member: a full disk, another failure of the storage, a failed consistency check, or a
+   * log entry that ends the process. That entry is the one after `applied`.
+   */
+  readonly haltedBy?: "full-disk" | "storage" | "check" | "entry";
   /** This member's role in the current term. */
   readonly role: RoleName;
   /**

@@ -63,6 +63,8 @@ export interface MachineDefinition<
   readonly sharesPositions?: boolean;
   /** Which of the peers that know the key may read and write the state. Default: all of them. */
   readonly allow?: GroupPolicy;
+  /** The peer on whose behalf a member has sent a command, if any. */
+  authorOf?(command: Command): string | undefined;
   /** Creates a machine in its initial state. */
   create(): StateMachine<Command, Result, Query, Answer>;
   /**

@@ -206,7 +206,7 @@ class GroupsService implements Groups {
       level: this.#protocol.version,
       openMachine: definition.open,
       hash: systemSha256,
-      create: ({ log, stored }, predecessor, joinsOnly) =>
+      create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
         new GroupNode({
           context,
           discovery: this.#discovery,
@@ -224,6 +224,7 @@ class GroupsService implements Groups {
           ...(preferred && { preferred }),
           storage: log,
           stored,
+          crashNote,
           hash: systemSha256,
         }),
       over: () => {

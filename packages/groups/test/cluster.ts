@@ -155,6 +155,6 @@ export function nodeOf(nodes: readonly Node[], group: CounterGroup): Node {
 }
 
 /** The peers of handles. */
-export function peersOf(groups: readonly CounterGroup[]): PeerId[] {
+export function peersOf(groups: readonly Pick<CounterGroup, "me">[]): PeerId[] {
   return groups.map(({ me }) => me.slice(0, 64) as PeerId); // a member id begins with its peer's
 }

@@ -49,12 +49,17 @@ export class NotesMember {
   onCall: (call: DiskCall) => DiskCallResult | Promise<DiskCallResult> = () => "done";
   /** The error with which the next read of the machine's files fails. */
   nextFault: Error | undefined;
+  /** The note that ends its process when its persistent machine applies it. */
+  fatalNote: string | undefined;
+  isKilled = false;
   /** What its machines were asked to do since its last start. */
   calls = { apply: 0, snapshot: 0, restore: 0 };
   readonly lines: string[] = [];
   options: NotesOptions;
   readonly network: SimulatedNetwork;
   readonly #secretKey: Uint8Array;
+  /** Its node, which may be killed before it has joined the group. */
+  #process: SimulatedNode<ReturnType<typeof services>> | undefined;
   #running: { node: SimulatedNode<ReturnType<typeof services>>; group: NotesGroup } | undefined;
 
   constructor(network: SimulatedNetwork, number: number, options: NotesOptions = {}) {
@@ -73,6 +78,8 @@ export class NotesMember {
   async start(seededWith: "all" | "none" = "all"): Promise<NotesGroup> {
     const init = { secretKey: this.#secretKey, seededWith, log: logInto(this.lines) };
     const node = await this.network.start(services(), init);
+    this.#process = node;
+    this.isKilled = false;
     const after = node.clock.after.bind(node.clock);
     node.clock.after = (ms, run) =>
       after(ms === verifyEveryMs || ms === verifyFirstMs ? dayMs : ms, run);
@@ -81,7 +88,7 @@ export class NotesMember {
     try {
       const group = await node.groups.join({
         key: testKey(),
-        machine: this.#machine(),
+        machine: this.machine,
         storage: memoryStorage({ disk: this.disk, tuning: { segmentBytesMax: 1_024 } }),
         timings: lanTimings,
         founders,
@@ -101,8 +108,9 @@ export class NotesMember {
 
   /** Ends its process. What it has written stays, synced or not. */
   kill(): void {
-    if (this.#running !== undefined) this.network.kill(this.#running.node);
+    if (this.#process !== undefined) this.network.kill(this.#process);
     this.disk.kill();
+    this.isKilled = true;
   }
 
   inspect(): Promise<DiagnosticsClient> {
@@ -126,7 +134,7 @@ export class NotesMember {
     return this.lines.includes("the log of a group is damaged");
   }
 
-  #machine() {
+  get machine() {
     const { isInMemory, bytesPerChange = 1 } = this.options;
     const readFault = (): Error | undefined => {
       const fault = this.nextFault;
@@ -143,6 +151,7 @@ export class NotesMember {
             const original: (...given: never[]) => unknown = model[method].bind(model);
             const counted = (...given: never[]): unknown => {
               this.calls[method]++;
+              if (method === "apply" && given[0] === this.fatalNote) this.kill();
               try {
                 return original(...given);
               } catch (error) {

@@ -8,6 +8,7 @@ import { type GroupLog, snapshotBufferBytes } from "../storage/port.ts";
 import { writeBuffers } from "../write-buffers.ts";
 import type { SnapshotProgress } from "./catch-up.ts";
 import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
+import type { CrashNote } from "./crash-note.ts";
 import type { Applied, Replica, StateHashRecord } from "./replica.ts";
 import { TimeSlicer } from "./time-slicer.ts";
 
@@ -39,11 +40,22 @@ interface SnapshotListener {
   missed(error: unknown): void;
 }
 
+/** What a queue needs to stop before an entry that ends the process. */
+interface CrashGuard {
+  readonly note: CrashNote;
+  /** True until the member has caught up. Later entries are not noted, because a crash replays them. */
+  isReplaying(): boolean;
+  /** Called instead of applying that entry. Nothing more is applied until a snapshot is restored. */
+  blocked(entry: RaftEntry): void;
+}
+
 export interface ApplyQueueInit<Result> {
   /** Absent at a witness, which keeps positions only. */
   readonly replica: AnyReplica<Result> | undefined;
   /** Present with a persistent machine, which takes checkpoints instead of snapshots. */
   readonly checkpoints?: Checkpoints | undefined;
+  /** Present if the log outlives the process. */
+  readonly guard?: CrashGuard | undefined;
   readonly storage: GroupLog;
   readonly clock: Clock;
   readonly log: Logger;
@@ -84,6 +96,7 @@ export class ApplyQueue<Result> {
   #failures = 0;
   #notBeforeMs = Number.NEGATIVE_INFINITY;
   #closed = false;
+  #isBlocked = false;
   #position = 0;
   /**
    * Bytes of log to apply before the next snapshot is worthwhile: after a restore one exists
@@ -147,7 +160,7 @@ export class ApplyQueue<Result> {
 
   /** Applies as many entries as one turn may; puts the others back in front. */
   #apply({ entries, snapshot }: Extract<Step, { kind: "entries" }>): void {
-    const { replica, checkpoints, listener } = this.#init;
+    const { replica, checkpoints, guard, listener } = this.#init;
     for (const [number, entry] of entries.entries()) {
       if (this.#closed) return;
       if (this.#isTurnOver() || checkpoints?.backpressure) {
@@ -155,11 +168,16 @@ export class ApplyQueue<Result> {
         break;
       }
       this.#waitingBytes -= entryBytes(entry);
-      if (entry.index <= this.#position) continue;
+      if (entry.index <= this.#position || this.#isBlocked) continue;
+      if (guard?.note.forbids(entry)) {
+        this.#isBlocked = true;
+        guard.blocked(entry);
+        continue;
+      }
       this.#turnBytes += entry.data.byteLength;
       this.#spareBytes = Math.max(0, this.#spareBytes - entry.data.byteLength);
       this.#position = entry.index;
-      const applied = replica?.apply(entry);
+      const applied = this.#applyEntry(entry);
       checkpoints?.applied(entry, entry.index === snapshot?.index);
       if (applied) listener.applied(applied);
       if (!checkpoints && entry.index === snapshot?.index) this.#take(snapshot);
@@ -167,6 +185,13 @@ export class ApplyQueue<Result> {
     }
     replica?.settle();
     listener.advanced(this.#position);
+  }
+
+  #applyEntry(entry: RaftEntry): Applied<Result> | undefined {
+    const { replica, guard } = this.#init;
+    if (guard?.note.hasSuspect || guard?.isReplaying())
+      return guard.note.during(entry, (beforeCommand) => replica?.apply(entry, beforeCommand));
+    return replica?.apply(entry);
   }
 
   /** Starts on the queue. Snapshots and restores must not inherit the context of the request that led here. */
@@ -225,6 +250,7 @@ export class ApplyQueue<Result> {
       this.#spareBytes = Math.min(bytes / writesPerLogByte, raftLimits.snapshotLogBytesMax);
     }
     this.#reading = false;
+    this.#isBlocked = false;
     listener.restored();
     listener.advanced(this.#position);
   }

@@ -82,6 +82,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #consistency: ConsistencyCheck;
   readonly #statusSource: GroupStatusSource;
   #failure: MosaikError | undefined;
+  #blockedBy: MosaikError | undefined;
   #hasStopped = false;
   /**
    * Failures that happen while the constructor applies the first entries. They are deferred until
@@ -119,7 +120,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       positionOf,
       snapshotProgress: () => this.#snapshots.download ?? this.#queue.restoring,
     });
-    const { predecessor, stored } = init;
+    const { predecessor, stored, crashNote } = init;
     this.replica = new Replica(
       definition,
       (error, position) => this.#log.warn("the machine threw", { position, error }),
@@ -175,6 +176,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#queue = new ApplyQueue<Result>({
       replica: this.isWitness ? undefined : this.replica,
       checkpoints,
+      guard: crashNote && {
+        note: crashNote,
+        isReplaying: () => !this.overview.value.online,
+        blocked: (entry) => this.#block(crashNote.describe(entry, definition)),
+      },
       storage,
       clock,
       log: this.#log,
@@ -331,6 +337,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return this.#failure;
   }
 
+  /** The error of commands and strong queries while the member is halted before an entry. */
+  get blockedBy(): MosaikError | undefined {
+    return this.#blockedBy;
+  }
+
   get position(): number {
     return this.#queue.position;
   }
@@ -408,6 +419,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#statusSource.closed();
     await this.#driver.idle;
     await this.checkpoints?.close(wasRunning);
+    if (this.#blockedBy && !this.#isRetired) this.#init.crashNote?.allowRetry();
+    await this.#init.crashNote?.close();
     await this.#init.storage.close();
   }
 
@@ -452,6 +465,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   #receive(from: MemberId, frame: Exclude<Frame, { kind: "raft" }>): void {
     // Another instance has its own members and positions, so its frames mean nothing here.
     if ("instance" in frame && frame.instance !== this.#driver.status.instance) return;
+    if (this.#blockedBy && frame.kind === "snapshot-offer") return;
     switch (frame.kind) {
       case "snapshot-offer":
       case "snapshot-fetch":
@@ -614,6 +628,24 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   restored(): void {
     this.commands.restored();
+    if (this.#blockedBy === undefined) return;
+    this.#blockedBy = undefined;
+    this.#statusSource.setBlocked(undefined);
+    this.#driver.post({ kind: "apply-blocked", isBlocked: false });
+  }
+
+  /**
+   * Halts before an entry that ends the process. Unlike after other halts the state is intact, so the
+   * member keeps its files and bonds: an operator can save the state, or replace it here or elsewhere.
+   */
+  #block(reason: string): void {
+    const remedy =
+      "its data is intact; restart the node to try the entry once more, or run `mosaik status` to see how to discard it";
+    this.#log.error(`the member halts, because ${reason}`, { remedy });
+    this.#blockedBy = new MosaikError("HALTED", `${reason}; ${remedy}`, { data: { reason } });
+    this.commands.abandon(this.#blockedBy);
+    this.#statusSource.setBlocked(reason);
+    this.#driver.post({ kind: "apply-blocked", isBlocked: true });
   }
 
   written(tookMs: number): void {

@@ -15,6 +15,7 @@ import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
+import { CrashNote } from "./crash-note.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
@@ -50,6 +51,7 @@ const replacedArchive = "to keep it, move it elsewhere, because the next such ar
 interface OpenedStorage {
   readonly log: GroupLog;
   readonly stored: StoredMachine | undefined;
+  readonly crashNote: CrashNote | undefined;
 }
 
 export interface JoinedGroupInit {
@@ -245,13 +247,18 @@ export class JoinedGroup {
   async #openStorage(): Promise<OpenedStorage> {
     const log = await this.#openLog();
     let stored: StoredMachine | "log-changed" | undefined;
+    let crashNote: CrashNote | undefined;
     try {
+      const hasState = this.preference !== "observer" && this.preference !== "witness";
+      if (hasState) crashNote = await CrashNote.open(log);
       stored = await this.#openMachine(log);
     } catch (error) {
+      await crashNote?.close();
       await log.close().catch(() => {}); // report the first failure
       throw error;
     }
-    if (stored !== "log-changed") return { log, stored };
+    if (stored !== "log-changed") return { log, stored, crashNote };
+    await crashNote?.close();
     await log.close();
     return this.#openStorage();
   }

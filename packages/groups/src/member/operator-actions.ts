@@ -36,6 +36,7 @@ import {
 } from "../raft/membership.ts";
 import type { GroupLog, SnapshotStage } from "../storage/port.ts";
 import type { RaftDriver } from "./raft-driver.ts";
+import { hasStopped } from "./status.ts";
 
 export interface OperatorActionsInit {
   readonly id: MemberId;
@@ -139,11 +140,13 @@ export class OperatorActions {
    * @throws RangeError if the group has a leader, or this member cannot continue it.
    */
   async recover(): Promise<InstanceId> {
-    const { context, driver, kind, staleMs } = this.#init;
+    const { context, driver, kind, staleMs, status } = this.#init;
     const hasLeader = (): boolean => driver.leader !== undefined;
     const waitMs = 2 * driver.status.limits.electionMaxMs - staleMs();
     if (!hasLeader() && waitMs > 0) await sleep(context.clock, waitMs);
     if (hasLeader()) throw new RangeError("the group has a leader: there is nothing to recover");
+    const { haltedBy, reason } = status.value;
+    if (haltedBy === "entry") throw new RangeError(`the log cannot be continued: ${reason}`);
     if (!driver.hasLongestLog) {
       const kinds = "a witness or an observer cannot continue the group";
       if (kind !== "data") throw new RangeError(kinds);
@@ -182,15 +185,16 @@ export class OperatorActions {
   async restoreState(snapshot: SnapshotMeta): Promise<InstanceId | undefined> {
     const { status } = this.#init;
     const { state, reason, instance: previous } = status.value;
-    if (state !== "running") throw new RangeError(`the member has stopped: ${reason ?? state}`);
+    if (hasStopped(status.value))
+      throw new RangeError(`the member has stopped: ${reason ?? state}`);
     const instance = this.continueAlone(snapshot);
     const isInUse = (now: GroupStatus): boolean => now.instance !== previous && now.online;
     try {
-      await condition(status, (now) => isInUse(now) || now.state !== "running");
+      await condition(status, (now) => isInUse(now) || hasStopped(now));
     } catch (error) {
       if (!isMosaikError(error, "CLOSED")) throw error;
     }
-    return status.value.state === "running" ? instance : undefined;
+    return hasStopped(status.value) ? undefined : instance;
   }
 }
 

@@ -28,6 +28,7 @@ import type { GroupLog } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import type { GroupProtocol } from "../wire.ts";
 import { AppendPacer } from "./append-pacer.ts";
+import type { CrashNote } from "./crash-note.ts";
 
 /** Effects that the driver leaves to its owner, in the order in which they are called. */
 export interface DriverListener {
@@ -378,6 +379,7 @@ export interface RaftNodeInit {
   readonly named: NamedFounders | undefined;
   readonly isVolatile: boolean;
   readonly storage: GroupLog;
+  readonly crashNote: CrashNote | undefined;
   /** SHA-256. */
   readonly hash: Hash;
   /** True if the former data of this node is damaged: it joins the group, and never bootstraps it. */
@@ -405,7 +407,7 @@ export function createRaftNode(init: RaftNodeInit, id: MemberId): RaftNode {
     kind,
     limits,
     random,
-    stored: storage.stored,
+    stored: init.crashNote?.withCommit(storage.stored) ?? storage.stored,
     freshInstance: instanceName(clock.now(), encodeHex(random.bytes(12)), isVolatile),
     named,
     isVolatile,

@@ -47,6 +47,9 @@ interface MachineInFiles {
   readonly checkpoint: { readonly state: ReplicatedState<AnyPersistentMachine> } | undefined;
 }
 
+/** Called before each command of an entry is applied, with its number from 0. */
+type BeforeCommand = (command: number) => void;
+
 /** Called when a command threw something other than a {@link Rejection}. */
 export type OnThrow = (error: unknown, position: number) => void;
 
@@ -134,10 +137,10 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   /** Applies the next entry. Returns the result if it holds commands. */
-  apply(entry: RaftEntry): Applied<Result> | undefined {
+  apply(entry: RaftEntry, beforeCommand?: BeforeCommand): Applied<Result> | undefined {
     invariant(entry.index === this.#position + 1, "entries are applied in order, each once");
     this.#position = entry.index;
-    const applied = entry.kind === "command" ? this.#applyFrame(entry) : undefined;
+    const applied = entry.kind === "command" ? this.#applyFrame(entry, beforeCommand) : undefined;
     if (entry.index % stateHashInterval === 0) this.#compare();
     // The machine may have caught the failure of its files, and returned a result or a rejection.
     this.#files?.check();
@@ -212,12 +215,12 @@ export class Replica<Command, Result, Query, Answer> {
     this.#unsettled = false;
   }
 
-  #applyFrame(entry: RaftEntry): Applied<Result> | undefined {
+  #applyFrame(entry: RaftEntry, beforeCommand?: BeforeCommand): Applied<Result> | undefined {
     const frame = decodeCommandFrame(entry.data);
     if (frame === undefined) return undefined;
     const { session, sequence } = frame;
     const verdict = this.#sessions.admit(frame, entry.index);
-    const outcomes = verdict === "fresh" ? this.#carryOut(frame, entry) : [];
+    const outcomes = verdict === "fresh" ? this.#carryOut(frame, entry, beforeCommand) : [];
     return { position: entry.index, session, sequence, verdict, outcomes };
   }
 
@@ -232,10 +235,15 @@ export class Replica<Command, Result, Query, Answer> {
     this.#stateHash = { position: this.#position, hash: this.#hash.text };
   }
 
-  #carryOut(frame: CommandFrame, entry: RaftEntry): readonly Outcome<Result>[] {
+  #carryOut(
+    frame: CommandFrame,
+    entry: RaftEntry,
+    beforeCommand?: BeforeCommand,
+  ): readonly Outcome<Result>[] {
     const { commands, session, sequence, isSentOnce } = frame;
     const remembered: Uint8Array[] = [];
-    const outcomes = commands.map((command) => {
+    const outcomes = commands.map((command, number) => {
+      beforeCommand?.(number);
       const { outcome, kind, body } = this.#encoded(this.#run(command, entry, session));
       this.#hash.number(kind);
       this.#hash.bytes(body);

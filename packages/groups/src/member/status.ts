@@ -49,6 +49,11 @@ const blankStatus: GroupStatus = {
   alarms: [],
 };
 
+/** True if the member can neither save nor replace its state. One that has halted before an entry can. */
+export function hasStopped({ state, haltedBy }: GroupStatus): boolean {
+  return state === "closed" || (state === "halted" && haltedBy !== "entry");
+}
+
 /** Position and lag of a member, as the leader last saw it. */
 type FollowerPosition = Pick<GroupMember, "position" | "lag">;
 
@@ -147,6 +152,7 @@ export class GroupStatusSource {
         readonly atMs: number;
       }
     | undefined;
+  #blockReason: string | undefined;
   readonly #moveListeners = new Set<() => void>();
 
   constructor(init: GroupStatusSourceInit) {
@@ -199,6 +205,12 @@ export class GroupStatusSource {
     if (others.length < this.#alarms.length) this.#showAlarms(others);
   }
 
+  /** Sets or clears the reason why the member has halted before an entry. The next `show` publishes it. */
+  setBlocked(reason: string | undefined): void {
+    this.#blockReason = reason;
+    this.#reviewed = undefined;
+  }
+
   /** Calls a listener when `watch` may have other positions, although the overview stays as it is. */
   onMoved(listener: () => void): Disposable {
     this.#moveListeners.add(listener);
@@ -208,7 +220,7 @@ export class GroupStatusSource {
   /** Publishes the present status. Most commands change only positions, which are worked out when somebody asks. */
   show(raft: RaftStatus, applied: number, bonds: PeerLinks): void {
     const { value } = this.overview;
-    if (value.state !== "running") return;
+    if (hasStopped(value)) return;
     const now = this.#init.clock.monotonic();
     const { heartbeatMs } = raft.limits;
     if (hasAll(raft, applied)) this.#currentAtMs = now;
@@ -248,8 +260,12 @@ export class GroupStatusSource {
     const members = this.#membersOf(raft, links, bonds);
     this.#noteAbsentVoters(members);
     const { role, term, leader, instance, lastIndex, commit, observers, source } = raft;
+    const reason = this.#blockReason;
     const online =
-      leader !== undefined && this.#takesPart(raft, applied) && !this.#catchUp.isBehind;
+      reason === undefined &&
+      leader !== undefined &&
+      this.#takesPart(raft, applied) &&
+      !this.#catchUp.isBehind;
     const next: GroupStatus = {
       state: "running",
       reason: raft.obstacle,
@@ -272,6 +288,12 @@ export class GroupStatusSource {
       catchUp: this.#catchUp.progress,
       settled: online && isCurrent && this.#isSettled(raft, members),
       alarms: same(this.#alarms, before.alarms),
+      ...(reason !== undefined && {
+        state: "halted",
+        haltedBy: "entry",
+        reason,
+        catchUp: undefined,
+      }),
     };
     return isSame(next, before) ? before : next;
   }
@@ -363,7 +385,7 @@ export class GroupStatusSource {
 
   #stopped(end: Pick<GroupStatus, "state" | "reason" | "haltedBy">): void {
     const { value } = this.watch;
-    if (value.state !== "running") return;
+    if (hasStopped(value)) return;
     const gone = {
       leader: undefined,
       bonds: [],

@@ -97,6 +97,8 @@ export type Input =
   | { readonly kind: "log-read"; readonly read: LogRead; readonly entries: readonly RaftEntry[] }
   /** The committed entries that wait for the state machine have passed their limit, or are below it again. */
   | { readonly kind: "apply-backlog"; readonly isFull: boolean }
+  /** The state machine cannot apply the next entry, or a snapshot has taken it past that entry. */
+  | { readonly kind: "apply-blocked"; readonly isBlocked: boolean }
   /** A write or sync failed: final for this run. */
   | { readonly kind: "storage-failed" }
   /** A local snapshot of this size is durable; the log before it may be removed. */

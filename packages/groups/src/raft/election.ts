@@ -23,6 +23,7 @@ export function onElectionTimeout(core: Core): void {
   core.setLeader(undefined);
   // A learner or witness cannot lead, and a node without a group has nothing to lead.
   if (!core.isPromotable || !core.isFounded) return;
+  if (core.isBlocked) return;
   // If our data was restored, we may have acknowledged entries that we no longer have. Running for
   // election is a vote for ourselves, so it needs the same proof as any other vote (R19).
   if (core.mayHaveLostData && !isLongestOfAll(core, core.log.lastTerm, core.log.lastIndex)) return;

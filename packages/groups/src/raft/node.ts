@@ -234,6 +234,11 @@ export class RaftNode {
         return onLogRead(core, input.read, input.entries);
       case "apply-backlog":
         return onApplyBacklog(core, input.isFull);
+      case "apply-blocked":
+        core.isBlocked = input.isBlocked;
+        core.logFetch = undefined;
+        core.follow(core.term, undefined);
+        return core.setLeader(undefined);
       case "storage-failed":
         return core.halt("storage failed");
       case "bond":
@@ -352,6 +357,7 @@ export class RaftNode {
     const refusal = refusalOf(core, message);
     if (refusal !== undefined) return core.refuseMessage(from, refusal);
     if (message.kind === "hello") return onHello(core, from, message);
+    if (core.isBlocked) return;
     if (core.observer) return this.#observe(core.observer, from, message);
     if (message.kind === "bootstrap" || message.kind === "bootstrap-reply") {
       return this.#bootstrap(from, message);

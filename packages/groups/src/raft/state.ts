@@ -83,6 +83,11 @@ export class Core {
   unmetDeadlineMs = 0;
   /** True from the restore of a state by an operator until this member leads the new instance. */
   hasRestored = false;
+  /**
+   * True while the state machine cannot apply the next entry. The member then neither leads, votes nor
+   * stores entries. It only exchanges hellos, so that it learns of an instance that replaces its own.
+   */
+  isBlocked = false;
   /** The ends of the other members' logs, as they say while there is no leader. */
   readonly logEnds = new Map<MemberId, Hello>();
   /** Members that announced that they leave: for good, or giving up only their vote. */

@@ -4,6 +4,7 @@ import { defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { captureIdleMs, capturePendingMs, capturesMax } from "../config.ts";
 import type { AnyMember } from "../member/joined-group.ts";
+import { hasStopped } from "../member/status.ts";
 import type { SnapshotSource } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import { emptyChain, extendChain } from "./snapshot-file.ts";
@@ -126,7 +127,7 @@ export class SnapshotExport {
     if (!isCopied) return { ...facts, isPending: true };
     const source = await copy;
     // The copy is in the storage of the member, and ends with it.
-    if (member.status.value.state !== "running") throw new Error("the member has stopped");
+    if (hasStopped(member.status.value)) throw new Error("the member has stopped");
     const bytes = chunk < source.chunks ? await source.read(chunk) : undefined;
     if (capture.next !== chunk) throw new Error(`chunk ${chunk} was requested twice`);
     // The copy may have had to wait for another one, and is then of a later state than `facts` says.

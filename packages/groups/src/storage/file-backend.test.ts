@@ -10,6 +10,7 @@ function noted(): { directory: Directory; writes: [name: string, inBackground: b
   const nothing = async (): Promise<void> => {};
   const file = (name: string): OpenFile => ({
     createdAt: async () => undefined,
+    writeNow: () => {},
     size: async () => 0,
     read: async () => new Uint8Array(0),
     write: async (_offset, _bytes, inBackground = false) => void writes.push([name, inBackground]),

@@ -357,7 +357,7 @@ export class InvariantChecker {
     if (reason?.startsWith("another node with the secret key") && node.hasTwin) {
       return void this.#sim.goals.add("duplicate stopped");
     }
-    if (haltedBy === "check" || !node.hadDiskFault) {
+    if (haltedBy === "check" || haltedBy === "entry" || !node.hadDiskFault) {
       this.#sim.fail(`${node.name} halts: ${reason}`);
     }
     this.#sim.goals.add("storage failed");

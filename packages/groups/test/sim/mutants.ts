@@ -500,6 +500,15 @@ export const mutants: readonly Mutant[] = [
     swarm: withCheckpoints("kill", "power-loss", "disk-crash"),
   },
   {
+    name: "blames-any-kill",
+    bug: "a kill is blamed on the last entry that was replayed",
+    patches: [
+      { from: "this.#write(this.#suspect);", to: "" },
+      { from: "const fatalDeaths = 2;", to: "const fatalDeaths = 1;" },
+    ],
+    swarm: withFaults("kill"),
+  },
+  {
     name: "failure-rejects",
     bug: "a failure of the machine's files is taken for a rejected command",
     patches: [{ from: "this.#files = stored?.folder.latch;", to: "" }],

@@ -46,6 +46,11 @@ export interface OpenFile {
    * @param inBackground - True if the write must not block the event loop.
    */
   write(offset: number, bytes: Uint8Array, inBackground?: boolean): Promise<void>;
+  /**
+   * Writes a few bytes to a `buffered` file before it returns. They outlive a process that ends right
+   * afterwards, but a power failure may lose them.
+   */
+  writeNow(offset: number, bytes: Uint8Array): void;
   /** Makes the file's content and size durable. */
   sync(): Promise<void>;
   /** Cuts the file to a size in bytes. The new size is durable after the next sync. */

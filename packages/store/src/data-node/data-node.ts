@@ -247,6 +247,7 @@ export function keyspaceMachine(
   return defineMachine(keyspaceMachineName, {
     commandCodec: layout.codec("keyspace-command/1", commandLayout),
     resultCodec: layout.codec("keyspace-result/1", resultLayout),
+    authorOf: (command) => (command.kind === "frame" ? command.peer : undefined),
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
     ...(engine && { open: async (files) => DiskMachine.open(await engine(files), registry, host) }),
   });

@@ -341,6 +341,10 @@ function openFile(
       await enter("write", name);
       if (writes === "through") await sync();
     },
+    writeNow: (offset, bytes) => {
+      check();
+      file.overwrite(offset, bytes);
+    },
     truncate: async (bytes) => {
       check();
       file.truncate(bytes);
@@ -396,6 +400,14 @@ export class MemoryFile {
 
   write(offset: number, bytes: Uint8Array): void {
     this.#change({ kind: "write", offset, bytes: bytes.slice() });
+  }
+
+  /** Replaces the last write if that has the same place and is not synced, as a page cache does. */
+  overwrite(offset: number, bytes: Uint8Array): void {
+    const last = this.#pending.at(-1);
+    if (last?.kind === "write" && last.offset === offset && last.bytes.length === bytes.length)
+      this.#pending.pop();
+    this.write(offset, bytes);
   }
 
   truncate(length: number): void {

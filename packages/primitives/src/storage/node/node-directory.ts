@@ -124,6 +124,11 @@ class NodeFile implements OpenFile {
     if (this.#syncsWrites) await this.sync();
   }
 
+  writeNow(offset: number, bytes: Uint8Array): void {
+    for (let at = 0; at < bytes.byteLength; )
+      at += writeSync(this.#descriptor, bytes, at, bytes.byteLength - at, offset + at);
+  }
+
   sync(): Promise<void> {
     return calls.sync(this.#descriptor);
   }

@@ -1,0 +1,148 @@
+import { equalBytes } from "@mosaik/primitives";
+import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
+import type { OpenFile } from "@mosaik/primitives/storage";
+import type { MachineDefinition } from "../machine-definition.ts";
+import { decodeCommandFrame, writerOf } from "../peers/frames.ts";
+import type { RaftEntry } from "../raft/log.ts";
+import type { StoredState } from "../raft/node.ts";
+import { storageFailure } from "../storage/backend.ts";
+import type { GroupLog } from "../storage/port.ts";
+
+/** The entry that was being applied when the process ended. */
+interface Suspect {
+  readonly index: number;
+  readonly term: number;
+  /** The number of the command within the entry, from 0. */
+  readonly command: number;
+  /** How many processes in a row have ended at the entry. */
+  readonly deaths: number;
+  /** True if the member was shut down after it had halted, and so tries the entry once more. */
+  readonly mayRetry: boolean;
+}
+
+const noSuspect: Suspect = { index: 0, term: 0, command: 0, deaths: 0, mayRetry: false };
+const suspectBytes = 20;
+
+/** One death proves nothing, because a kill during a long replay is likely to hit some entry. */
+const fatalDeaths = 2;
+
+/**
+ * Finds a log entry that ends the process, for example by exhausting its memory.
+ *
+ * While a member replays its log, a small file names the entry that is being applied. The file is
+ * written and cleared in the same turn of the event loop, so the next process finds an entry there
+ * only if this one has ended inside it. It is never synced, because it need not outlive the machine.
+ */
+export class CrashNote {
+  readonly #file: OpenFile;
+  #suspect: Suspect;
+
+  private constructor(file: OpenFile, suspect: Suspect) {
+    this.#file = file;
+    this.#suspect = suspect;
+  }
+
+  /** Opens the note in the folder of a log, if the log has one. @throws `STORAGE_FAILED` */
+  static async open({ folder, stored }: GroupLog): Promise<CrashNote | undefined> {
+    if (folder === undefined) return undefined;
+    let file: OpenFile | undefined;
+    try {
+      file = await folder.directory.open("applying", "buffered");
+      const found = stored && decode(await file.read(0, 2 * suspectBytes));
+      return new CrashNote(file, found ?? noSuspect);
+    } catch (cause) {
+      await file?.close().catch(() => {}); // report the first failure
+      throw storageFailure(cause, folder.place);
+    }
+  }
+
+  /** True until the member has passed the entry at which the last process ended. */
+  get hasSuspect(): boolean {
+    return this.#suspect.deaths > 0;
+  }
+
+  /**
+   * Raises the stored commit index to the suspect, which must have been committed because it was being
+   * applied. The member then gets there without a leader, of which there may be none left.
+   */
+  withCommit(stored: StoredState | undefined): StoredState | undefined {
+    if (!stored?.entries.some((entry) => this.#isSuspect(entry))) return stored;
+    const commit = Math.max(stored.hard.commit, this.#suspect.index);
+    return { ...stored, hard: { ...stored.hard, commit } };
+  }
+
+  /** True if an entry has ended the process too often for that to be a coincidence. */
+  isFatal(entry: RaftEntry): boolean {
+    return this.#suspect.deaths >= fatalDeaths && this.#isSuspect(entry);
+  }
+
+  /** True if the member must halt instead of applying an entry. */
+  forbids(entry: RaftEntry): boolean {
+    return this.isFatal(entry) && !this.#suspect.mayRetry;
+  }
+
+  /** Runs `apply`, which must call `beforeCommand` before each command of the entry. */
+  during<Value>(
+    entry: RaftEntry,
+    apply: (beforeCommand: (command: number) => void) => Value,
+  ): Value {
+    const { index, term } = entry;
+    const deaths = this.#isSuspect(entry) ? fatalDeaths : 1;
+    try {
+      return apply((command) => this.#write({ index, term, command, deaths, mayRetry: false }));
+    } finally {
+      if (index >= this.#suspect.index) this.#suspect = noSuspect;
+      this.#write(this.#suspect);
+    }
+  }
+
+  /** Names the fatal entry and the author of its fatal command. */
+  describe(entry: RaftEntry, definition: Pick<MachineDefinition, "command" | "authorOf">): string {
+    const text = `the process ended repeatedly while it applied entry ${entry.index} of the log`;
+    const frame = decodeCommandFrame(entry.data);
+    const bytes = frame?.commands[this.#suspect.command];
+    if (frame === undefined || bytes === undefined) return text;
+    // Decoding may be what ends the process, so it is left out unless the machine asks for it.
+    const decoded = definition.authorOf && definition.command.codec.decode(bytes);
+    const author = decoded?.ok ? definition.authorOf?.(decoded.value) : undefined;
+    return `${text}, which peer ${author ?? writerOf(frame.session)} wrote`;
+  }
+
+  /** Lets the next process try the fatal entry once more. It may have more memory, or a bug fix. */
+  allowRetry(): void {
+    this.#write({ ...this.#suspect, mayRetry: true });
+  }
+
+  close(): Promise<void> {
+    return this.#file.close().catch(() => {}); // no data depends on the note
+  }
+
+  #isSuspect({ index, term }: RaftEntry): boolean {
+    return index === this.#suspect.index && term === this.#suspect.term;
+  }
+
+  #write({ index, term, command, deaths, mayRetry }: Suspect): void {
+    const writer = new ByteWriter(2 * suspectBytes);
+    // The second copy reveals damage, and costs less than a hash.
+    for (let copy = 0; copy < 2; copy++)
+      writer.position(index).position(term).u16(command).u8(deaths).u8(Number(mayRetry));
+    try {
+      this.#file.writeNow(0, writer.finish());
+    } catch {
+      // No data depends on the note, and the log reports a disk that fails.
+    }
+  }
+}
+
+function decode(bytes: Uint8Array): Suspect | undefined {
+  const [first, second] = [bytes.subarray(0, suspectBytes), bytes.subarray(suspectBytes)];
+  if (second.byteLength < suspectBytes || !equalBytes(first, second)) return undefined;
+  const reader = new ByteReader(first);
+  return {
+    index: reader.position(),
+    term: reader.position(),
+    command: reader.u16(),
+    deaths: reader.u8(),
+    mayRetry: reader.u8() === 1,
+  };
+}

@@ -1,0 +1,153 @@
+import { systemSha256 } from "@mosaik/primitives/system";
+import { expect, test } from "vitest";
+import {
+  downloadSnapshot,
+  type MachineDefinition,
+  RecoverAction,
+  readSnapshot,
+  uploadSnapshot,
+} from "../src/index.ts";
+import { snapshotOfStopped } from "../src/snapshots/stopped-member.ts";
+import { memoryStorage } from "../src/storage/memory/index.ts";
+import { at, type Cluster, inCluster, peersOf } from "./cluster.ts";
+import {
+  type NotesMember,
+  numbered,
+  startNotes,
+  whenSettled,
+  write,
+} from "./persistent-members.ts";
+
+const isHalted = ({ group, isKilled }: NotesMember): boolean =>
+  !isKilled && group.status.value.haltedBy === "entry";
+
+/** Writes a note that kills the victims, and restarts them as a supervisor would, until enough have halted. */
+async function poison(
+  cluster: Cluster,
+  victims: readonly NotesMember[],
+  halts: number,
+  author = at(victims, 0),
+) {
+  for (const victim of victims) victim.fatalNote = "fatal";
+  author.group.execute("fatal").catch(() => {});
+  const isOver = () => victims.filter(isHalted).length >= halts;
+  for (let restarts = 0; restarts < 20; restarts++) {
+    await cluster.until(() => isOver() || victims.some(({ isKilled }) => isKilled), 20_000);
+    const dead = victims.find(({ isKilled }) => isKilled);
+    if (dead === undefined) return restarts;
+    await dead.start();
+  }
+  throw new Error("the members keep dying");
+}
+
+async function notesInFolder({ network, group, disk, machine }: NotesMember) {
+  const opening = { group: group.id, peer: at(peersOf([group]), 0), freshIncarnation: "new" };
+  const file = snapshotOfStopped({
+    group: group.id,
+    definition: machine as MachineDefinition,
+    openLog: () => memoryStorage({ disk }).open(opening),
+    clock: network.world.clock(),
+    hash: systemSha256,
+  });
+  return (await readSnapshot(machine, file)).machine.query("all");
+}
+
+test("a member halts before an entry that keeps killing it, and tries it again after a shutdown", () =>
+  inCluster(async (cluster) => {
+    const member = at(await startNotes(cluster, 1), 0);
+    await write(member, ["kept"]);
+    const position = member.group.status.value.applied + 1;
+    expect(await poison(cluster, [member], 1)).toBe(3);
+    const named = `entry ${position} of the log, which peer ${member.group.me.slice(0, 16)} wrote`;
+    expect(member.group.status.value.reason).toContain(named);
+    expect(member.lines.join()).toContain(named);
+    await expect(member.group.execute("more")).rejects.toMatchObject({ code: "HALTED" });
+    await expect(member.notes()).rejects.toThrow(named);
+    expect(await member.notes("weak")).toEqual(["kept"]);
+    const recovering = (await member.inspect()).act(RecoverAction, { group: member.group.id });
+    await expect(recovering).rejects.toThrow(named);
+
+    member.fatalNote = undefined;
+    member.kill();
+    await member.start();
+    await cluster.until(() => isHalted(member));
+    await member.stop();
+    expect(await notesInFolder(member)).toEqual(["kept"]);
+    await member.start();
+    expect(await member.notes()).toEqual(["kept", "fatal"]);
+  }));
+
+test.each([1, 2, 3])(
+  "all members follow when a halted one restores its own state (seed %i)",
+  (seed) =>
+    inCluster(
+      async (cluster) => {
+        const members = await startNotes(cluster, 3);
+        await write(at(members, 0), ["kept"]);
+        await poison(cluster, members, 2);
+        const halted = at(members.filter(isHalted), 0);
+        const [client, { id }] = [await halted.inspect(), halted.group];
+        await uploadSnapshot(client, id, downloadSnapshot(client, id));
+        await whenSettled(cluster, members);
+        await write(halted, ["later"]);
+        for (const member of members) expect(await member.notes()).toEqual(["kept", "later"]);
+      },
+      { seed },
+    ),
+);
+
+test("a majority that survives an entry goes on without the halted member", () =>
+  inCluster(async (cluster) => {
+    const members = await startNotes(cluster, 3);
+    const leader = members.filter(({ group }) => group.status.value.role === "leader");
+    const other = at(
+      members.filter((member) => !leader.includes(member)),
+      0,
+    );
+    await poison(cluster, leader, 1, other);
+    await write(other, ["later"]);
+    expect(await other.notes()).toEqual(["fatal", "later"]);
+    expect(await at(leader, 0).notes("weak")).toEqual([]);
+  }));
+
+test("kills that hit another entry of each replay halt nothing", () =>
+  inCluster(async (cluster) => {
+    const member = at(await startNotes(cluster, 1), 0);
+    await write(member, numbered(5));
+    member.kill();
+    for (const note of ["1", "3", "1", "2", "1"]) {
+      member.fatalNote = note;
+      await member.start();
+      await cluster.until(() => member.isKilled);
+    }
+    member.fatalNote = undefined;
+    await member.start();
+    expect(await member.notes()).toEqual(numbered(5));
+  }));
+
+test("a member that is online notes nothing", () =>
+  inCluster(async (cluster) => {
+    const member = at(await startNotes(cluster, 1), 0);
+    member.disk.truncate(member.group.id, "applying", 0);
+    await write(member, numbered(5));
+    expect(member.disk.files(member.group.id)).toContainEqual({ name: "applying", bytes: 0 });
+  }));
+
+test.each([false, true])(
+  "the folder of a killed member yields every acknowledged command (in memory: %s)",
+  (isInMemory) =>
+    inCluster(async (cluster) => {
+      const member = at(
+        await startNotes(cluster, 1, { isInMemory, tuning: { snapshotEntries: 8 } }),
+        0,
+      );
+      await write(member, numbered(20));
+      member.kill();
+      expect(await notesInFolder(member)).toEqual(numbered(20));
+      // A persistent machine finds a snapshot here if the machine was in memory before.
+      member.options = {};
+      expect(await notesInFolder(member)).toEqual(numbered(20));
+      await member.start();
+      expect(await member.notes()).toEqual(numbered(20));
+    }),
+);
