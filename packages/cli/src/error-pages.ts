@@ -142,7 +142,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   HALTED: {
     meaning:
-      "A member stopped after a failed consistency check. Pending writes may or may not have been applied.",
+      "A member stopped after a failed consistency check, or before a log entry that ends its process. Pending writes may or may not have been applied.",
     hint: "keep its files and report its log",
   },
   USAGE: {

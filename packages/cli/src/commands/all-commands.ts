@@ -451,6 +451,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "save all collections, queues and schedules to a file, while clients keep writing",
       )
         .argument("<file>", "file to create; must not exist yet")
+        .option(
+          "--from-dir <path>",
+          "read the folder of a stopped data node instead of the network",
+        )
         .addHelpText("after", examples("mosaik data backup shop-2026-01-31.backup"))
         .action(run(async () => (await import("./data/backup.ts")).backUp)),
       command("restore", acting, "replace all shared data with a backup")
@@ -464,7 +468,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command(
         "recover",
         acting,
-        "recover from a surviving data node after a majority was permanently lost",
+        "continue after a majority was permanently lost, or has halted before an entry of the log",
       ).action(run(async () => (await import("./data/backup.ts")).recover)),
     ]),
 

@@ -1,14 +1,19 @@
-import { resolve } from "node:path";
-import { formatBytes } from "@mosaik/primitives";
-import { keyspaceMachineName } from "@mosaik/store";
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { snapshotFromFiles } from "@mosaik/groups/node";
+import { formatBytes, isMosaikError, networkId } from "@mosaik/primitives";
+import { openIdentity } from "@mosaik/primitives/storage/node";
+import { ed25519 } from "@mosaik/primitives/system";
+import { keyspaceGroupKey, keyspaceMachine, keyspaceMachineName } from "@mosaik/store";
+import { sqliteEngine } from "@mosaik/store/node";
 import type { ActFlags, InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { withNode } from "../../network/join.ts";
+import { networkOf, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { type RestoreFlags, recoverGroup, restoreSnapshot, verifyFile } from "../groups/recover.ts";
-import { saveSnapshot } from "../groups/snapshot.ts";
+import { saveFile, saveSnapshot } from "../groups/snapshot.ts";
 import { instancesOf } from "../groups/views.ts";
 import { readKeyspaceGroup } from "./status.ts";
 
@@ -18,10 +23,16 @@ import { readKeyspaceGroup } from "./status.ts";
 export async function backUp(
   environment: Environment,
   name: string,
-  options: InspectFlags,
+  options: InspectFlags & { readonly fromDir?: string | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const file = resolve(environment.cwd, name);
+  if (options.fromDir !== undefined) {
+    const folder = resolve(environment.cwd, options.fromDir);
+    const { size, peer } = await saveFolder(environment, options, folder, file);
+    const text = `${file}: ${formatBytes(size)}, from ${folder}`;
+    return printer.one({ file, bytes: size, peer }, () => [[{ text }]], file);
+  }
   await withNode(environment, options, async (session) => {
     const group = await readKeyspaceGroup(environment, options, session);
     if (instancesOf(group).length === 0) {
@@ -44,6 +55,38 @@ export async function backUp(
       file,
     );
   });
+}
+
+/** Writes the key space in the folder of a stopped data node to a new file. */
+async function saveFolder(
+  environment: Environment,
+  options: InspectFlags,
+  folder: string,
+  file: string,
+): Promise<{ readonly size: number; readonly peer: string }> {
+  const { name } = networkOf(options);
+  const notFound = new CliError("NOT_FOUND", `${folder} has no data of the network '${name}'`, {
+    hint: "give the --dir and the --network that the data node was started with",
+  });
+  // Opening the identity would create one.
+  if (!existsSync(join(folder, "node.key"))) throw notFound;
+  const identity = await openIdentity(folder);
+  try {
+    const { peer } = ed25519.identity(identity.secretKey);
+    const chunks = snapshotFromFiles(join(folder, "groups"), {
+      key: keyspaceGroupKey(networkId(name), true),
+      machine: keyspaceMachine(undefined, sqliteEngine),
+      peer,
+    });
+    const { result, size } = await saveFile(file, chunks, { deadline: environment.signal });
+    const why = result.haltReason ?? "other data nodes may have later writes";
+    notice(environment, options, `the backup ends with entry ${result.head.position}; ${why}`);
+    return { size, peer };
+  } catch (error) {
+    throw isMosaikError(error, "NOT_FOUND") ? notFound : error;
+  } finally {
+    await identity.close();
+  }
 }
 
 /**
@@ -79,8 +122,7 @@ export async function restore(
 }
 
 /**
- * Recovers the key space from the data node with the longest log, after a majority was permanently
- * lost.
+ * Recovers the key space after a majority was permanently lost, or has halted before an entry.
  */
 export function recover(environment: Environment, options: ActFlags): Promise<void> {
   return recoverGroup(environment, keyspaceMachineName, options);

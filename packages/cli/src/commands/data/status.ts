@@ -21,7 +21,7 @@ type DataNodeRow = Partial<DataNodeReport> &
   CatchingUp & {
     readonly peer: string;
     readonly name: string;
-    readonly state: "ready" | "catching up" | "not ready" | "not inspected" | "missing";
+    readonly state: "ready" | "catching up" | "halted" | "not ready" | "not inspected" | "missing";
   };
 
 /** Prints the data nodes, and how many of them may fail. */
@@ -37,7 +37,9 @@ export async function dataStatus(
     printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
 
     const isServed = reports.some(({ problem }) => problem === undefined);
-    const problem = isServed ? undefined : reports[0].problem;
+    // A halted data node knows the cause, while the others only know that they have no leader.
+    const halted = reports.find(({ peer }) => group.reports.get(peer)?.state === "halted");
+    const problem = isServed ? undefined : (halted ?? reports[0]).problem;
     const titles = group.problems.map(({ title }) => title);
     const level = reports[0].quota?.level ?? "ok";
     if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
@@ -71,8 +73,9 @@ function rowsOf(
     rows.set(peer, { peer, name: peerLabel(peer), state, role: voting ? "voter" : "spare" });
   }
   for (const { peer, ...report } of reports) {
-    const catchUp = memberships.get(peer)?.catchUp;
-    const state = report.problem === undefined ? "ready" : catchUp ? "catching up" : "not ready";
+    const { catchUp, haltedBy } = memberships.get(peer) ?? {};
+    const whyNot = haltedBy ? "halted" : catchUp ? "catching up" : "not ready";
+    const state = report.problem === undefined ? "ready" : whyNot;
     rows.set(peer, { peer, name: peerLabel(peer), state, ...report, ...(catchUp && { catchUp }) });
   }
   return [...rows.values()].sort((a, b) => (a.name + a.peer < b.name + b.peer ? -1 : 1));

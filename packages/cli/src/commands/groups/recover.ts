@@ -4,12 +4,14 @@ import { resolve } from "node:path";
 import {
   downloadSnapshot,
   type GroupMembership,
+  GroupsSection,
   RecoverAction,
   type SnapshotHead,
   uploadSnapshot,
   verifySnapshot,
 } from "@mosaik/groups";
 import { formatBytes, type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
+import { DataNodeSection, keyspaceMachineName } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -25,7 +27,7 @@ import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.
 
 /**
  * Recovers a group from the member with the longest log, after a majority of its voters was
- * permanently lost.
+ * permanently lost. If members have halted before an entry, it discards that entry instead.
  */
 export async function recoverGroup(
   environment: Environment,
@@ -35,6 +37,8 @@ export async function recoverGroup(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const halted = [...group.reports.values()].find(({ haltedBy }) => haltedBy === "entry");
+    if (halted) return discardUnapplied(environment, options, session, group, halted);
     const view = longestLogOf(group);
     const { peer } = view;
     const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
@@ -60,12 +64,103 @@ export async function recoverGroup(
     const { instance, position } = await client.act(RecoverAction, request, {
       signal: session.deadline,
     });
+    await awaitService(session, client, group, instance);
     const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
     printer.one(facts, () => [
       [{ text: `${peerLabel(peer)} continues ${group.name} from position ${position}` }],
       [{ text: "start new members, so that the group can survive another failure" }],
     ]);
   });
+}
+
+/**
+ * Restores the latest state that any member has reached, and so discards the log after it. That is the
+ * state before the fatal entry, unless a member has survived the entry.
+ */
+async function discardUnapplied(
+  environment: Environment,
+  options: ActFlags,
+  session: NodeSession<CliNode>,
+  group: GroupView,
+  halted: GroupMembership,
+): Promise<void> {
+  if (group.canCommit) {
+    const message = `${group.name} works without its halted members, so nothing has to be discarded`;
+    throw new CliError("USAGE", message, { hint: "mosaik status" });
+  }
+  checkOneInstance(group);
+  const keepers = [...group.reports].filter(([, report]) => canRestore(report));
+  const [peer, { applied }] = keepers.reduce((a, b) => (b[1].applied > a[1].applied ? b : a));
+  const last = Math.max(halted.applied + 1, ...keepers.map(([, { lastIndex }]) => lastIndex));
+  const discarded = last - applied;
+  const unseen = Object.values(halted.members).filter(
+    (one) => one.kind === "data" && !keepers.some(([keeper]) => keeper === one.peer),
+  );
+  // Those members may be a working majority, whose newer state the restore would replace.
+  const hidden = unseen.find(({ bonded }) => bonded);
+  if (hidden) {
+    const message = `${peerLabel(hidden.peer)} is running but could not be inspected, so nothing was discarded`;
+    throw new CliError("UNAVAILABLE", message, { hint: "allow its inspection, or stop it" });
+  }
+  const plan = [
+    `${group.name} has halted, because ${halted.reason}`,
+    `it will continue with the state of ${peerLabel(peer)} after entry ${applied}`,
+    discarded > 0
+      ? `entries ${applied + 1} to ${last} will be discarded, with the writes of all clients in them`
+      : "that member has applied its whole log, so none of it will be discarded",
+  ];
+  for (const one of unseen)
+    plan.push(
+      `${peerLabel(one.peer)} does not answer; any later writes that it has will be lost too`,
+    );
+  for (const line of plan) notice(environment, options, line);
+  await confirm(environment, options, `discard everything after entry ${applied}?`);
+
+  // The question may have been open for long, and a restarted member may have survived the entry.
+  const now = findGroup(await readGroupViews(environment, options, session), group.id);
+  if ([...now.reports.values()].some((report) => canRestore(report) && report.applied > applied)) {
+    const message = `${group.name} has applied further entries meanwhile, so nothing was discarded`;
+    throw new CliError("USAGE", message, { hint: "mosaik status" });
+  }
+  await using client = await inspectToWrite(environment, options, session, peer);
+  const id = group.id as GroupId;
+  const { signal } = session;
+  const state = downloadSnapshot(client, id, { signal });
+  const instance = await uploadSnapshot(client, id, state, { signal });
+  await awaitService(session, client, group, instance);
+  const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
+  const facts = { group: id, peer, instance, position: applied, discarded, behind };
+  new Printer(environment, options).one(facts, () => [
+    [{ text: `${peerLabel(peer)} continues ${group.name} with the state after entry ${applied}` }],
+  ]);
+}
+
+/**
+ * Waits until a member serves the instance that it has started. It first has to apply the rest of its
+ * log, which may hold the very entry that has ended the other members.
+ *
+ * @throws `UNKNOWN_OUTCOME` if the member ends, or `--timeout` expires.
+ */
+async function awaitService(
+  { deadline: signal }: NodeSession<CliNode>,
+  client: DiagnosticsClient,
+  { id, name }: GroupView,
+  instance: string,
+): Promise<void> {
+  const isServing = async (): Promise<boolean> => {
+    const report = (await client.read(GroupsSection, { signal }))[id];
+    if (report?.instance !== instance || !report.online) return false;
+    if (name !== keyspaceMachineName) return true;
+    return (await client.read(DataNodeSection, { signal })).problem === undefined;
+  };
+  try {
+    while (!(await isServing())) await pause(followEveryMs, signal);
+  } catch (cause) {
+    const message = `${peerLabel(client.peer)} began to recover ${name}, but does not serve it; its data is still in its folder`;
+    const hint =
+      "if its process has ended, start it again until it stays up, and then run mosaik status";
+    throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint });
+  }
 }
 
 /** The member with the longest log among those that keep the state. */
@@ -157,10 +252,7 @@ export async function restoreSnapshot(
       hint: "mosaik groups ls",
     });
   }
-  if (instancesOf(group).length > 1) {
-    const message = `${group.name} has several instances, and a restore replaces only one`;
-    throw new CliError("UNHEALTHY", message, { hint: "choose one with mosaik groups keep" });
-  }
+  checkOneInstance(group);
   await using client = await openKeeper(environment, options, session, group);
   const { peer } = client;
   const isBlank = group.reports.get(peer)?.instance === "";
@@ -186,11 +278,19 @@ export async function restoreSnapshot(
   }
 
   const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
-  for (const other of behind) {
-    const text = `${peerLabel(other)} does not have the restored state yet, and will get it once it reaches ${peerLabel(peer)}`;
-    notice(environment, options, text);
-  }
   return { peer, instance, ...(saved && { saved }), behind };
+}
+
+function checkOneInstance(group: GroupView): void {
+  if (instancesOf(group).length <= 1) return;
+  const message = `${group.name} has several instances, and a restore replaces only one`;
+  throw new CliError("UNHEALTHY", message, { hint: "choose one with mosaik groups keep" });
+}
+
+/** True if a member can save and replace its state. */
+function canRestore({ preference, state, haltedBy }: GroupMembership): boolean {
+  if (preference === "observer" || preference === "witness") return false;
+  return state === "running" || haltedBy === "entry";
 }
 
 /** Connects to a member that has the state and grants write access, preferably the leader. */
@@ -200,14 +300,9 @@ async function openKeeper(
   session: NodeSession<CliNode>,
   { reports, best, name }: GroupView,
 ): Promise<DiagnosticsClient> {
-  const isAble = ({ preference, state, instance }: GroupMembership): boolean =>
-    preference !== "observer" &&
-    preference !== "witness" &&
-    state === "running" &&
-    instance === best.instance;
   let refusal: unknown;
   for (const [peer, view] of new Map<PeerId, GroupMembership>([[best.peer, best], ...reports])) {
-    if (!isAble(view)) continue;
+    if (!canRestore(view) || view.instance !== best.instance) continue;
     try {
       return await inspectToWrite(environment, options, session, peer);
     } catch (error) {
@@ -230,7 +325,7 @@ function freeName(name: string): string {
 }
 
 /**
- * Waits until the nodes of a group are online in its new instance, and returns those that are not. It
+ * Waits until the nodes of a group are online in its new instance, and names those that are not. It
  * never fails, because the state has been replaced already.
  */
 async function awaitFollowers(
@@ -253,7 +348,11 @@ async function awaitFollowers(
       });
     }
   } catch {
-    // The time is over, or the nodes cannot be asked: the caller names those that are behind.
+    // The time is over, or the nodes cannot be asked.
+  }
+  for (const other of behind) {
+    const text = `${peerLabel(other)} does not have the restored state yet, and will get it once it reaches ${peerLabel(peer)}`;
+    notice(environment, options, text);
   }
   return behind;
 }

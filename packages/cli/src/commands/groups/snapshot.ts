@@ -122,7 +122,7 @@ export function keeperOf({ reports, id }: GroupView | GroupInstance): PeerId {
 export async function saveFile<Result>(
   file: string,
   chunks: AsyncGenerator<Uint8Array, Result>,
-  session: NodeSession<CliNode>,
+  session: Pick<NodeSession<CliNode>, "deadline">,
   replaces = false,
 ): Promise<{ readonly result: Result; readonly size: number }> {
   const part = `${file}.part`;

@@ -108,7 +108,11 @@ function groupOf<Peer extends string>(
   const members = Object.entries(best.members);
   const voters = members.filter(([, { voting }]) => voting);
   const isObserver = best.preference === "observer";
-  const missing = voters.filter(([id, { bonded }]) => !isObserver && !bonded && id !== best.me);
+  // A member that has halted before an entry keeps its bonds, but does not vote.
+  const blocked = all.filter(({ haltedBy }) => haltedBy === "entry").map(({ me }) => me);
+  const missing = voters.filter(
+    ([id, { bonded }]) => blocked.includes(id) || (!isObserver && !bonded && id !== best.me),
+  );
   const present = voters.length - missing.length;
   const peers = new Set(members.map(([, { peer }]) => peer));
   const isWhole = nodes.every((node) => !peers.has(node.peer) || hasAnswered(node));

@@ -159,14 +159,26 @@ function halted(snapshot: NetworkSnapshot): FoundProblem[] {
         id: `halted ${peer}`,
         title: `${snapshot.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
         evidence: [withNames(snapshot, first.reason), ...margins].join("; "),
-        remedy: remedyFor(first.haltedBy),
+        remedy: remedyFor(first.haltedBy, first.group),
         causedBy: [peer],
       }),
     ];
   });
 }
 
-function remedyFor(haltedBy: string | undefined): string {
+function recoverCommand(group: ObservedGroup): string {
+  return isKeyspace(group)
+    ? "mosaik data recover"
+    : `mosaik groups recover ${group.id.slice(0, 8)}`;
+}
+
+function remedyFor(haltedBy: string | undefined, group: ObservedGroup): string {
+  if (haltedBy === "entry") {
+    const other = group.canCommit
+      ? "start it with an empty folder"
+      : `stop the entry's author, and discard the entry: ${recoverCommand(group)}`;
+    return `restart the node with more memory to try the entry once more, or ${other}`;
+  }
   if (haltedBy === "full-disk") {
     return "free up space on its disk; the node then resumes by itself";
   }
@@ -264,17 +276,17 @@ function withoutLeader(groups: Groups): FoundProblem {
  */
 function withoutQuorum(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
   const [first] = groups;
-  const { id, voters, present, mayLose, missing, reports } = first;
+  const { voters, present, mayLose, missing, reports } = first;
   const members = membersOf(first);
   const gone = snapshot.gone.flatMap(({ peer }) => (members.includes(peer) ? [peer] : []));
   const times = snapshot.gone.flatMap(({ peer, at }) => (missing.includes(peer) ? [at] : []));
   const names = listOf(missing.map(snapshot.nameOf));
   const wanted = missing.length === 1 ? "it" : `${-mayLose} of them`;
-  const reset = missing.filter((peer) => reports.has(peer) && !gone.includes(peer));
+  const reset = missing.filter(
+    (peer) => reports.get(peer)?.state === "running" && !gone.includes(peer),
+  );
   const without = `; ${listOf(reset.map(snapshot.nameOf))} is running again, but without its data`;
-  const recover = groups.some(isKeyspace)
-    ? "mosaik data recover"
-    : `mosaik groups recover ${id.slice(0, 8)}`;
+  const recover = recoverCommand(groups.find(isKeyspace) ?? first);
   return found({
     ...about("stopped", first, "error"),
     title: `${namesOf(groups)} cannot commit`,

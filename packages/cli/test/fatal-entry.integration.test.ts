@@ -1,0 +1,136 @@
+// Follows docs/operations/fatal-entry.md with three data nodes in processes of their own.
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createNode, defineMap, type Node } from "mosaik";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { z } from "zod";
+import { asAuthority, invoke } from "./invoke.ts";
+
+const Notes = defineMap("notes", { schema: z.string() });
+const folder = mkdtempSync(join(tmpdir(), "mosaik-fatal-"));
+const network = "fragile";
+const names = ["one", "two", "three"];
+const patience = { timeout: 240_000, interval: 1_000 };
+const running = new Map<string, ChildProcess>();
+const logs = new Map<string, string>();
+let isSupervised = true;
+let deaths = 0;
+let client: Node;
+
+function start(name: string): void {
+  const args = [network, client.addresses[0] ?? "", join(folder, name)];
+  const options = { execArgv: ["--conditions=mosaik-source"], silent: true };
+  const child = fork(new URL("./fragile-data-node.ts", import.meta.url), args, options);
+  running.set(name, child);
+  logs.set(name, "");
+  child.stderr?.on("data", (text) => logs.set(name, `${logs.get(name)}${text}`));
+  child.on("exit", () => {
+    if (!running.delete(name)) return;
+    deaths++;
+    if (isSupervised) start(name);
+  });
+}
+
+async function kill(name: string): Promise<void> {
+  const child = running.get(name);
+  running.delete(name);
+  if (child?.kill("SIGKILL")) await once(child, "exit");
+}
+
+function mosaik(...args: string[]) {
+  const joining = ["--network", network, "--seed", client.addresses[0] ?? "", "--timeout", "1m"];
+  return invoke([...args, ...joining, ...asAuthority], { cwd: folder });
+}
+
+/** Waits until `mosaik data status` shows at least this many data nodes in a state, and reaches all three. */
+function whenState(wanted: string, count: number): Promise<void> {
+  return vi.waitFor(async () => {
+    const { out } = await mosaik("data", "status", "--json");
+    const rows: { state: string; entries?: number }[] = JSON.parse(out).dataNodes;
+    expect(
+      rows.filter(({ entries }) => entries !== undefined),
+      out,
+    ).toHaveLength(3);
+    expect(rows.filter(({ state }) => state === wanted).length, out).toBeGreaterThanOrEqual(count);
+  }, patience);
+}
+
+beforeAll(async () => {
+  client = await createNode({ network, listen: ["127.0.0.1:0"] });
+  names.forEach(start);
+  await whenState("ready", 3);
+}, patience.timeout);
+
+afterAll(async () => {
+  await client.close();
+  await Promise.all(names.map(kill));
+  rmSync(folder, { recursive: true });
+});
+
+test("an operator gets back to the state before an entry that ends the data nodes", async () => {
+  const notes = await client.open(Notes);
+  await expect(notes.set("a", "planted-throw")).rejects.toMatchObject({ code: "REJECTED" });
+  await notes.set("a", "kept");
+  expect(deaths).toBe(0);
+  const before = await client.lock("report");
+  await before.release();
+
+  const fatal = notes.set("a", "planted-exit").catch((error: unknown) => error);
+  await whenState("halted", 2);
+  const named = new RegExp(`entry \\d+ of the log, which peer ${client.peer} wrote`);
+  await expect(notes.get("a")).rejects.toThrow(named);
+  expect((await mosaik("status")).out).toContain("discard the entry: mosaik data recover");
+  const halted = names.find((name) => named.test(logs.get(name) ?? "")) ?? "";
+  expect(halted).not.toBe("");
+
+  const backUp = ["data", "backup", "stopped.backup", "--from-dir"];
+  expect((await mosaik(...backUp, halted)).err).toContain("STORAGE_LOCKED");
+  expect((await mosaik(...backUp, "mistyped")).err).toContain("NOT_FOUND");
+  expect(readdirSync(folder).sort()).toEqual(names.toSorted());
+  await kill(halted);
+  expect(await mosaik(...backUp, halted)).toMatchObject({
+    exitCode: 0,
+    err: expect.stringMatching(named),
+  });
+  start(halted);
+  await whenState("halted", 2);
+
+  const plan = await mosaik("data", "recover");
+  expect(plan).toMatchObject({
+    exitCode: 2,
+    err: expect.stringMatching(/entries \d+ to \d+ will be discarded/),
+  });
+  deaths = 0;
+  const { exitCode, err } = await mosaik("data", "recover", "--yes");
+  expect(exitCode, err).toBe(0);
+  await whenState("ready", 3);
+  expect(await fatal).toMatchObject({ code: "UNKNOWN_OUTCOME" });
+  expect(await notes.get("a")).toBe("kept");
+  const after = await client.lock("report");
+  await after.release();
+  expect(after.token).toBeGreaterThan(before.token);
+
+  await notes.set("a", "changed");
+  expect(await mosaik("data", "restore", "stopped.backup", "--yes")).toMatchObject({ exitCode: 0 });
+  await whenState("ready", 3);
+  expect(await notes.get("a")).toBe("kept");
+  expect(deaths).toBe(0);
+}, 600_000);
+
+test("a recovery that ends the last data node reports no success", async () => {
+  await vi.waitUntil(
+    async () => (await mosaik("data", "status", "--check")).exitCode === 0,
+    patience,
+  );
+  isSupervised = false;
+  running.get("one")?.send("die at the next epoch");
+  await Promise.all(["two", "three"].map(kill));
+  await vi.waitFor(async () => {
+    expect((await mosaik("data", "recover")).err).toContain("a confirmation is needed");
+  }, patience);
+  expect((await mosaik("data", "recover", "--yes")).err).toContain("UNKNOWN_OUTCOME");
+  await vi.waitUntil(() => running.size === 0, patience);
+}, 600_000);
