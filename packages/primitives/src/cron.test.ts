@@ -1,4 +1,5 @@
-import { expect, it } from "vitest";
+import { Cron } from "croner";
+import { expect, it, vi } from "vitest";
 import { CronTimes } from "./cron.ts";
 
 /** The next times of an expression, each as month, day and time in UTC. */
@@ -46,6 +47,13 @@ it("an expression for every hour keeps its rhythm when the clocks change", () =>
   expect(hours(autumn)).toEqual(["00:00", "01:00", "02:00"]);
 });
 
+it("an hour that the clocks skip or repeat is passed in one step", () => {
+  using searches = vi.spyOn(Cron.prototype, "nextRun");
+  expect(times("* 2 * * *", "Europe/Berlin", spring, 1)).toEqual(["03-29T00:00"]);
+  expect(times("0-59 2 * * *", "Europe/Berlin", "2027-10-31T01:00Z", 1)).toEqual(["11-01T01:00"]);
+  expect(searches.mock.calls.length).toBeLessThan(6);
+});
+
 it("the last time of a period is found, however many lie before it", () => {
   const untilMs = Date.parse("2027-06-01T12:00:07.500Z");
   expect(new CronTimes("*/5 * * * * *", "UTC").last(0, untilMs)).toBe(untilMs - 2_500);
@@ -61,5 +69,7 @@ it("an expression or time zone that is not valid is refused, with the reason", (
   expect(() => new CronTimes("0 9:30 * * *", "UTC")).toThrow(/contains a colon/);
   expect(() => new CronTimes("0 3 * * *", "Europe/Atlantis")).toThrow(/Europe\/Atlantis/);
   expect(() => new CronTimes("0 3 * * *", "")).toThrow(/time zone "" is not valid/);
+  expect(() => new CronTimes("0 0 1 * +MON", "UTC")).toThrow(/plus sign/);
+  expect(() => new CronTimes("0 0 0 1 1 * 2030", "UTC")).toThrow(/5 or 6 parts/);
   expect(new CronTimes("0 0 30 2 *", "UTC").next(0)).toBe(Number.POSITIVE_INFINITY);
 });
