@@ -83,7 +83,7 @@ if (isProducer) {
 for await (const _ of group.status.changes()) {
   if ((await group.query("total", { consistency: "weak" })).value === 3) break;
 }
-if (isProducer) while ((await node.schedule.list()).length === 0);
+if (isProducer) while ((await node.schedule.list().next()).done);
 await readings.when.subscribed({ atLeast: isProducer ? 2 : 1 });
 for await (const { me, peers } of node.discovery.catalog.changes()) {
   const offers = [me, ...peers.values()].flatMap((entry) => [...entry.offers.values()]);

@@ -129,6 +129,7 @@ export {
   type ScheduledRunOptions,
   type ScheduleInfo,
   type Schedules,
+  type ScheduleTimes,
   type Transact,
   type TransactionOptions,
 } from "@mosaik/store";

@@ -346,8 +346,17 @@ export const scheduleLateMs = 10_000;
 export const scheduleRewindMs: number = 3 * 3_600_000;
 /** How often a scheduled run is started at most, if it is interrupted again and again. */
 export const scheduleAttemptsMax = 3;
-/** The most schedules that the leading data node evaluates, and the most that it runs, for one command. */
-export const schedulesPerTickMax = 32;
+/** The range of a schedule's `everyMs`: from a second to 366 days. */
+export const scheduleEveryMs = { min: 1_000, max: 31_622_400_000 } as const;
+/**
+ * A batch of schedules that are run or removed together is full at this count, at this size of
+ * their jobs' values, or when the leader has evaluated their expressions for this long.
+ */
+export const scheduleBatch = { count: 64, bytes: 262_144, ms: 10 } as const;
+/** The most schedules in one page of a listing. Those of the first page have metrics. */
+export const schedulesPerPage = 256;
+/** When the leader returns to a schedule whose times it could not work out, in milliseconds. */
+export const scheduleRetryMs = 600_000;
 
 /** How often a data node updates its metrics, in milliseconds. Counting for each write would be too costly. */
 export const metricsIntervalMs = 5_000;

@@ -140,6 +140,7 @@ export {
   listSchedules,
   removeSchedule,
   type ScheduleInfo,
+  type ScheduleTimes,
 } from "./jobs/schedule/schedule-records.ts";
 export type { ScheduledRun } from "./jobs/schedule/schedule-runner.ts";
 export { defineList, type ListHandle, type SharedList } from "./list/list.ts";

@@ -97,7 +97,7 @@ export async function start() {
     })),
     collections: await node.data.list(),
     lock: await node.lock("shop"),
-    schedules: await node.schedule.list(),
+    schedules: node.schedule.list(),
     dataNode: node.dataNode,
     mails,
     job: await mails.add(1),

@@ -238,12 +238,12 @@ const scheduleColumns: readonly Column<ScheduleReport>[] = [
   textColumn("name", "Name", ({ name }) => name),
   textColumn("queue", "Queue", ({ queue = "–" }) => queue),
   {
-    name: "cron",
-    title: "Cron",
-    by: ({ cron }) => cron,
-    cell: ({ cron }) => (
+    name: "times",
+    title: "Times",
+    by: ({ times }) => times,
+    cell: ({ times }) => (
       <code>
-        <SafeText text={cron} max={60} />
+        <SafeText text={times} max={60} />
       </code>
     ),
   },
@@ -261,7 +261,7 @@ export function Schedules({
   readonly ofQueues?: boolean;
 }) {
   const section = useSection(peer, SchedulesSection, undefined, 1_000);
-  const { schedules: all, total = 0 } = section.state === "ready" ? section.value : {};
+  const { schedules: all, next } = section.state === "ready" ? section.value : {};
   const schedules = all?.filter(({ queue }) => !ofQueues || queue !== undefined);
   return (
     <section class="stack" aria-labelledby="schedules">
@@ -277,7 +277,11 @@ export function Schedules({
           keyOf={({ queue, name }) => JSON.stringify([queue, name])}
         />
       )}
-      <Shown count={all?.length ?? 0} total={total} />
+      {next !== undefined && (
+        <p class="hint">
+          There are more schedules. <code>mosaik data schedules</code> lists them all.
+        </p>
+      )}
     </section>
   );
 }

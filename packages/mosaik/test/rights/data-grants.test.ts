@@ -21,11 +21,11 @@ import { encodeWrite } from "../../../store/src/engine/requests.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
 import { checkRun, reportRuns } from "../../../store/src/jobs/queue/operations/completing.ts";
 import { decodeMail } from "../../../store/src/jobs/queue/operations/mailbox.ts";
+import { storeSchedule } from "../../../store/src/jobs/schedule/operations.ts";
 import {
-  scheduleKey,
+  scheduleId,
   schedulesCollection,
-  storeSchedule,
-} from "../../../store/src/jobs/schedule/operations.ts";
+} from "../../../store/src/jobs/schedule/record-operations.ts";
 import { startChild } from "../../../store/src/jobs/workflow/operations/family-operations.ts";
 import {
   commitStep,
@@ -98,7 +98,7 @@ describe("a node that may only read a map", () => {
       );
       expect(await missing(node.data.drop("prices"))).toBe("manage:collection:prices");
       expect(await missing(node.data.list())).toBe("list:data");
-      expect(await missing(node.schedule.list())).toBe("list:data");
+      expect(await missing(node.schedule.list().next())).toBe("list:data");
       expect(await missing(node.open(Orders))).toBe("read:collection:orders");
       expect(await missing(node.lock("invoice"))).toBe("hold:lock:invoice");
       const orders = Orders.createHandle(node.data.client);
@@ -175,7 +175,7 @@ describe("a queue", () => {
           queue.counts(),
           queue.steps("welcome"),
           queue.watch().next(),
-          queue.schedules(),
+          queue.schedules().next(),
         ];
         expect(new Set(await Promise.all(reads.map(missing)))).toEqual(
           new Set(["read:queue:emails"]),
@@ -288,9 +288,8 @@ describe("a schedule", () => {
       const storeFor = (queue: CollectionRef) =>
         data.client.run(
           call(schedulesCollection, storeSchedule, {
-            terms: { name: "sneak", cron: "* * * * *", timeZone: "UTC", missed: "once" },
-            job: { queue, value: Uint8Array.of(1), priority: 0 },
-            pending: null,
+            terms: { name: "sneak", times: "* * * * *", timeZone: "UTC", missed: "once" },
+            job: { queue, value: Uint8Array.of(1), priority: 0, overlap: "skip" },
             known: null,
           }),
         );
@@ -298,14 +297,13 @@ describe("a schedule", () => {
       await expect(storeFor(Prices)).rejects.toMatchObject({ code: "INVALID_VALUE" });
     }));
 
-  test("is hidden from the nodes that may run other schedules", () =>
+  test("is hidden from the nodes that may run other schedules, and its job from those that may list them", () =>
     withDataNode(async ({ client }) => {
-      const node = await client("hold:schedule:tick");
+      const node = await client("hold:schedule:tick", "list:data");
       const get = (key: string) =>
         missing(node.data.client.run(call(schedulesCollection, getEntry, key)));
-      expect(await get(scheduleKey("", "tick"))).toBe("allowed");
-      expect(await get(scheduleKey("", "ticks"))).toBe("hold:schedule:ticks");
-      expect(await get(scheduleKey("emails", "tick"))).toBe("read:queue:emails");
+      expect(await get(`r${scheduleId("", "ticks")}`)).toBe("keep:data");
+      expect(await get(`a${scheduleId("emails", "tick")}`)).toBe("keep:data");
       expect(await missing(node.schedule.delete("other"))).toBe("hold:schedule:other");
     }));
 });

@@ -307,7 +307,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.turns = new Turns(context.clock);
     this.writeTurns = new WriteTurns(context.clock, this.turns);
     this.leases = new LeaseTimers(context.clock);
-    this.schedules = new ScheduleTimers(context.log);
+    this.schedules = new ScheduleTimers(context);
     this.#loadTimers();
     this.#duties = new LeaderDuties(context, this);
     this.#quota = new QuotaKeeper(context, this);

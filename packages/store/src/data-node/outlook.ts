@@ -1,7 +1,11 @@
-import { CronTimes } from "@mosaik/primitives/cron";
 import { scheduleLateMs } from "../config.ts";
 import { prefixRange } from "../engine/table.ts";
-import { readSchedule, recordPrefix, schedulesCollection } from "../jobs/schedule/operations.ts";
+import {
+  decodeSchedule,
+  scheduleKeys,
+  schedulesCollection,
+} from "../jobs/schedule/record-operations.ts";
+import { timesOf } from "../jobs/schedule/schedule-plan.ts";
 import type { DataNode } from "./data-node.ts";
 import type { KeyspaceMember } from "./member.ts";
 
@@ -26,11 +30,13 @@ export function outlookOf(node: DataNode): Outlook | undefined {
   const stamp = role === "leader" && online ? clock.stamp() : undefined;
   if (stamp === undefined) return undefined;
   let dueMs = machine.store.hasChores ? stamp.now : machine.store.nextExpiry;
-  for (const [, entry] of machine.view(schedulesCollection).scan(prefixRange(recordPrefix))) {
-    const { cron, timeZone, doneMs } = readSchedule(entry);
+  for (const [, entry] of machine
+    .view(schedulesCollection)
+    .scan(prefixRange(scheduleKeys.record))) {
+    const record = decodeSchedule(entry);
     // A schedule that no node runs stays behind for ever. Its missed times are not due any more.
-    const afterMs = Math.max(doneMs, stamp.wallMs - scheduleLateMs);
-    dueMs = Math.min(dueMs, new CronTimes(cron, timeZone).next(afterMs));
+    const afterMs = Math.max(record.doneMs, stamp.wallMs - scheduleLateMs);
+    dueMs = Math.min(dueMs, timesOf(record).next(afterMs));
   }
   return { dueMs, longestLeaseMs: leases.durationsMs().reduce((a, b) => Math.max(a, b), 0) };
 }

@@ -1,9 +1,7 @@
 import { decodeUtf8, type Infer } from "@mosaik/primitives";
 import { lockNameBytesMax } from "../config.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
-import { compareKeys, type Key, prefixRange } from "../engine/table.ts";
-import { readSchedule, recordPrefix, schedulesCollection } from "../jobs/schedule/operations.ts";
-import { toInfo } from "../jobs/schedule/schedule-records.ts";
+import { compareKeys, type Key } from "../engine/table.ts";
 import { leasesCollection, readLease } from "../lock/lease-operations.ts";
 import {
   type Claim,
@@ -14,7 +12,7 @@ import {
   schedulersCollection,
 } from "../lock/operations.ts";
 import { browseLimits } from "./limits.ts";
-import type { LockReport, LocksSection, ScheduleReport, SchedulesSection } from "./sections.ts";
+import type { LockReport, LocksSection } from "./sections.ts";
 
 const lockCollections = [
   ["lock", locksCollection],
@@ -61,21 +59,4 @@ function reportOf(lock: { kind: LockReport["kind"]; name: Key; queue: Claimant[]
     waiting: waiters.length,
     waiters: waiters.slice(0, browseLimits.waiters).map(({ peer }) => peer),
   };
-}
-
-/** The schedules of `node.schedule` and of queues. */
-export function describeSchedules(machine: KeyspaceMachine): Infer<typeof SchedulesSection.value> {
-  const records = [...machine.view(schedulesCollection).scan(prefixRange(recordPrefix))];
-  const schedules = records.slice(0, browseLimits.rows).map(([, entry]): ScheduleReport => {
-    const { name, queue, cron, timeZone, last, next } = toInfo(readSchedule(entry));
-    return {
-      name,
-      ...(queue !== undefined && { queue }),
-      cron,
-      timeZone,
-      ...(last && { lastAt: last.getTime() }),
-      ...(next && { nextAt: next.getTime() }),
-    };
-  });
-  return { schedules, total: records.length };
 }

@@ -4,6 +4,14 @@ import type { JobState } from "../jobs/queue/operations/job-record.ts";
 const gauge = (name: string, unit: string, help: string) =>
   defineMetric(`mosaik_keyspace_${name}`, { kind: "gauge", unit, help });
 
+const scheduleTime = (run: "last" | "next") =>
+  defineMetric(`mosaik_schedule_${run}_run_timestamp_seconds`, {
+    kind: "gauge",
+    unit: "seconds",
+    label: "schedule",
+    help: `The scheduled time of the ${run} run, since 1970, or 0 if there is none. Only the first 256 schedules have it.`,
+  });
+
 /**
  * The metrics of a data node. The metrics of its group, such as commit latency, are in
  * `groupsMetrics`.
@@ -21,6 +29,8 @@ export const keyspaceMetrics = {
   leases: gauge("leases", "leases", "Leases of locks, elections, scheduled runs and workers."),
   clients: gauge("clients", "clients", "Clients that are linked to this data node."),
   watches: gauge("watches", "watches", "Watches and replicas that this data node serves."),
+  scheduleLast: scheduleTime("last"),
+  scheduleNext: scheduleTime("next"),
 } as const;
 
 const jobs = (state: JobState, help: string) =>

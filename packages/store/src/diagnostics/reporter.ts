@@ -8,11 +8,12 @@ import { dropCollection } from "../engine/common-operations.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import { type Call, call } from "../engine/operation.ts";
 import { addJobCall, describeJobs, queueCall, signalCall } from "../jobs/queue/diagnostics.ts";
+import { describeSchedules } from "../jobs/schedule/diagnostics.ts";
 import { describeSteps } from "../jobs/workflow/diagnostics.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { DataNodeStatus } from "../wire.ts";
 import { describeCollections, getCollection } from "./collections.ts";
-import { describeLocks, describeSchedules } from "./coordination.ts";
+import { describeLocks } from "./coordination.ts";
 import { countChanged, describeEntries, editCalls } from "./entries.ts";
 import { browseLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";
@@ -47,6 +48,8 @@ export class Reporter implements Disposable {
   readonly #registered: Disposable[];
   readonly #stopMeasuring: () => void;
   readonly #queues: QueueSurvey;
+  /** The labels of the schedules at the last measurement. A gauge cannot be removed, only set to zero. */
+  readonly #schedules: string[] = [];
 
   constructor(context: ServiceContext, discovery: Discovery, node: ReportedNode) {
     this.#context = context;
@@ -91,7 +94,9 @@ export class Reporter implements Disposable {
         () => describeLocks(node.machine),
         () => "list:data",
       ),
-      diagnostics.addSection(SchedulesSection, () => describeSchedules(node.machine)),
+      diagnostics.addSection(SchedulesSection, (query) =>
+        describeSchedules(node.machine, query?.start),
+      ),
       diagnostics.addAction(EditEntriesAction, async (input) => {
         const { version, outputs } = await write(editCalls(node.machine, input));
         return { changed: countChanged(input.change, outputs), version };
@@ -157,7 +162,22 @@ export class Reporter implements Disposable {
     };
   }
 
+  #measureSchedules(): void {
+    const { meter } = this.#context;
+    const set = (label: string, lastMs = 0, nextMs = 0) => {
+      meter.gauge(keyspaceMetrics.scheduleLast, label).set(lastMs / 1_000);
+      meter.gauge(keyspaceMetrics.scheduleNext, label).set(nextMs / 1_000);
+    };
+    for (const label of this.#schedules.splice(0)) set(label);
+    for (const { queue, name, lastAt, nextAt } of describeSchedules(this.#node.machine).schedules) {
+      const label = queue === undefined ? name : `${queue}/${name}`;
+      set(label, lastAt, nextAt);
+      this.#schedules.push(label);
+    }
+  }
+
   #measure(): void {
+    this.#measureSchedules();
     const { meter } = this.#context;
     const report = this.#report();
     for (const name of ["collections", "entries", "bytes", "leases", "clients", "watches"] as const)

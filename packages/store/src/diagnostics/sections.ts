@@ -384,8 +384,11 @@ const schedule = v.object({
   name: text,
   /** The queue that it adds jobs to. It is absent for a schedule of `node.schedule`. */
   queue: v.optional(text),
-  cron: text,
+  /** A cron expression, or an interval such as `every 90 s`. */
+  times: text,
   timeZone: text,
+  /** The peer that stored it last. */
+  author: text,
   /** The times of its last and its next run, in milliseconds since 1970. */
   lastAt: v.optional(count),
   nextAt: v.optional(count),
@@ -394,8 +397,9 @@ const schedule = v.object({
 /** A schedule as {@link SchedulesSection} reports it. */
 export type ScheduleReport = v.InferOutput<typeof schedule>;
 
-/** The first 256 schedules, and how many there are in all. */
+/** A page of up to 256 schedules. To get the following page, pass its `next` as `start`. */
 export const SchedulesSection = defineSection("keyspace.schedules", {
   version: 1,
-  value: v.object({ schedules: v.array(schedule), total: count }),
+  value: v.object({ schedules: v.array(schedule), next: v.optional(keyText) }),
+  query: v.optional(v.object({ start: keyText })),
 });

@@ -1,7 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
-import { deleteSchedulesOf } from "../jobs/schedule/operations.ts";
 import { checkReads, fetchEntries } from "../transaction/operations.ts";
 import {
   type AnyOperation,
@@ -122,7 +121,6 @@ export const dropCollection: WriteOperation<null, void> = defineWrite({
       throw new MosaikError("REJECTED", "it belongs to mosaik itself, and cannot be dropped");
     }
     context.drop(collection);
-    deleteSchedulesOf(collection, context);
   },
 });
 

@@ -7,9 +7,10 @@ import {
   type Key,
   showValue,
 } from "../index.ts";
+import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../jobs/queue/operations/queue-keys.ts";
 import type { Step } from "./events.ts";
-import { Book, Cache, Ticks } from "./program.ts";
+import { Book, Cache, Syncs, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";
 
 /** A job that `queue.schedule` has added. */
@@ -35,6 +36,7 @@ KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entr
   const result = apply.call(this, command, entry);
   recording?.add(this, version, epoch !== this.head.epoch);
   if ("wallMs" in command) recording?.addScheduledJobs(this, version, command.wallMs);
+  recording?.checkSyncs(this, version);
   return result;
 };
 
@@ -78,6 +80,8 @@ export class FinalLog implements Disposable {
   readonly violations: string[] = [];
   /** For each version, when a data node first reached it. */
   readonly reachedAt: Map<number, number> = new Map();
+  /** When a data node last added a job to {@link Syncs}. */
+  syncedAt = 0;
   readonly #now: () => number;
   readonly #mapSteps = new Map<number, Recorded>();
   readonly #structureSteps = new Map<number, Recorded>();
@@ -126,6 +130,17 @@ export class FinalLog implements Disposable {
       const id = String(decodeKey(change.key.slice(queueKeys.job.length)));
       const { epoch } = machine.head;
       this.#scheduledJobs.set(version, { id, version, epoch, at: this.#now(), proposedMs });
+    }
+  }
+
+  /** Checks that a schedule which must not overlap never has two unfinished jobs. */
+  checkSyncs(machine: KeyspaceMachine, after: number): void {
+    for (const { change, before } of machine.store.log.after(after, Syncs.name, queueKeys.job)) {
+      if (change.kind !== "put" || before !== undefined) continue;
+      this.syncedAt = this.#now();
+      const { waiting, delayed, running } = readQueueHead(machine.view(Syncs)).counts;
+      if (waiting + delayed + running > 1)
+        this.violations.push(`the jobs of a schedule pile up at version ${change.version}`);
     }
   }
 

@@ -19,6 +19,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: seedsWith(["registers"], ["isolate-leader-with-client", "pause-leader", "partition"]),
   },
   {
+    name: "schedule-piles-up",
+    bug: "a schedule adds a job although its previous job has not ended",
+    needs: seedsWith(["queue-schedule"]),
+  },
+  {
     name: "lost-update",
     bug: "a commit does not check what its transaction has read",
     needs: seedsWith(["transfers"]),

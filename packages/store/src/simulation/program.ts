@@ -26,6 +26,9 @@ const Receipts = defineQueue("receipts", { schema: z.string() });
 /** The queue of `queue.schedule`. It keeps no completed job, whose id would hide that a time is added again. */
 export const Ticks = defineQueue("ticks", { schema: z.string(), retain: { jobs: 0 } });
 export const tickEveryMs = 1_000;
+/** The queue of a schedule with the default `overlap`, whose jobs often outlast its interval. */
+export const Syncs = defineQueue("syncs", { schema: z.string(), retain: { jobs: 0 } });
+export const syncEveryMs = 1_500;
 
 export const accounts = ["account-a", "account-b", "account-c"] as const;
 /** What an account holds before its first transfer. */
@@ -95,6 +98,7 @@ export class Program {
   #openedBook: SharedMap<string, string | number> | undefined;
   #openedCache: SharedMap<string, string> | undefined;
   #openedTicks: Queue<string> | undefined;
+  #openedSyncs: Queue<string> | undefined;
   readonly #worksOnTicks: boolean;
   #hasScheduled = false;
   #count = 0;
@@ -135,7 +139,7 @@ export class Program {
     this.#resting.abort();
     await Promise.all(this.#loops);
     // A process that has only just started has had no turn in which to start this worker.
-    if (this.#worksOnTicks) await this.#openTicks();
+    if (this.#worksOnTicks) await Promise.all([this.#openTicks(), this.#openSyncs()]);
   }
 
   /** Starts nothing new. What is under way is ended by closing the node, as in a careless application. */
@@ -363,13 +367,29 @@ export class Program {
     return this.#openedTicks;
   }
 
+  async #openSyncs(): Promise<Queue<string>> {
+    if (this.#openedSyncs === undefined) {
+      this.#openedSyncs = await this.#node.open(Syncs);
+      this.#openedSyncs.work(async (_, { id, scheduledAt }) => {
+        if (id !== `sync@${scheduledAt?.toISOString()}` || Number(scheduledAt) % syncEveryMs !== 0)
+          this.#unexpected(`the job ${id} was given the time ${Number(scheduledAt)}`);
+        await sleep(this.#setting.clock, this.#upTo(2 * syncEveryMs));
+      });
+    }
+    return this.#openedSyncs;
+  }
+
   /** Works on the jobs of a schedule, which it stores at its start and now and then again, as a new process would. */
   async #scheduleJobs(): Promise<void> {
     const { process, report, now } = this.#setting;
     const ticks = await this.#openTicks();
+    const syncs = await this.#openSyncs();
     if (this.#hasScheduled && !this.#chance(0.1)) return;
     try {
-      await ticks.schedule("tick", `*/${tickEveryMs / 1_000} * * * * *`, "tick");
+      await syncs.schedule("sync", { everyMs: syncEveryMs }, "sync");
+      await ticks.schedule("tick", `*/${tickEveryMs / 1_000} * * * * *`, "tick", {
+        overlap: "allow",
+      });
     } catch (error) {
       if (isMosaikError(error, "UNKNOWN_OUTCOME")) return;
       throw error;

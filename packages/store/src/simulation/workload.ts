@@ -197,10 +197,14 @@ class DataRun implements WorkloadRun {
   async #expectScheduledJobs(calmAt: number): Promise<void> {
     const journal = this.#journal;
     const [scheduler] = this.#playing("queue-schedule");
-    const schedules = await (await scheduler?.process.node.open(Ticks))?.schedules();
+    const schedules = await (await scheduler?.process.node.open(Ticks))?.schedules().next();
     // A restore loses a schedule that is younger than the backup.
     const mustExist = journal.scheduledAt !== undefined && journal.restores.length === 0;
-    if (!mustExist && schedules?.length !== 1) return;
+    if (!mustExist && schedules?.done !== false) return;
+    await this.#sim.expect(
+      "the schedule that skips times goes on",
+      () => this.#log.syncedAt > calmAt,
+    );
     await this.#sim.expect("the schedule of the queue adds jobs, and all of them have run", () => {
       const jobs = this.#log.scheduledJobs();
       const last = jobs.at(-1);

@@ -35,12 +35,14 @@ const lockColumns: readonly Column<LockReport>[] = [
 export async function printSchedules(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
     await using dataNode = await openToRead(environment, options, session);
-    const { schedules, total } = await dataNode.read(SchedulesSection, {
-      signal: session.deadline,
-    });
+    const schedules: ScheduleReport[] = [];
+    for (let start: string | undefined = ""; start !== undefined; ) {
+      const query: { start: string } = { start };
+      const page = await dataNode.read(SchedulesSection, { query, signal: session.deadline });
+      schedules.push(...page.schedules);
+      start = page.next;
+    }
     printer.list("schedules", schedules, scheduleColumns);
-    if (total > schedules.length)
-      notice(environment, options, `${schedules.length} of ${total} are shown`);
   });
 }
 
@@ -50,8 +52,9 @@ const timeOf = (at: number | undefined): string =>
 const scheduleColumns: readonly Column<ScheduleReport>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   { title: "QUEUE", of: ({ queue = "" }) => queue },
-  { title: "CRON", of: ({ cron }) => cron },
+  { title: "TIMES", of: ({ times }) => times },
   { title: "TIME ZONE", of: ({ timeZone }) => timeZone },
   { title: "LAST RUN", of: ({ lastAt }) => timeOf(lastAt) },
   { title: "NEXT RUN", of: ({ nextAt }) => timeOf(nextAt) },
+  { title: "AUTHOR", of: ({ author }) => peerLabel(author) },
 ];

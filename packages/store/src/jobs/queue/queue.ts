@@ -12,10 +12,12 @@ import { type CollectionRef, call, type Operation } from "../../engine/operation
 import type { Key } from "../../engine/table.ts";
 import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "../config.ts";
 import {
+  type CronOptions,
   listSchedules,
   putSchedule,
   removeSchedule,
   type ScheduleInfo,
+  type ScheduleTimes,
 } from "../schedule/schedule-records.ts";
 import { jobIdAttribute, tracedJob } from "../spans.ts";
 import { Worker, type WorkerInit } from "../worker/worker.ts";
@@ -71,9 +73,13 @@ export interface ListJobsOptions extends WaitOptions {
 }
 
 /** Options of {@link Queue.schedule}. */
-export interface JobScheduleOptions extends WaitOptions {
-  /** The time zone of the cron expression as an IANA name, such as `Europe/Berlin`. Default: UTC. */
-  readonly timeZone?: string | undefined;
+export interface JobScheduleOptions extends CronOptions, WaitOptions {
+  /**
+   * What happens at a time when the schedule's previous job has not ended, because it is waiting,
+   * running, sleeping or between attempts. `"skip"` leaves that time out, so jobs neither pile up
+   * nor overlap. `"allow"` adds a job for every time. Default: `"skip"`.
+   */
+  readonly overlap?: "skip" | "allow" | undefined;
   /** The priority of the scheduled jobs. Higher numbers start first. Default: 0. */
   readonly priority?: number | undefined;
 }
@@ -540,16 +546,16 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Adds a job whenever a cron expression matches, until {@link unschedule} is called. The data
-   * nodes add each job exactly once, even if no other node is running. Its id looks like
-   * `nightly@2030-01-31T03:00:00.000Z`.
+   * Adds a job at each of the given times, until {@link unschedule} is called. The data nodes add
+   * each job once, even if no other node is running. Its handler gets the time as `run.scheduledAt`.
+   * Its id looks like `nightly@2030-01-31T03:00:00.000Z`, and {@link add} refuses the schedule's ids.
    *
    * The call replaces any schedule with the same name, so every node can safely make it at startup.
    * If the data nodes were down, a single job makes up for all missed runs. Runs are skipped while
-   * the queue is draining or full.
+   * the previous job has not ended (see `overlap`), and while the queue is draining or full.
    *
    * @param name - 1 to 200 characters.
-   * @param cron - Five fields, or six fields with the seconds first.
+   * @param times - A cron expression such as `0 3 * * *`, or an interval such as `{ everyMs: 90_000 }`.
    * @param value - The value of every job that the schedule adds.
    * @throws `RangeError` for an invalid name, expression or time zone. `INVALID_VALUE` or
    * `TOO_LARGE` for a bad value.
@@ -560,23 +566,32 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    */
   async schedule(
     name: string,
-    cron: string,
+    times: ScheduleTimes,
     value: Input,
     options?: JobScheduleOptions,
   ): Promise<void> {
-    checkOptions("schedule()", options, { timeZone: true, priority: true, ...waitOptions });
-    const { timeZone, priority = 0, signal } = options ?? {};
+    checkOptions("schedule()", options, {
+      timeZone: true,
+      missed: true,
+      overlap: true,
+      priority: true,
+      ...waitOptions,
+    });
+    const { timeZone, missed, overlap = "skip", priority = 0, signal } = options ?? {};
     checkType("the name of a schedule", "a string", name, typeof name === "string");
     checkInteger("the length of a schedule's name", name.length, 1, queueLimits.scheduleNameLength);
     checkPriority(priority);
+    if (overlap !== "skip" && overlap !== "allow")
+      throw new RangeError(`overlap must be "skip" or "allow", got "${String(overlap)}"`);
     const { capacity } = this.#format;
     const job = {
       queue: this.#queue,
       value: this.#format.encodeValue(value, name),
       priority,
+      overlap,
       capacity,
     };
-    await putSchedule(this.#client, { name, cron, timeZone, job }, { signal });
+    await putSchedule(this.#client, { name, times, timeZone, missed, job }, { signal });
   }
 
   /**
@@ -594,15 +609,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Returns the schedules of this queue, sorted by name, with the times of their next and last
-   * runs.
+   * Lists the schedules of this queue, sorted by name, with the times of their next and last
+   * runs. They are read a page at a time.
    *
    * @example
    * ```ts
-   * console.table(await reports.schedules());
+   * for await (const { name, next } of reports.schedules()) console.log(name, next);
    * ```
    */
-  async schedules(options?: WaitOptions): Promise<ScheduleInfo[]> {
+  schedules(options?: WaitOptions): AsyncIterableIterator<ScheduleInfo> {
     checkOptions("schedules()", options, waitOptions);
     return listSchedules(this.#client, this.#queue, options);
   }

@@ -1,13 +1,18 @@
 import type { Logger } from "@mosaik/primitives";
 import { CronTimes } from "@mosaik/primitives/cron";
 import { scheduleLateMs, scheduleRewindMs } from "../../config.ts";
-import type { ScheduleProgress, StoredSchedule } from "./operations.ts";
+import {
+  neverMs,
+  type ScheduleProgress,
+  type ScheduleTerms,
+  type StoredSchedule,
+} from "./record-operations.ts";
 
 /** The next change of a schedule's record. */
 export interface ScheduleStep {
   /**
-   * The scheduled time, if the step is a run. Other steps only skip missed times, or adjust to a
-   * clock that was set back.
+   * The scheduled time, if the step is a run. Other steps only note the next time, skip missed
+   * times, or adjust to a clock that was set back.
    */
   readonly atMs: number | undefined;
   readonly progress: ScheduleProgress;
@@ -20,18 +25,18 @@ export interface ScheduleStep {
  */
 export class SchedulePlan {
   readonly record: StoredSchedule;
-  /** The first time that has been neither started nor skipped, or `Infinity`. */
+  /** The first time that has been neither started nor skipped, or {@link neverMs}. */
   readonly nextMs: number;
-  readonly #times: CronTimes;
+  readonly #times: Times;
   readonly #log: Logger;
   #hasWarnedOfClock = false;
 
   /** @throws `RangeError` if this machine does not understand the expression or the time zone. */
   constructor(record: StoredSchedule, log: Logger) {
     this.record = record;
-    this.#times = new CronTimes(record.cron, record.timeZone);
+    this.#times = timesOf(record);
     this.#log = log;
-    this.nextMs = this.#times.next(record.doneMs);
+    this.nextMs = this.#after(record.doneMs);
   }
 
   /** The step to take at an agreed wall-clock time, if one is due. It warns of times that will not run. */
@@ -41,7 +46,7 @@ export class SchedulePlan {
     if (aheadMs > scheduleRewindMs) {
       this.#warn(`has reached ${iso(doneMs)} by a clock that was ahead, and continues from now`);
       const past = lastMs !== null && lastMs <= wallMs ? lastMs : null;
-      return { atMs: undefined, progress: { doneMs: wallMs, lastMs: past, attempts: 0 } };
+      return this.#moveTo(wallMs, past);
     }
     if (aheadMs > scheduleLateMs && !this.#hasWarnedOfClock) {
       this.#hasWarnedOfClock = true;
@@ -49,17 +54,35 @@ export class SchedulePlan {
         `waits until ${iso(doneMs)}, because the clock was set back and no time may run twice`,
       );
     }
-    if (this.nextMs > wallMs) return undefined;
-    if (wallMs - this.nextMs <= scheduleLateMs) return run(this.nextMs);
+    if (this.nextMs > wallMs) {
+      if (this.nextMs === this.record.nextMs) return undefined;
+      return { atMs: undefined, progress: { doneMs, nextMs: this.nextMs, lastMs, attempts: 0 } };
+    }
+    if (wallMs - this.nextMs <= scheduleLateMs) return this.#run(this.nextMs);
     const latestMs = this.#times.last(doneMs, wallMs) ?? this.nextMs;
     const period = `from ${iso(this.nextMs)} to ${iso(latestMs)}`;
     if (missed === "once" || wallMs - latestMs <= scheduleLateMs) {
       if (latestMs > this.nextMs)
         this.#warn(`has missed its times ${period}, and runs for the last`);
-      return run(latestMs);
+      return this.#run(latestMs);
     }
     this.#warn(`has missed its times ${period}, and skips them`);
-    return { atMs: undefined, progress: { doneMs: latestMs, lastMs, attempts: 0 } };
+    return this.#moveTo(latestMs, lastMs);
+  }
+
+  #run(atMs: number): ScheduleStep {
+    return { ...this.#moveTo(atMs, atMs), atMs };
+  }
+
+  #moveTo(doneMs: number, lastMs: number | null): ScheduleStep {
+    return {
+      atMs: undefined,
+      progress: { doneMs, nextMs: this.#after(doneMs), lastMs, attempts: 0 },
+    };
+  }
+
+  #after(doneMs: number): number {
+    return Math.min(this.#times.next(doneMs), neverMs);
   }
 
   #warn(what: string): void {
@@ -72,8 +95,17 @@ export function describeSchedule({ name, queue }: StoredSchedule): string {
   return queue === "" ? `the schedule "${name}"` : `the schedule "${name}" of the queue "${queue}"`;
 }
 
-function run(atMs: number): ScheduleStep {
-  return { atMs, progress: { doneMs: atMs, lastMs: atMs, attempts: 0 } };
+type Times = Pick<CronTimes, "next" | "last">;
+
+/** @throws `RangeError` if this machine does not understand the expression or the time zone. */
+export function timesOf({ times, timeZone }: ScheduleTerms): Times {
+  if (typeof times === "string") return new CronTimes(times, timeZone);
+  // An interval counts from 1970, so that storing the schedule again at each start cannot put it off.
+  const latest = (ms: number) => ms - (ms % times);
+  return {
+    next: (afterMs) => latest(afterMs) + times,
+    last: (afterMs, untilMs) => (latest(untilMs) > afterMs ? latest(untilMs) : undefined),
+  };
 }
 
 function iso(ms: number): string {

@@ -1,26 +1,26 @@
-import { checkType, isMosaikError } from "@mosaik/primitives";
-import { CronTimes } from "@mosaik/primitives/cron";
-import { missingGrant } from "@mosaik/transport";
+import { checkInteger, checkOptions, checkType } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
-import { cronLengthMax } from "../../config.ts";
-import { getEntry, readPage } from "../../engine/common-operations.ts";
-import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
-import { compareKeys, type Entry, keyAfter, prefixRange } from "../../engine/table.ts";
+import { cronLengthMax, scheduleEveryMs } from "../../config.ts";
+import { type CollectionRef, call } from "../../engine/operation.ts";
+import type { Key } from "../../engine/table.ts";
 import { nameKey } from "../../lock/names.ts";
+import { deleteSchedule, readSchedules, storeSchedule } from "./operations.ts";
 import {
-  deleteSchedule,
-  needToChange,
-  readSchedule,
-  recordPrefix,
+  neverMs,
   type ScheduledJob,
   type ScheduleRecord,
   type ScheduleTerms,
-  type ScheduleUpdate,
-  type StoredSchedule,
-  scheduleKey,
   schedulesCollection,
-  storeSchedule,
-} from "./operations.ts";
+  unplannedMs,
+} from "./record-operations.ts";
+import { timesOf } from "./schedule-plan.ts";
+
+/**
+ * When a schedule runs. A string is a cron expression: five fields (minute, hour, day, month,
+ * weekday), six with seconds first, or a name such as `@daily`. `{ everyMs }` is an interval from a
+ * second to 366 days, whose times are the multiples of `everyMs` since 1970.
+ */
+export type ScheduleTimes = string | { readonly everyMs: number };
 
 /** The options that `node.schedule` and `queue.schedule` have in common. */
 export interface CronOptions {
@@ -43,8 +43,10 @@ export interface ScheduleInfo {
    * The queue to which the schedule adds jobs, or `undefined` for a schedule of `node.schedule`.
    */
   readonly queue: string | undefined;
-  /** The cron expression. */
-  readonly cron: string;
+  /** The cron expression or the interval. */
+  readonly times: ScheduleTimes;
+  /** The peer id of the node that stored the schedule last. */
+  readonly author: string;
   /** The IANA name of the expression's time zone. */
   readonly timeZone: string;
   /** Whether one run makes up for missed times, or they are skipped. */
@@ -61,7 +63,7 @@ export interface ScheduleInfo {
 /** A schedule that the data nodes run by themselves. */
 interface QueueSchedule extends CronOptions {
   readonly name: string;
-  readonly cron: string;
+  readonly times: ScheduleTimes;
   readonly job: ScheduledJob;
 }
 
@@ -72,53 +74,38 @@ interface QueueSchedule extends CronOptions {
 export function checkTerms(
   client: KeyspaceClient,
   name: string,
-  cron: string,
+  times: ScheduleTimes,
   { timeZone = "UTC", missed = "once" }: CronOptions,
 ): ScheduleTerms {
   nameKey("the schedule", name);
-  checkType("the cron expression", "a string", cron, typeof cron === "string");
   checkType("timeZone", "a string", timeZone, typeof timeZone === "string");
   if (missed !== "once" && missed !== "skip")
     throw new RangeError(`missed must be "once" or "skip", got "${String(missed)}"`);
-  if (cron.length > cronLengthMax)
-    throw new RangeError(
-      `a cron expression has at most ${cronLengthMax} characters, got ${cron.length}`,
+  if (typeof times !== "string") {
+    checkType(
+      "the times of a schedule",
+      "a cron expression or { everyMs }",
+      times,
+      Object(times) === times,
     );
-  if (new CronTimes(cron, timeZone).next(client.time().wallMs) === Number.POSITIVE_INFINITY) {
+    checkOptions("the interval of a schedule", times, { everyMs: true });
+    checkInteger("everyMs", times.everyMs, scheduleEveryMs.min, scheduleEveryMs.max);
+    if (timeZone !== "UTC")
+      throw new RangeError(`everyMs has no time zone; use a cron expression for "${timeZone}"`);
+    return { name, times: times.everyMs, timeZone, missed };
+  }
+  checkInteger("the length of a cron expression", times.length, 1, cronLengthMax);
+  const terms = { name, times, timeZone, missed };
+  if (timesOf(terms).next(client.time().wallMs) === Number.POSITIVE_INFINITY) {
     throw new RangeError(
-      `the cron expression "${cron}" matches no time in the future; check that its month has that day`,
+      `the cron expression "${times}" matches no time in the future; check that its month has that day`,
     );
   }
-  return { name, cron, timeZone, missed };
-}
-
-/** Reads the record of a schedule, and returns the call that updates its expression and options. */
-export async function prepareUpdate(
-  client: KeyspaceClient,
-  update: Omit<ScheduleUpdate, "pending">,
-  options: WaitOptions | undefined,
-): Promise<Call<StoredSchedule>> {
-  const queue = update.job?.queue.name ?? "";
-  const { name } = update.terms;
-  let entry: Entry | undefined;
-  try {
-    entry = await client.run(
-      call(schedulesCollection, getEntry, scheduleKey(queue, name)),
-      options,
-    );
-  } catch (error) {
-    if (!isMosaikError(error, "NOT_ALLOWED", "grant")) throw error;
-    // The grant for this read would not be enough for the write that follows. The grant for the write includes it.
-    throw missingGrant(needToChange(queue, name).anyOf[0]);
-  }
-  const atMs = entry && nextTime(readSchedule(entry));
-  const pending =
-    entry === undefined || atMs === undefined ? null : { version: entry.version, atMs };
-  return call(schedulesCollection, storeSchedule, { ...update, pending });
+  return terms;
 }
 
 /**
- * Stores a schedule whose job the data nodes add exactly once at each scheduled time, even
+ * Stores a schedule whose job the data nodes add at each scheduled time, even
  * while no client runs. It replaces any schedule with the same name and queue, without running
  * a scheduled time twice.
  *
@@ -130,9 +117,9 @@ export async function putSchedule(
   schedule: QueueSchedule,
   options?: WaitOptions,
 ): Promise<void> {
-  const terms = checkTerms(client, schedule.name, schedule.cron, schedule);
+  const terms = checkTerms(client, schedule.name, schedule.times, schedule);
   const { job } = schedule;
-  await client.run(await prepareUpdate(client, { terms, job, known: null }, options), options);
+  await client.run(call(schedulesCollection, storeSchedule, { terms, job, known: null }), options);
 }
 
 /**
@@ -154,48 +141,45 @@ export async function removeSchedule(
  * Lists the schedules of a queue, or all schedules if no queue is given. They are sorted by queue
  * and name.
  */
-export async function listSchedules(
+export async function* listSchedules(
   client: KeyspaceClient,
   queue: CollectionRef | undefined,
   options?: WaitOptions,
-): Promise<ScheduleInfo[]> {
-  const records: ScheduleRecord[] = [];
-  let range = prefixRange(queue === undefined ? recordPrefix : scheduleKey(queue.name));
-  for (let isLast = false; !isLast; ) {
-    const page = await client.run(call(schedulesCollection, readPage, range), options);
-    for (const [key, entry] of page.entries) {
-      records.push(readSchedule(entry));
-      range = { ...range, start: keyAfter(key) };
-    }
-    isLast = page.isLast;
-  }
-  return records
-    .sort((a, b) => compareKeys(a.queue, b.queue) || compareKeys(a.name, b.name))
-    .map(toInfo);
+): AsyncGenerator<ScheduleInfo> {
+  let start: Key | undefined;
+  do {
+    const page = await client.run(
+      call(schedulesCollection, readSchedules, { queue: queue?.name, start }),
+      options,
+    );
+    yield* page.schedules.map(toInfo);
+    start = page.next;
+  } while (start !== undefined);
 }
 
 /** Converts the record of a schedule to its public form. */
-export function toInfo(record: ScheduleRecord): ScheduleInfo {
-  const { name, queue, cron, timeZone, missed, lastMs } = record;
+function toInfo(record: ScheduleRecord): ScheduleInfo {
+  const { name, queue, times, author, timeZone, missed, lastMs } = record;
   const nextMs = nextTime(record);
   return {
     name,
     queue: queue === "" ? undefined : queue,
-    cron,
+    times: typeof times === "string" ? times : { everyMs: times },
+    author,
     timeZone,
     missed,
-    next: nextMs === undefined ? undefined : new Date(nextMs),
+    next: nextMs >= neverMs ? undefined : new Date(nextMs),
     last: lastMs === null ? undefined : new Date(lastMs),
   };
 }
 
-function nextTime({ cron, timeZone, doneMs }: ScheduleRecord): number | undefined {
+function nextTime(record: ScheduleRecord): number {
+  if (record.nextMs !== unplannedMs) return record.nextMs;
   try {
-    const nextMs = new CronTimes(cron, timeZone).next(doneMs);
-    return Number.isFinite(nextMs) ? nextMs : undefined;
+    return timesOf(record).next(record.doneMs);
   } catch {
     // The node that stored the schedule may know a time zone that this node does not. The schedule
     // can still be listed and replaced.
-    return undefined;
+    return neverMs;
   }
 }

@@ -10,18 +10,15 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../config.ts";
 import { type Call, call } from "../../engine/operation.ts";
 import type { Leadership } from "../../lock/lock.ts";
+import { advanceSchedule, finishRun, type ScheduleUpdate, storeSchedule } from "./operations.ts";
 import {
-  advanceSchedule,
-  finishRun,
   type ScheduleProgress,
   type ScheduleTerms,
-  type ScheduleUpdate,
   type StoredSchedule,
-  scheduleKey,
+  scheduleId,
   schedulesCollection,
-} from "./operations.ts";
+} from "./record-operations.ts";
 import { SchedulePlan, type ScheduleStep } from "./schedule-plan.ts";
-import { prepareUpdate } from "./schedule-records.ts";
 
 /**
  * The argument of a scheduled function. Its `token` belongs to the node's leadership, so
@@ -70,7 +67,7 @@ export class ScheduleRunner {
       // stored again if another node has changed the record.
       if (record === null) {
         const update = { terms: this.#terms, job: null, known: this.#known };
-        const store = await prepareUpdate(this.#client, update, { signal });
+        const store = call(schedulesCollection, storeSchedule, update);
         record = await this.#write(store, leadership);
       }
       this.#known = { doneMs: record.doneMs, finishedMs: this.#known?.finishedMs ?? 0 };
@@ -81,15 +78,15 @@ export class ScheduleRunner {
   }
 
   /** The step for a run that was started and never finished, if there is one. */
-  #recovery({ name, doneMs, lastMs, attempts }: StoredSchedule): ScheduleStep | undefined {
+  #recovery({ name, doneMs, nextMs, lastMs, attempts }: StoredSchedule): ScheduleStep | undefined {
     if (attempts === 0 || lastMs === null) return undefined;
     if (attempts < scheduleAttemptsMax)
-      return { atMs: lastMs, progress: { doneMs, lastMs, attempts } };
+      return { atMs: lastMs, progress: { doneMs, nextMs, lastMs, attempts } };
     // The run itself may be what kills its nodes.
     const at = new Date(lastMs).toISOString();
     const message = `the run of the schedule "${name}" for ${at} was interrupted ${attempts} times, and is given up`;
     this.#client.context.log.error(message, { name });
-    return { atMs: undefined, progress: { doneMs, lastMs, attempts: 0 } };
+    return { atMs: undefined, progress: { doneMs, nextMs, lastMs, attempts: 0 } };
   }
 
   async #waitForStep(record: StoredSchedule, signal: AbortSignal): Promise<ScheduleStep> {
@@ -163,11 +160,10 @@ export class ScheduleRunner {
 
   #advance(
     { version }: StoredSchedule,
-    { doneMs, lastMs, attempts }: ScheduleProgress,
+    progress: ScheduleProgress,
     leadership: Leadership,
   ): Promise<StoredSchedule | null> {
-    const key = scheduleKey("", this.#terms.name);
-    const input = { key, version, progress: { doneMs, lastMs, attempts } };
+    const input = { id: scheduleId("", this.#terms.name), version, progress };
     return this.#write(call(schedulesCollection, advanceSchedule, input), leadership);
   }
 

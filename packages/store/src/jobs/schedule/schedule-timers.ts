@@ -1,19 +1,38 @@
-import type { Logger } from "@mosaik/primitives";
-import { clockRoundMs, schedulesPerTickMax } from "../../config.ts";
+import { invariant } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import {
+  clockRoundMs,
+  scheduleBatch,
+  scheduleLateMs,
+  scheduleRetryMs,
+  scheduleRewindMs,
+} from "../../config.ts";
 import type { LoggedChange } from "../../engine/change-log.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
-import { call } from "../../engine/operation.ts";
+import { call, type WriteOperation } from "../../engine/operation.ts";
 import { encodeWrite } from "../../engine/requests.ts";
-import { type Entry, type Key, prefixRange } from "../../engine/table.ts";
-import { fireSchedule } from "./firing-operations.ts";
 import {
-  advanceSchedule,
+  boundsUnder,
+  counterKey,
+  counterKeyBytes,
+  type Key,
+  prefixRange,
+  type Range,
+  type ReadonlyTable,
+  readCounter,
+  take,
+} from "../../engine/table.ts";
+import { fireSchedule, sweepSchedules } from "./firing-operations.ts";
+import { advanceSchedule } from "./operations.ts";
+import {
+  isDropped,
   readSchedule,
-  recordPrefix,
   type StoredSchedule,
+  scheduleId,
+  scheduleKeys,
   schedulesCollection,
-} from "./operations.ts";
-import { describeSchedule, SchedulePlan } from "./schedule-plan.ts";
+} from "./record-operations.ts";
+import { describeSchedule, SchedulePlan, type ScheduleStep } from "./schedule-plan.ts";
 
 /** A write that the leader makes for a schedule. */
 export interface ScheduleWrite {
@@ -22,96 +41,146 @@ export interface ScheduleWrite {
   readonly ifRefused: string;
 }
 
+/** Where the id of a schedule begins in a key of either index. */
+const idOffset = scheduleKeys.next.length + counterKeyBytes;
+
 /**
- * Tells the leader when the schedules of queues are due. Every data node follows their records, but only the leader
- * evaluates their expressions.
+ * Tells the leader when the schedules of queues are due. It finds them in the stored indexes, a
+ * batch at a time, and keeps nothing in memory for any of them.
  */
 export class ScheduleTimers {
-  readonly #log: Logger;
-  /** Records that have changed since their next time was worked out. */
-  readonly #unplanned = new Map<Key, StoredSchedule>();
-  readonly #plans = new Map<Key, SchedulePlan>();
-  /** No schedule is due before this agreed wall-clock time. */
-  #earliestMs = Number.POSITIVE_INFINITY;
+  readonly #context: ServiceContext;
+  #machine: KeyspaceMachine | undefined;
+  /** No schedule is due before this agreed wall-clock time. It is 0 if it has to be looked up. */
+  #earliestMs = 0;
+  /** The part of the index that has not had its turn in the current round. */
+  #round: Range | undefined;
+  #isClockBehind = false;
 
-  constructor(log: Logger) {
-    this.#log = log;
+  constructor(context: ServiceContext) {
+    this.#context = context;
   }
 
   /** Starts again with the records of a machine. */
   load(machine: KeyspaceMachine): void {
-    this.#unplanned.clear();
-    this.#plans.clear();
-    const records = machine.view(schedulesCollection).scan(prefixRange(recordPrefix));
-    for (const [key, entry] of records) this.#note(key, entry);
+    this.#machine = machine;
+    this.#earliestMs = 0;
   }
 
-  follow({ collection, change }: LoggedChange): void {
-    if (collection.name !== schedulesCollection.name || change.kind === "cleared") return;
-    if (!change.key.startsWith(recordPrefix)) return;
-    this.#unplanned.delete(change.key);
-    this.#plans.delete(change.key);
-    if (change.kind === "put") this.#note(change.key, change.entry);
+  follow({ collection }: LoggedChange): void {
+    if (collection.name === schedulesCollection.name) this.#earliestMs = 0;
   }
 
   /** How long the leader may wait before it calls {@link due}, in milliseconds. */
   waitMs(wallMs: number): number {
-    if (this.#unplanned.size > 0) return 0;
-    if (this.#plans.size === 0) return Number.POSITIVE_INFINITY;
+    if (this.#earliestMs === Number.POSITIVE_INFINITY) return Number.POSITIVE_INFINITY;
     return Math.min(this.#earliestMs - wallMs, clockRoundMs);
   }
 
-  /** The writes that are due at an agreed wall-clock time. They stay due until they are applied. */
+  /** A batch of the writes that are due at an agreed wall-clock time. They stay due until they are applied. */
   due(wallMs: number): ScheduleWrite[] {
-    this.#planSome();
+    invariant(this.#machine !== undefined, "a leader has a machine");
+    const table = this.#machine.view(schedulesCollection);
+    const [first] = table.scan(prefixRange(scheduleKeys.next));
+    this.#earliestMs = first
+      ? readCounter(first[0], scheduleKeys.next.length)
+      : Number.POSITIVE_INFINITY;
+    this.#warnIfClockIsBehind(table, wallMs);
+
+    const { clock } = this.#context;
+    const deadlineMs = clock.monotonic() + scheduleBatch.ms;
     const writes: ScheduleWrite[] = [];
-    let steps = 0;
-    this.#earliestMs = Number.POSITIVE_INFINITY;
-    for (const [key, plan] of this.#plans) {
-      this.#earliestMs = Math.min(this.#earliestMs, plan.nextMs);
-      const step = steps < schedulesPerTickMax ? plan.stepAt(wallMs) : undefined;
-      if (step === undefined) continue;
-      steps++;
-      const { version, lastMs } = plan.record;
-      const subject = describeSchedule(plan.record);
-      const { atMs } = step;
-      if (atMs !== undefined) {
-        writes.push({
-          write: encodeWrite([call(schedulesCollection, fireSchedule, { key, version, atMs })]),
-          ifRefused: `${subject} skips ${new Date(atMs).toISOString()}`,
-        });
-      }
-      // After a successful run, this write finds a newer version and does nothing. If the queue has
-      // refused the run, the write skips that scheduled time, which would otherwise be retried
-      // forever.
-      const progress = atMs === undefined ? step.progress : { ...step.progress, lastMs };
-      writes.push({
-        write: encodeWrite([
-          call(schedulesCollection, advanceSchedule, { key, version, progress }),
-        ]),
-        ifRefused: `${subject} cannot advance`,
-      });
+    let bytes = 0;
+    for (const record of this.#dueRecords(table, wallMs)) {
+      if (isDropped(table, record)) continue;
+      writes.push(...this.#writesFor(record, wallMs));
+      bytes += record.valueBytes;
+      if (bytes >= scheduleBatch.bytes || clock.monotonic() >= deadlineMs) break;
     }
+    const [sweep] = table.scan(prefixRange(scheduleKeys.sweep));
+    if (sweep)
+      writes.unshift(
+        writeOf(sweepSchedules, null, "the schedules of a dropped queue cannot be removed"),
+      );
     return writes;
   }
 
-  #note(key: Key, entry: Entry): void {
-    const record = readSchedule(entry);
-    if (record.queue !== "") this.#unplanned.set(key, record);
+  #warnIfClockIsBehind(table: ReadonlyTable, wallMs: number): void {
+    const [start, end] = [
+      counterKey(wallMs + scheduleLateMs),
+      counterKey(wallMs + scheduleRewindMs),
+    ];
+    const [waiting] = table.scan(boundsUnder(scheduleKeys.done, { start, end }));
+    if (waiting && !this.#isClockBehind)
+      this.#context.log.warn(
+        "schedules of queues wait, because the clock was set back and no time may run twice",
+      );
+    this.#isClockBehind = waiting !== undefined;
   }
 
-  /** Plans a bounded number of records, so that a new leader with many schedules keeps sending heartbeats. */
-  #planSome(): void {
-    let left = schedulesPerTickMax;
-    for (const [key, record] of this.#unplanned) {
-      if (left-- === 0) return;
-      this.#unplanned.delete(key);
-      try {
-        this.#plans.set(key, new SchedulePlan(record, this.#log));
-      } catch (error) {
-        const message = `${describeSchedule(record)} does not run, because this data node cannot work out its times; upgrade Node.js here, or change the schedule`;
-        this.#log.error(message, { name: record.name, error });
-      }
+  *#dueRecords(table: ReadonlyTable, wallMs: number): Generator<StoredSchedule> {
+    const batchOf = (range: Range) => take(table, range, scheduleBatch.count);
+    const start = counterKey(wallMs + scheduleRewindMs + 1);
+    const ahead = batchOf(boundsUnder(scheduleKeys.done, { start }));
+    for (const [key] of ahead) yield indexedSchedule(table, key);
+    if (ahead.length > 0 || this.#earliestMs > wallMs) return;
+
+    let batch = this.#round ? batchOf(this.#round) : [];
+    if (batch.length === 0) {
+      this.#round = boundsUnder(scheduleKeys.next, { end: counterKey(wallMs + 1) });
+      batch = batchOf(this.#round);
+    }
+    for (const [key] of batch) {
+      const record = indexedSchedule(table, key);
+      // The next batch leaves the other schedules of this time and queue to the next round. So a
+      // million schedules that are due at once do not hold up those of other times and queues.
+      const group = key.slice(0, idOffset) + scheduleId(record.queue);
+      this.#round = { ...this.#round, start: prefixRange(group).end };
+      yield record;
     }
   }
+
+  #writesFor(record: StoredSchedule, wallMs: number): ScheduleWrite[] {
+    const step = this.#stepOf(record, wallMs);
+    if (step === undefined) return [];
+    const { queue, name, version, lastMs } = record;
+    const { atMs, progress } = step;
+    const input = { id: scheduleId(queue, name), version, progress };
+    const subject = describeSchedule(record);
+    const stuck = `${subject} cannot advance`;
+    if (atMs === undefined) return [writeOf(advanceSchedule, input, stuck)];
+    return [
+      writeOf(fireSchedule, input, `${subject} skips ${new Date(atMs).toISOString()}`),
+      // After a successful run, this write finds a newer version and does nothing. If the run was
+      // refused, the write skips that scheduled time, which would otherwise be retried forever.
+      writeOf(advanceSchedule, { ...input, progress: { ...progress, lastMs } }, stuck),
+    ];
+  }
+
+  #stepOf(record: StoredSchedule, wallMs: number): ScheduleStep | undefined {
+    const { log } = this.#context;
+    try {
+      return new SchedulePlan(record, log).stepAt(wallMs);
+    } catch (error) {
+      const message = `${describeSchedule(record)} does not run, because this data node cannot work out its times; upgrade Node.js here, or change the schedule`;
+      log.error(message, { name: record.name, error });
+      // It must leave the due part of both indexes. A later leader may know its time zone.
+      const doneMs = Math.min(record.doneMs, wallMs);
+      return { atMs: undefined, progress: { ...record, doneMs, nextMs: wallMs + scheduleRetryMs } };
+    }
+  }
+}
+
+function indexedSchedule(table: ReadonlyTable, indexKey: Key): StoredSchedule {
+  const record = readSchedule(table, indexKey.slice(idOffset));
+  invariant(record !== undefined, "the indexes list stored schedules");
+  return record;
+}
+
+function writeOf<Input>(
+  operation: WriteOperation<Input, unknown>,
+  input: NoInfer<Input>,
+  ifRefused: string,
+): ScheduleWrite {
+  return { write: encodeWrite([call(schedulesCollection, operation, input)]), ifRefused };
 }

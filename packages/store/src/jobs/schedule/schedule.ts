@@ -10,6 +10,7 @@ import {
   listSchedules,
   removeSchedule,
   type ScheduleInfo,
+  type ScheduleTimes,
 } from "./schedule-records.ts";
 import { type ScheduledRun, ScheduleRunner } from "./schedule-runner.ts";
 
@@ -46,8 +47,7 @@ export interface Schedules extends Service {
    * only near the deadline of `node.close()`.
    *
    * @param name - any string of 1 to 512 bytes.
-   * @param cron - five fields (minute, hour, day, month, weekday), six with seconds first, or a
-   * name such as `@daily`.
+   * @param times - a cron expression such as `0 3 * * *`, or an interval such as `{ everyMs: 90_000 }`.
    * @returns A promise that resolves once `signal` has aborted or the node closes, and the current
    * run has ended. Do not await it at startup.
    * @throws `RangeError` if the expression or the time zone is invalid, or if this node already
@@ -61,22 +61,22 @@ export interface Schedules extends Service {
    */
   (
     name: string,
-    cron: string,
+    times: ScheduleTimes,
     run: (run: ScheduledRun) => unknown,
     options?: ScheduledRunOptions,
   ): Promise<void>;
   /**
    * Lists all schedules of the network with their next and last times, including the schedules of
    * queues. A schedule of `node.schedule` appears once a node has been elected for it, and stays
-   * until you delete it.
+   * until you delete it. They are sorted by queue and name, and read a page at a time.
    *
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
-   * for (const { name, cron, next } of await node.schedule.list()) console.log(name, cron, next);
+   * for await (const { name, next } of node.schedule.list()) console.log(name, next);
    * ```
    */
-  list(options?: WaitOptions): Promise<ScheduleInfo[]>;
+  list(options?: WaitOptions): AsyncIterableIterator<ScheduleInfo>;
   /**
    * Deletes the record of a `node.schedule` schedule that is no longer in use. This does not stop a
    * node that still runs the schedule: that node creates the record again at the next scheduled
@@ -101,12 +101,12 @@ export function scheduleService(): ServiceFactory<Schedules, { data: Keyspace }>
       const campaigns = new Campaigns(client, schedulersCollection, "schedule");
       const schedule = async (
         name: string,
-        cron: string,
+        times: ScheduleTimes,
         run: (run: ScheduledRun) => unknown,
         options: ScheduledRunOptions = {},
       ): Promise<void> => {
         checkOptions("schedule()", options, optionNames);
-        const terms = checkTerms(client, name, cron, options);
+        const terms = checkTerms(client, name, times, options);
         checkType("the third argument of schedule", "a function", run, typeof run === "function");
         const { interrupted = "repeat" } = options;
         if (interrupted !== "repeat" && interrupted !== "skip")
@@ -124,7 +124,7 @@ export function scheduleService(): ServiceFactory<Schedules, { data: Keyspace }>
         await campaign.catch(() => {});
       };
       return Object.assign(schedule, {
-        list: async (options?: WaitOptions) => {
+        list: (options?: WaitOptions) => {
           checkOptions("list()", options, waitOptions);
           return listSchedules(client, undefined, options);
         },

@@ -244,8 +244,10 @@ export class Run<Value> {
     const id = this.#key;
     const token = this.#token;
     const { signal } = this.#controller;
+    const scheduledMs = this.#assignment.settings?.scheduledMs;
     return {
       id: this.#id,
+      scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
       attempt: this.#assignment.attempt,
       token,
       signal,

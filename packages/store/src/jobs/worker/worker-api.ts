@@ -7,6 +7,11 @@ export interface JobRun extends JobSteps {
   /** The id of the job. */
   readonly id: string;
   /**
+   * The time for which `queue.schedule` has added the job, however late it runs. It is `undefined`
+   * for all other jobs.
+   */
+  readonly scheduledAt: Date | undefined;
+  /**
    * The number of this attempt, starting at 1. A workflow that resumes after a wait continues the
    * same attempt.
    */

@@ -1,5 +1,6 @@
 import { invariant, MosaikError, traceBytesMax } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
+import { decodeKey } from "../../../encoding/key-format.ts";
 import {
   type CollectionRef,
   defineWrite,
@@ -9,6 +10,7 @@ import {
 } from "../../../engine/operation.ts";
 import { need } from "../../../engine/rights.ts";
 import type { Key, Table } from "../../../engine/table.ts";
+import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
 import {
   batchOf,
@@ -58,7 +60,9 @@ export const newJobLayout: Layout<NewJob> = layout.struct({
   priority: layout.optional(priorityLayout),
   delayMs: layout.optional(durationLayout),
   atMs: layout.optional(signedUpTo(8.64e15)), // the range of a `Date`
-  settings: layout.optional(jobSettingsLayout),
+  settings: layout.optional(
+    layout.checked(jobSettingsLayout, ({ scheduledMs }) => scheduledMs === undefined),
+  ),
   trace: layout.optional(layout.bytes(traceBytesMax)),
   replace: layout.optional(layout.flag),
   capacity: layout.optional(counterLayout),
@@ -84,8 +88,8 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
   ],
   input: newJobLayout,
   output: layout.either(storedJobLayout, receiptLayout, (output) => "record" in output),
-  run: (table, job, context) => {
-    const [receipt] = enqueueAll(table, [job], context);
+  run: (table, job, context, collection) => {
+    const [receipt] = enqueueAll(table, [job], context, collection);
     if (receipt) return receipt;
     const existing = readJob(table, job.id);
     invariant(existing !== undefined, "an id that is taken belongs to a job");
@@ -121,7 +125,9 @@ function enqueueAll(
   table: Table,
   jobs: readonly NewJob[],
   context: WriteContext,
+  collection: CollectionRef,
 ): (AddReceipt | null)[] {
+  for (const job of jobs) checkIdOwner(job, collection, context);
   const { queue, areNew } = change(table, context, (queue) => ({
     queue,
     areNew: jobs.map((job) => enqueue(queue, job)),
@@ -132,6 +138,17 @@ function enqueueAll(
     const { state, atMs } = queue.indexedJob(id);
     return { state, atMs, version: context.version };
   });
+}
+
+/** @throws `INVALID_VALUE` if a client has chosen an id that belongs to a schedule of the queue. */
+export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteContext): void {
+  if (!job.id.includes("@") || job.settings?.scheduledMs !== undefined) return;
+  const id = String(decodeKey(job.id));
+  const name = /^(.*)@[\d-]{10}T[\d:.]{12}Z$/s.exec(id)?.[1];
+  if (name === undefined) return;
+  if (!findSchedule(context.table(schedulesCollection), scheduleId(queue.name, name))) return;
+  const message = `the id "${id}" belongs to the schedule "${name}", so nothing was added; choose another id`;
+  throw new MosaikError("INVALID_VALUE", message, { data: { field: "id" } });
 }
 
 /**

@@ -58,6 +58,8 @@ export interface JobSettings {
   readonly backoffMs?: number | undefined;
   readonly backoffMaxMs?: number | undefined;
   readonly timeoutMs?: number | undefined;
+  /** The time for which a schedule has added the job. No client can set it. */
+  readonly scheduledMs?: number | undefined;
 }
 
 /** A job as it is stored. */
@@ -135,6 +137,7 @@ export const jobSettingsLayout: Layout<JobSettings> = layout.struct({
   backoffMs: layout.optional(durationLayout),
   backoffMaxMs: layout.optional(durationLayout),
   timeoutMs: layout.optional(layout.uint(1, queueLimits.timeoutMs)),
+  scheduledMs: layout.optional(counterLayout),
 });
 
 const flowLayout: Layout<Flow> = layout.struct({

@@ -1,6 +1,7 @@
 import type { Kind } from "../../../engine/operation.ts";
 import { need } from "../../../engine/rights.ts";
 import { isWithin, prefixRange } from "../../../engine/table.ts";
+import { dropSchedulesOf } from "../../schedule/firing-operations.ts";
 import { startChild, tellRelatives } from "../../workflow/operations/family-operations.ts";
 import {
   commitStep,
@@ -50,7 +51,10 @@ export const queueKind: Kind = {
     isWithin(range, prefixRange(queueKeys.mailbox)) ? need(queue, "work") : undefined,
   // The timer is the only entry that expires.
   expired: (table, _key, _entry, context) => change(table, context, wake),
-  dropping: tellRelatives,
+  dropping: (table, context, queue) => {
+    tellRelatives(table, context, queue);
+    dropSchedulesOf(queue, context);
+  },
   leaseEnded: (table, { id, reason }, context) =>
     change(table, context, (queue) => rescueJobs(queue, id, reason === "lost")),
 };

@@ -164,7 +164,7 @@ it("a schedule adds one job at each of its times, however many nodes have stored
   withQueue({}, async (queue, cluster) => {
     const node = await cluster.client();
     for (const each of [queue, await node.open(numbers())]) {
-      await each.schedule("tick", "*/20 * * * * *", 1, { priority: 2 });
+      await each.schedule("tick", "*/20 * * * * *", 1, { priority: 2, overlap: "allow" });
     }
     await node.close();
     await cluster.sleep(50_000);
@@ -172,7 +172,7 @@ it("a schedule adds one job at each of its times, however many nodes have stored
       { id: "tick@2026-01-01T00:00:20.000Z", value: 1, priority: 2 },
       { id: "tick@2026-01-01T00:00:40.000Z", value: 1, priority: 2 },
     ]);
-    expect(await queue.schedules()).toMatchObject([{ name: "tick", queue: "jobs" }]);
+    expect(await collect(queue.schedules())).toMatchObject([{ name: "tick", queue: "jobs" }]);
     expect([await queue.unschedule("tick"), await queue.unschedule("tick")]).toEqual([true, false]);
     await cluster.sleep(20_000);
     expect(await queue.counts()).toMatchObject({ waiting: 2 });

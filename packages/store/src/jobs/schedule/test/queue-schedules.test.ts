@@ -1,17 +1,23 @@
 import { createLogger } from "@mosaik/primitives";
+import * as v from "valibot";
 import { describe, expect, test } from "vitest";
 import { type Client, inCluster, leaderOf } from "../../../../test/cluster.ts";
+import { countEntries } from "../../../engine/common-operations.ts";
 import { call, getEntry, removeSchedule } from "../../../index.ts";
 import { leasesCollection } from "../../../lock/lease-operations.ts";
+import { defineQueue } from "../../index.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import { collect } from "../../test/setup.ts";
 import { fireSchedule } from "../firing-operations.ts";
-import { type ScheduledJob, scheduleKey, schedulesCollection } from "../operations.ts";
+import { storeSchedule } from "../operations.ts";
+import { type ScheduledJob, scheduleId, schedulesCollection } from "../record-operations.ts";
 import { putSchedule } from "../schedule-records.ts";
 
 const ticks = { name: "ticks", kind: "queue", codec: "raw" };
-const tick: ScheduledJob = { queue: ticks, value: Uint8Array.of(1), priority: 0 };
+const tick: ScheduledJob = { queue: ticks, value: Uint8Array.of(1), priority: 0, overlap: "allow" };
+const numbers = (name: string) => defineQueue(name, { schema: v.number() });
 const everySecond = ({ data }: Client, job = tick) =>
-  putSchedule(data.client, { name: "tick", cron: "* * * * * *", job });
+  putSchedule(data.client, { name: "tick", times: "* * * * * *", job });
 
 /** Counts the writes that add a job. Each of them stores the head, even if the id of its job is taken. */
 function countTicks({ data }: Client): { count: number } {
@@ -37,7 +43,7 @@ describe("a schedule of a queue", () => {
       const [author, watcher] = [await cluster.client(), await cluster.client()];
       const counter = countTicks(watcher);
       await Promise.all([watcher.data.list(), everySecond(author)]);
-      const [{ next: first } = expect.unreachable()] = await author.schedule.list();
+      const [{ next: first } = expect.unreachable()] = await collect(author.schedule.list());
       await cluster.sleep(2_000);
       await everySecond(author);
       await author.close();
@@ -49,7 +55,7 @@ describe("a schedule of a queue", () => {
       cluster.kill(leaderOf(servers));
       await cluster.sleep(6_500 - (cluster.world.clock().now() % 1_000));
       const lastMs = cluster.world.clock().now() - 500;
-      expect(await watcher.schedule.list()).toMatchObject([
+      expect(await collect(watcher.schedule.list())).toMatchObject([
         { queue: "ticks", last: new Date(lastMs) },
       ]);
       expect(counter.count).toBe((lastMs - Number(first)) / 1_000 + 1);
@@ -76,7 +82,7 @@ describe("a schedule of a queue", () => {
       expect(await end(node)).toBe(true);
       await cluster.sleep(3_000);
       expect(await node.data.client.run(call(ticks, getEntry, queueKeys.head))).toBeUndefined();
-      expect(await node.schedule.list()).toEqual([]);
+      expect(await collect(node.schedule.list())).toEqual([]);
     }),
   );
 
@@ -93,7 +99,86 @@ describe("a schedule of a queue", () => {
         /"tick" of the queue "ticks" skips .* the queue is full/,
       );
       expect(warnings).toEqual([warning, warning]);
-      expect(await node.schedule.list()).toMatchObject([{ last: undefined }]);
+      expect(await collect(node.schedule.list())).toMatchObject([{ last: undefined }]);
+    }));
+
+  test("neither piles up nor overlaps, and tells the handler its time", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.dataNode({ founders: "this-node" });
+      const queue = await node.open(numbers("syncs"));
+      await queue.schedule("sync", { everyMs: 2_000 }, 1);
+      await cluster.sleep(7_500 - (node.clock.now() % 60_000));
+      expect(await queue.counts()).toMatchObject({ waiting: 1 });
+      const seconds: unknown[] = [];
+      queue.work(
+        async (_, { scheduledAt }) => {
+          seconds.push(scheduledAt?.getUTCSeconds());
+          await cluster.sleep(3_000);
+        },
+        { concurrency: 4 },
+      );
+      await cluster.sleep(10_000);
+      expect(seconds).toEqual([2, 12, 16]);
+    }));
+
+  test("owns its ids, in its own queue only", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.dataNode({ founders: "this-node" });
+      const [queue, other] = [
+        await node.open(numbers("audits")),
+        await node.open(numbers("other")),
+      ];
+      const id = "audit@2026-01-01T00:00:05.000Z";
+      await queue.add(0, { id, delayMs: 1e9 });
+      await queue.schedule("audit", { everyMs: 5_000 }, 1);
+      await expect(queue.add(0, { id: id.replace("05", "10") })).rejects.toThrow(
+        'belongs to the schedule "audit"',
+      );
+      await other.add(0, { id });
+      await cluster.sleep(6_000);
+      expect(await queue.get(id)).toMatchObject({ state: "waiting", value: 1 });
+    }));
+
+  test("is one of many, which are listed, run and dropped in batches and hold up no other queue", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.dataNode({ founders: "this-node" });
+      const [many, other] = [await node.open(numbers("many")), await node.open(numbers("other"))];
+      const names = Array.from({ length: 300 }, (_, at) => String(100 + at));
+      const times = { everyMs: 5_000 };
+      await Promise.all(names.map((name) => many.schedule(name, times, 1)));
+      await other.schedule("lone", times, 1);
+      expect((await collect(many.schedules())).map(({ name }) => name)).toEqual(names);
+      await cluster.sleep(6_000);
+      const jobs = await collect(many.jobs("waiting"));
+      const [lone = expect.unreachable()] = await collect(other.jobs("waiting"));
+      expect(jobs).toHaveLength(300);
+      expect(jobs.filter(({ version }) => version < lone.version).length).toBeLessThanOrEqual(64);
+
+      await node.data.drop("other");
+      await node.data.drop("many");
+      await many.schedule("399", times, 2);
+      expect(await collect(node.schedule.list())).toMatchObject([{ name: "399", last: undefined }]);
+      await cluster.sleep(5_000);
+      expect(await collect(many.jobs("waiting"))).toMatchObject([{ value: 2 }]);
+      await many.unschedule("399");
+      expect(await node.data.client.run(call(schedulesCollection, countEntries, null))).toBe(0);
+    }));
+
+  test("that the leader cannot evaluate is reported once, and holds up no other", () =>
+    inCluster(async (cluster) => {
+      const errors: string[] = [];
+      const log = createLogger(
+        (level, _name, text) => void (level === "error" && errors.push(text)),
+      );
+      const node = await cluster.dataNode({ founders: "this-node" }, { log });
+      const terms = { name: "bad", times: "@daily", timeZone: "Atlantis", missed: "once" } as const;
+      await node.data.client.run(
+        call(schedulesCollection, storeSchedule, { terms, job: tick, known: null }),
+      );
+      const counter = countTicks(node);
+      await everySecond(node);
+      await cluster.until(() => counter.count === 3, 4_000);
+      expect(errors).toEqual([expect.stringContaining("cannot work out its times")]);
     }));
 
   test("gives a client no powers of a data node, and checks the job at once", () =>
@@ -103,11 +188,12 @@ describe("a schedule of a queue", () => {
       const invalid = { code: "INVALID_VALUE" };
       for (const queue of [leasesCollection, { ...leasesCollection, kind: "queue" }])
         await expect(everySecond(node, { ...tick, queue })).rejects.toMatchObject(invalid);
-      const fire = { key: scheduleKey("ticks", "tick"), version: 1, atMs: 1 };
+      const progress = { doneMs: 1, nextMs: 2, lastMs: 1, attempts: 0 };
+      const fire = { id: scheduleId("ticks", "tick"), version: 1, progress };
       await expect(
         node.data.client.run(call(schedulesCollection, fireSchedule, fire)),
       ).rejects.toMatchObject(notAllowed);
       await expect(everySecond(node, { ...tick, priority: 0.5 })).rejects.toMatchObject(invalid);
-      expect(await node.schedule.list()).toEqual([]);
+      expect(await collect(node.schedule.list())).toEqual([]);
     }));
 });

@@ -2,6 +2,7 @@ import { createLogger } from "@mosaik/primitives";
 import { describe, expect, test } from "vitest";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../../../test/cluster.ts";
 import type { ScheduledRun, ScheduledRunOptions } from "../../../index.ts";
+import { collect } from "../../test/setup.ts";
 
 const everySecond = "* * * * * *";
 const hourMs = 3_600_000;
@@ -173,7 +174,7 @@ describe("node.schedule", () => {
         void follow(after, "0 3 * * *", times, { missed });
         await cluster.sleep(2_000);
         expect(isoOf(times)).toEqual(expected);
-        expect(await after.schedule.list()).toMatchObject([
+        expect(await collect(after.schedule.list())).toMatchObject([
           { next: new Date("2027-01-05T03:00Z") },
         ]);
       }),
@@ -196,7 +197,7 @@ describe("node.schedule", () => {
       void follow(node, cron, times);
       await cluster.sleep(2_000);
       expect(isoOf(times)).toEqual(expected);
-      expect(await node.schedule.list()).toMatchObject([{ cron }]);
+      expect(await collect(node.schedule.list())).toMatchObject([{ times: cron }]);
     }),
   );
 
@@ -256,11 +257,12 @@ describe("node.schedule", () => {
       await cluster.sleep(2_000);
       stop.abort();
       await expect(ended).resolves.toBeUndefined();
-      expect(await node.schedule.list()).toEqual([
+      expect(await collect(node.schedule.list())).toEqual([
         {
           name: "report",
           queue: undefined,
-          cron: "0 3 * * *",
+          times: "0 3 * * *",
+          author: node.peer,
           timeZone: "Europe/Berlin",
           missed: "once",
           last: new Date("2027-01-01T02:00Z"),
@@ -269,7 +271,7 @@ describe("node.schedule", () => {
       ]);
       expect(await node.schedule.delete("report")).toBe(true);
       expect(await node.schedule.delete("report")).toBe(false);
-      expect(await node.schedule.list()).toEqual([]);
+      expect(await collect(node.schedule.list())).toEqual([]);
     }));
 
   test("refuses what cannot work", () =>
@@ -284,6 +286,7 @@ describe("node.schedule", () => {
       await expect(follow(node, "@daily", [], { founders: 3 } as never)).rejects.toThrow(
         "founders",
       );
+      await expect(node.schedule("a", { everyMs: 5 }, () => {})).rejects.toThrow("everyMs");
       void follow(node, "@daily", []);
       await expect(follow(node, "@daily", [])).rejects.toThrow("already takes part");
     }));

@@ -17,7 +17,7 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import { enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
+import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
 import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
 import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
@@ -76,6 +76,7 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
     const earlier = record?.target ? decodeChild(record.target) : undefined;
     if (earlier !== undefined && record?.attempts !== 0) return earlier.id;
     const queue = queueOf(start.queue);
+    checkIdOwner(job, queue, context);
     const sharesKey = queue.name === collection.name && held.key !== null && held.key === job.key;
     // Under any limit, waiting parents could hold all shares of the key.
     if (sharesKey && readQueueHead(table).rules?.keyConcurrency !== Number.MAX_SAFE_INTEGER) {
