@@ -362,6 +362,9 @@ importers:
       '@mosaik/streams':
         specifier: workspace:^
         version: link:../streams
+      '@noble/ciphers':
+        specifier: ^2.4.0
+        version: 2.4.0
       '@valibot/to-json-schema':
         specifier: ^1.8.1
         version: 1.8.1(valibot@1.6.0(typescript@6.0.3))

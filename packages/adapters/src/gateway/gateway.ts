@@ -50,8 +50,9 @@ export interface GatewayOptions extends Exposed {
   readonly idempotency?:
     | {
         /**
-         * The name of the map that stores the keys. Gateways that use the same name share their
-         * keys. Default: `gateway.idempotency`.
+         * The name of the map that stores the keys. Gateways share their keys if they have this
+         * name and a token in common. Other nodes cannot read or forge a key's record, but those
+         * that may write to the map can delete it. Default: `gateway.idempotency`.
          */
         readonly name?: string | undefined;
         /** The TTL of a key, in milliseconds. Default: 24 hours. */
@@ -142,7 +143,12 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
       "a schema cannot be described: the OpenAPI document allows any value for it, and it gets plain JSON without dates, bigints or bytes";
     log.warn(message, { schema, error });
   });
-  const idempotency = new Idempotency(node, { ...remembering, random, log });
+  const idempotency = new Idempotency(node, {
+    ...remembering,
+    tokens: [options.token].flat(),
+    random,
+    log,
+  });
   const routes = routesOf({ node, clock, components, idempotency }, options);
   if ([options.maps, options.queues].flat().some((each) => each?.name === remembering.name)) {
     throw new RangeError(
@@ -171,7 +177,12 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
           message: "expected JSON, but the body is empty",
         });
       }
-      const reply = await route.answer({ ...parameters, body, signal });
+      const reply = await route.answer({
+        ...parameters,
+        token: context.get("token"),
+        body,
+        signal,
+      });
       if (!("events" in reply)) return responseOf(reply);
       // Hono answers HEAD by dropping the body of GET, which would leave the consumer open.
       if (context.req.method === "HEAD") return new Response(null, { headers: eventStreamHeaders });

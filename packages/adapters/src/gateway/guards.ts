@@ -9,7 +9,7 @@ import type { Route, RouteRequest } from "./route.ts";
 /** The characters of a bearer token, from RFC 6750. */
 const tokenText = /^[\w.~+/-]+=*$/;
 
-/** Admits only requests that have one of the tokens. @throws `TypeError` or `RangeError` if a token is unusable. */
+/** Admits only requests that have one of the tokens, and sets the variable `token`. @throws `TypeError` or `RangeError` if a token is unusable. */
 export function requireToken(token: string | readonly string[]): MiddlewareHandler {
   const tokens = [token].flat();
   const isValid = tokens.length > 0 && tokens.every((each) => typeof each === "string");
@@ -28,7 +28,8 @@ export function requireToken(token: string | readonly string[]): MiddlewareHandl
   return bearerAuth({
     // Digests all have the same length, and every digest is compared in constant time, so timing
     // reveals nothing about a token.
-    verifyToken: (given) => {
+    verifyToken: (given, context) => {
+      context.set("token", given);
       const digest = sha256(encodeUtf8(given));
       return digests.filter((each) => equalBytes(each, digest)).length > 0;
     },

@@ -1,18 +1,14 @@
-import {
-  decodeUtf8,
-  digest,
-  encodeHex,
-  encodeUtf8,
-  isMosaikError,
-  type Logger,
-  type Random,
-} from "@mosaik/primitives";
+import { digest, encodeHex, encodeUtf8, isMosaikError, type Logger } from "@mosaik/primitives";
 import type { Transaction } from "@mosaik/store";
-import { defineMap } from "@mosaik/store";
-import * as v from "valibot";
 import { idempotencyKeyLengthMax, keptResponseBytesMax, storeGraceMs } from "./config.ts";
 import { isJsonObject } from "./json-values.ts";
 import { HttpProblem, type HttpReply, invalidRequest, problemOf } from "./problem.ts";
+import {
+  type RequestRecord,
+  RequestRecords,
+  type RequestRecordsInit,
+  type StoredRequest,
+} from "./request-records.ts";
 import type { GatewayNode, Parameter, RouteRequest } from "./route.ts";
 
 const keyPattern = `^[!-~]{1,${idempotencyKeyLengthMax}}$`;
@@ -29,6 +25,8 @@ export const idempotencyKey: Parameter = {
 /** A request that has an idempotency key. */
 export interface KeyedRequest {
   readonly key: string;
+  /** The bearer token, to which the key belongs. */
+  readonly token: string;
   /** A digest of everything that decides what the request does. */
   readonly fingerprint: string;
 }
@@ -60,23 +58,8 @@ export function keyOf(
       ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
       : value,
   );
-  return { key, fingerprint: digest("mosaik/gateway/request", text) };
+  return { key, token: request.token, fingerprint: digest("mosaik/gateway/request", text) };
 }
-
-const StoredRequest = v.object({
-  fingerprint: v.string(),
-  /** The attempt that has claimed the key for a call. */
-  owner: v.optional(v.string()),
-  /** Absent until the outcome is known. */
-  reply: v.optional(
-    v.object({
-      status: v.number(),
-      headers: v.record(v.string(), v.string()),
-      body: v.optional(v.instance(Uint8Array)),
-    }),
-  ),
-});
-type StoredRequest = v.InferOutput<typeof StoredRequest>;
 
 /** A call that is made at most once for its key. */
 interface KeyedCall {
@@ -86,27 +69,20 @@ interface KeyedCall {
   run(): Promise<HttpReply>;
 }
 
-interface IdempotencyInit {
-  readonly name: string;
-  readonly ttlMs: number;
-  readonly random: Random;
+interface IdempotencyInit extends RequestRecordsInit {
   readonly log: Logger;
 }
 
-/**
- * Remembers the requests with idempotency keys in a map of the key space, so that all gateways of a network know them.
- * `request:KEY` holds a request and its response. `running:KEY` exists while its call may still be answered; it expires
- * by the clock of the data nodes, so the clocks of the gateways do not matter.
- */
+/** Makes a request with an idempotency key take effect once, through all gateways that accept its token. */
 export class Idempotency {
   readonly #node: GatewayNode;
   readonly #init: IdempotencyInit;
-  readonly #requests: ReturnType<typeof defineMap<string, StoredRequest>>;
+  readonly #records: RequestRecords;
 
   constructor(node: GatewayNode, init: IdempotencyInit) {
     this.#node = node;
     this.#init = init;
-    this.#requests = defineMap(init.name, { schema: StoredRequest });
+    this.#records = new RequestRecords(init);
   }
 
   /** Runs a write in one transaction with the record of its key, so that it takes effect exactly once. */
@@ -118,10 +94,11 @@ export class Idempotency {
     if (keyed === undefined) return this.#node.transaction(write, { signal });
     return this.#node.transaction(
       async (tx) => {
-        const stored = await this.#find(tx, keyed);
+        const record = await this.#find(tx, keyed);
+        const { stored } = record;
         if (stored?.reply !== undefined) return replay(stored.reply);
         const reply = await write(tx);
-        await this.#store(tx, keyed, reply);
+        await record.store({ fingerprint: keyed.fingerprint, reply });
         return reply;
       },
       { signal },
@@ -161,18 +138,15 @@ export class Idempotency {
   /** Returns the stored response, or `undefined` if the key now belongs to `owner`. */
   #claim(keyed: KeyedRequest, owner: string, call: KeyedCall): Promise<HttpReply | undefined> {
     return this.#node.transaction(async (tx) => {
-      const requests = tx.open(this.#requests);
-      const stored = await this.#find(tx, keyed);
+      const record = await this.#find(tx, keyed);
+      const { stored } = record;
       if (stored?.reply !== undefined) return replay(stored.reply);
       if (stored !== undefined) {
-        if (await requests.has(`running:${keyed.key}`)) throw new HttpProblem("IN_PROGRESS");
+        if (await record.isRunning()) throw new HttpProblem("IN_PROGRESS");
         // The gateway that made the call was lost before it could store the response.
         if (!call.isIdempotent) throw new HttpProblem("UNKNOWN_OUTCOME");
       }
-      const claim = { fingerprint: keyed.fingerprint, owner };
-      const runningMs = call.timeoutMs + storeGraceMs;
-      await requests.set(`request:${keyed.key}`, claim, { ttlMs: runningMs + this.#init.ttlMs });
-      await requests.set(`running:${keyed.key}`, claim, { ttlMs: runningMs });
+      await record.store({ fingerprint: keyed.fingerprint, owner }, call.timeoutMs + storeGraceMs);
       return undefined;
     });
   }
@@ -183,12 +157,11 @@ export class Idempotency {
     const kept = isTooLarge ? new HttpProblem("RESPONSE_NOT_KEPT").reply() : reply;
     try {
       await this.#node.transaction(async (tx) => {
-        const requests = tx.open(this.#requests);
+        const record = await this.#records.open(tx, keyed.token, keyed.key);
         // A gateway that was paused for long must not overwrite the attempt that has taken over.
-        if ((await requests.get(`request:${keyed.key}`))?.owner !== owner) return;
-        await requests.delete(`running:${keyed.key}`);
-        if (kept === undefined) await requests.delete(`request:${keyed.key}`);
-        else await this.#store(tx, keyed, kept);
+        if (record.stored?.owner !== owner) return;
+        if (kept === undefined) await record.delete();
+        else await record.store({ fingerprint: keyed.fingerprint, reply: kept });
       });
     } catch (error) {
       const message =
@@ -197,30 +170,11 @@ export class Idempotency {
     }
   }
 
-  async #find(
-    tx: Transaction,
-    { key, fingerprint }: KeyedRequest,
-  ): Promise<StoredRequest | undefined> {
-    const stored = await tx.open(this.#requests).get(`request:${key}`);
-    if (stored !== undefined && stored.fingerprint !== fingerprint)
+  async #find(tx: Transaction, { key, token, fingerprint }: KeyedRequest): Promise<RequestRecord> {
+    const record = await this.#records.open(tx, token, key);
+    if (record.stored !== undefined && record.stored.fingerprint !== fingerprint)
       throw new HttpProblem("IDEMPOTENCY_KEY_REUSED");
-    return stored;
-  }
-
-  #store(
-    tx: Transaction,
-    { key, fingerprint }: KeyedRequest,
-    { status, headers, body }: HttpReply,
-  ): Promise<void> {
-    // As bytes, the body is not escaped a second time.
-    const reply = {
-      status,
-      headers,
-      body: body === undefined ? undefined : new Uint8Array(encodeUtf8(body)),
-    };
-    return tx
-      .open(this.#requests)
-      .set(`request:${key}`, { fingerprint, reply }, { ttlMs: this.#init.ttlMs });
+    return record;
   }
 }
 
@@ -238,6 +192,6 @@ function replay({ status, headers, body }: NonNullable<StoredRequest["reply"]>):
   return {
     status,
     headers: { ...headers, "idempotent-replayed": "true" },
-    body: body && decodeUtf8(body),
+    body,
   };
 }

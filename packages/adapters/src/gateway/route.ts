@@ -34,6 +34,8 @@ export interface RouteRequest {
   readonly signal: AbortSignal;
   /** Identifies the operation and its resource, wherever the gateway is mounted. */
   readonly target: string;
+  /** The bearer token with which the request was admitted. */
+  readonly token: string;
   /** The text of a parameter, or `undefined` if it was not sent. */
   text(parameter: Parameter): string | undefined;
 }

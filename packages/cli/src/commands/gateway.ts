@@ -40,6 +40,7 @@ export async function runGateway(
         ...exposed,
         token,
         limits: { bodyBytes: options.bodyLimit },
+        idempotency: { name: options.idempotencyMap },
       });
       // The module's own code shares this process, so the global Request and Response must stay as they are.
       const server = createServer(

@@ -196,6 +196,7 @@ export function servingHttp(command: Command) {
     .option("--token <text>", "bearer token that clients must send (prefer --token-file)")
     .option("--token-file <path>", "file with one token per line, or - for stdin")
     .option("--token-env <name>", "environment variable that contains the token")
+    .option("--idempotency-map <name>", "map for idempotency keys (default: gateway.idempotency)")
     .option("--body-limit <size>", "maximum size of a request body (default: 1M)", parseSize)
     .option(
       "--drain-delay <duration>",

@@ -1,8 +1,8 @@
-import { defineFunction, defineQueue } from "mosaik";
+import { defineFunction, defineMap, defineQueue } from "mosaik";
 import { createTestCluster, createTestNode } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { connect } from "./client.ts";
+import { connect, token } from "./client.ts";
 import { Stock } from "./shop.ts";
 
 const Charge = defineFunction("charge", {
@@ -27,6 +27,41 @@ test("a call runs once for its key, through any gateway, until the key expires",
   expect(other.body).toMatchObject({ status: 422, code: "IDEMPOTENCY_KEY_REUSED" });
   await node.advance(61_000);
   expect((await first.send(charge, sent)).body).toBe(2);
+});
+
+test("a key belongs to its token, also while tokens are rotated", async () => {
+  await using node = await createTestNode();
+  let runs = 0;
+  node.functions.serve(Charge, () => ++runs);
+  const ask = async (used: string, ...others: string[]) => {
+    const { send } = connect(node, { functions: [Charge], token: [...others, used] });
+    const authorization = `Bearer ${used}`;
+    return (await send(charge, { ...sent, headers: { ...headers, authorization } })).body;
+  };
+  expect(await ask(token, `${token}-new`)).toBe(1);
+  expect(await ask(token)).toBe(1);
+  expect(await ask(`${token}-new`, token)).toBe(1);
+  expect(await ask(`${token}-stranger`)).toBe(2);
+});
+
+test("another user of the map can neither read a response nor pass one off for another key", async () => {
+  await using node = await createTestNode();
+  const Salary = defineFunction("salary", { output: z.string() });
+  node.functions.serve(Salary, () => "a secret");
+  const { send } = connect(node, { functions: [Salary] });
+  const ask = (key: string) =>
+    send("POST /functions/salary", { headers: { "idempotency-key": key } });
+  const map = await node.open(
+    defineMap("gateway.idempotency", { schema: z.instanceof(Uint8Array) }),
+  );
+  await ask("first");
+  const { value: record } = await map.values().next();
+  expect(new TextDecoder().decode(record)).not.toContain("a secret");
+
+  await ask("second");
+  for await (const address of map.keys()) await map.set(address, record);
+  expect((await ask("first")).body).toBe("a secret");
+  expect((await ask("second")).body).toMatchObject({ code: "UNKNOWN_OUTCOME" });
 });
 
 test("a call with a key outlives its client, and a retry meanwhile gets 409", async () => {
