@@ -101,8 +101,8 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     hint: "give the node the ticket that `allow` asks for",
   },
   WRONG_NETWORK: {
-    meaning: "The peer uses a different network name or secret.",
-    hint: "use the same network name and secret on both nodes",
+    meaning: "The peer or the folder has another network name or secret.",
+    hint: "use the same network name and secret on all nodes, and at every start",
   },
   VERIFICATION_FAILED: {
     meaning: "A signature, ticket, attestation or ciphertext failed verification.",

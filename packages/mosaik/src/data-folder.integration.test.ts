@@ -119,6 +119,14 @@ test("a folder is refused with the secret key of another node, and the error nam
   await expect(refused).rejects.toThrow(ed25519.identity(secretKey).peer);
 });
 
+test("a folder is refused under another network's name, and still works under its own", async () => {
+  await (await start()).close();
+  const refused = createNode({ network: "date", dir: join(dir, "new", "data") });
+  await expect(refused).rejects.toMatchObject({ code: "WRONG_NETWORK" });
+  await expect(refused).rejects.toThrow('belongs to the network "data"');
+  await (await start()).close();
+});
+
 test("a folder whose key file is damaged is refused, and the file stays", async () => {
   const file = join(dir, "new", "data", "node.key");
   await (await start()).close();

@@ -213,7 +213,7 @@ export async function startNode(
   const log = options.log === undefined ? libp2pLog() : adaptLogger(options.log);
   const onSignal = readSignalOptions(closeOnSignals);
   const dhtSecret = seeds === "dht" ? secretForDht(options) : undefined;
-  const data = dir === undefined ? undefined : await openFolder(dir, options.secretKey);
+  const data = dir === undefined ? undefined : await openFolder(dir, options);
   let rendezvous: { close(): Promise<void> } | undefined;
   let signals: Disposable | undefined;
   let hasFailedHook = false;
@@ -380,7 +380,7 @@ function secretForDht({ secret }: NodeOptions): string {
 }
 
 /** Loads the code for files only when a node has a folder. */
-async function openFolder(dir: string, secretKey: Uint8Array | undefined): Promise<DataFolder> {
+async function openFolder(dir: string, { network, secretKey }: NodeOptions): Promise<DataFolder> {
   const { openDataFolder } = await import("#platform");
-  return openDataFolder(dir, secretKey);
+  return openDataFolder(dir, network, secretKey);
 }

@@ -101,7 +101,7 @@ export type ErrorCode =
   | "ALREADY_EXISTS"
   /** This node lacks the ticket or the key that the request needs. Obtain it, then try again. */
   | "NOT_ALLOWED"
-  /** The peer has another network name or another secret. Configure both nodes alike. */
+  /** The peer has another network name or another secret, or the folder belongs to another network. Correct the options. */
   | "WRONG_NETWORK"
   /**
    * A signature, ticket, attestation or ciphertext did not pass its check. Do not trust it, and

@@ -660,9 +660,7 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
   checkOptions("tuning", init.tuning, tuningNames);
   checkOptions("tuning.system", init.tuning?.system, systemNames);
   const { network, secret, transport, services, joinWithinMs = 1 } = init;
-  checkType("network", "a string", network, typeof network === "string");
-  if (network.length === 0)
-    throw new RangeError("network must not be empty: use the same name on all nodes");
+  checkNetworkName(network);
   const isFactory = typeof transport === "function";
   checkType("transport", "a transport such as libp2pTransport()", transport, isFactory);
   const isRecord = typeof services === "object" && services !== null && !Array.isArray(services);
@@ -778,4 +776,11 @@ function packagesOf(services: ServiceFactories): Map<string, string> {
     if (from !== undefined) packages.set(from.name, from.version);
   }
   return packages;
+}
+
+/** Checks the name of a network, and throws a `TypeError` or a `RangeError` if it is not valid. */
+export function checkNetworkName(network: string): void {
+  checkType("network", "a string", network, typeof network === "string");
+  if (network.length === 0)
+    throw new RangeError("network must not be empty: use the same name on all nodes");
 }

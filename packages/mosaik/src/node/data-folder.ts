@@ -1,8 +1,11 @@
-import { statfs } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { readFile, rename, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
-import { openIdentity } from "@mosaik/primitives/storage/node";
+import { MosaikError } from "@mosaik/primitives";
+import { openIdentity, unusable } from "@mosaik/primitives/storage/node";
 import { blockFiles, checkpointFiles } from "@mosaik/store/history/node";
+import { checkNetworkName } from "@mosaik/transport/advanced";
 import type { DataFolder } from "../standard-services.ts";
 import { addressFile } from "./address-file.ts";
 
@@ -10,17 +13,19 @@ import { addressFile } from "./address-file.ts";
  * Opens or creates the folder of a node, and locks it until it is closed. Use it with
  * `composeNode`. With `createNode`, pass `dir` instead.
  *
+ * @param network - the network that an existing folder must belong to, and that a new folder records.
  * @param secretKey - the key that an existing folder must have, and that a new folder gets.
  * Default: the folder's own key, or a new random key.
  * @throws `RangeError` if the path is empty. An error that gives the reason if the folder cannot
- * hold data, is in use by a running node, or belongs to another `secretKey`.
+ * hold data, is in use by a running node, or belongs to another `secretKey`. `WRONG_NETWORK` if it
+ * belongs to another network.
  * @example
  * ```ts
  * import { tmpdir } from "node:os";
  * import { join } from "node:path";
  * import { composeNode, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
  *
- * const data = await openDataFolder(join(tmpdir(), "chosen-services"));
+ * const data = await openDataFolder(join(tmpdir(), "chosen-services"), "example");
  * const node = await composeNode({
  *   network: "example",
  *   identity: data,
@@ -30,16 +35,48 @@ import { addressFile } from "./address-file.ts";
  * await node.close();
  * ```
  */
-export async function openDataFolder(path: string, secretKey?: Uint8Array): Promise<DataFolder> {
+export async function openDataFolder(
+  path: string,
+  network: string,
+  secretKey?: Uint8Array,
+): Promise<DataFolder> {
   if (path === "") throw new RangeError('dir must not be empty; use "." for the current folder');
+  checkNetworkName(network);
+  const identity = await openIdentity(path, secretKey);
+  try {
+    await claimForNetwork(path, network);
+  } catch (error) {
+    await identity.close();
+    throw error;
+  }
   return {
-    ...(await openIdentity(path, secretKey)),
+    ...identity,
     diskBytes: await sizeOfDisk(path),
     addressBook: addressFile(join(path, "peers.json")),
     groups: fileStorage(join(path, "groups")),
     streams: blockFiles(join(path, "streams")),
     views: checkpointFiles(join(path, "views")),
   };
+}
+
+/** The data is stored under ids that depend on the network, so under another name the folder would seem empty. */
+async function claimForNetwork(path: string, network: string): Promise<void> {
+  const recorded = await recordOnce(join(path, "network"), network).catch((cause: unknown) => {
+    throw unusable(path, cause);
+  });
+  if (recorded === network) return;
+  const message =
+    `the folder ${path} belongs to the network "${recorded}", but this node was started for "${network}". ` +
+    "Its data is untouched: correct the name of the network, or use another folder";
+  throw new MosaikError("WRONG_NETWORK", message);
+}
+
+/** Writes a line to a file unless the file exists, and returns the line that it has. */
+async function recordOnce(file: string, line: string): Promise<string> {
+  if (existsSync(file)) return (await readFile(file, "utf8")).replace(/\n$/, "");
+  await writeFile(`${file}.new`, `${line}\n`, { mode: 0o600, flush: true });
+  await rename(`${file}.new`, file);
+  return line;
 }
 
 async function sizeOfDisk(path: string): Promise<number | undefined> {

@@ -10,6 +10,7 @@ export {
   deleteDirectory,
   type OpenDirectoryOptions,
   openDirectory,
+  unusable,
 } from "./directories.ts";
 export { loadSqlite } from "./directory-lock.ts";
 export { openIdentity } from "./identity.ts";
