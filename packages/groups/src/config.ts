@@ -282,6 +282,11 @@ export const spaceEveryMs = 60_000;
 
 /** First and longest pause between attempts to open a storage that failed, ms. */
 export const reopenBackoff = { firstMs: 1_000, longestMs: 30_000 } as const;
+/**
+ * The pause between attempts to open a storage on a full disk, in milliseconds. It does not grow, because whoever has
+ * made room expects the member to return at once.
+ */
+export const fullDiskRetryMs = 200;
 
 /**
  * Longest wait of `close()` for commands that the member took along from another instance, ms. They

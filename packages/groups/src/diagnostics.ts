@@ -39,6 +39,8 @@ const membership = v.object({
   reason: v.optional(text),
   /** As `GroupStatus.haltedBy`. */
   haltedBy: v.optional(text),
+  /** As `GroupStatus.hasLostData`. */
+  hasLostData: v.optional(v.boolean()),
   role: text,
   term: count,
   leader: v.optional(text),

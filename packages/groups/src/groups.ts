@@ -90,6 +90,15 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    */
   readonly founders?: number | readonly string[];
   /**
+   * Keeps instances of an in-memory group from merging, for a machine whose commands mean nothing in another instance.
+   * A member that meets another instance with a leader calls it. If it returns true, the member **discards its state**
+   * and joins that instance, and otherwise `status.conflicts` reports the split. It must not return true on both sides.
+   * A spare that has lost its leader joins without asking.
+   *
+   * Default: the younger instance joins the older one, and proposes its commands again there.
+   */
+  readonly givesWay?: (other: { readonly isOlder: boolean }) => boolean;
+  /**
    * The timings of a new group, in milliseconds. Use {@link lanTimings} within one data centre.
    * Default: {@link groupTimings}.
    */
@@ -217,6 +226,8 @@ export interface GroupStatus {
    * log entry that ends the process. That entry is the one after `applied`.
    */
   readonly haltedBy?: "full-disk" | "storage" | "check" | "entry";
+  /** True while this member's data was damaged or removed, and it has found no leader to get the data from. */
+  readonly hasLostData?: boolean;
   /** This member's role in the current term. */
   readonly role: RoleName;
   /**

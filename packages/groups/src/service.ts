@@ -205,6 +205,7 @@ class GroupsService implements Groups {
       group: identity.id,
       level: this.#protocol.version,
       openMachine: definition.open,
+      givesWay: options.givesWay,
       hash: systemSha256,
       create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
         new GroupNode({
@@ -280,6 +281,7 @@ const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
   key: true,
   machine: true,
   founders: true,
+  givesWay: true,
   timings: true,
   storage: true,
   preference: true,

@@ -163,23 +163,31 @@ describe("a failure of a persistent machine's files", () => {
       expect(await member.notes()).toEqual(numbered(3));
     }));
 
-  test("that lasts is tried again after growing pauses, and loses nothing", () =>
-    inCluster(async (cluster) => {
-      const member = at(await startNotes(cluster, 1, { bytesPerChange: checkpointBytes }), 0);
-      member.onCall = (call) =>
-        call.kind === "write" && call.file?.startsWith("state-") ? "full" : "done";
-      await member.group.feed("kept").catch(() => {});
-      await cluster.sleep(10_000);
-      const stops = member.lines.filter((line) => line === "the storage failed; the member stops");
-      expect(stops).toHaveLength(5); // at once, and after pauses of 0, 1, 2 and 4 seconds
-      await expect(member.notes("weak")).rejects.toMatchObject({
-        code: "STORAGE_FAILED",
-        detail: "full",
-      });
-      member.onCall = () => "done";
-      await whenSettled(cluster, [member]);
-      expect(await member.notes()).toEqual(["kept"]);
-    }));
+  test.each([
+    { fault: "failed", detail: "io", attempts: 5 }, // at once, and after pauses of 0, 1, 2 and 4 seconds
+    { fault: "full", detail: "full", attempts: 11 }, // twice at once, and then every second
+  ] as const)(
+    "that lasts ($detail) is tried again after pauses, and loses nothing",
+    ({ fault, detail, attempts }) =>
+      inCluster(async (cluster) => {
+        const member = at(await startNotes(cluster, 1, { bytesPerChange: checkpointBytes }), 0);
+        member.onCall = (call) =>
+          call.kind === "write" && call.file?.startsWith("state-") ? fault : "done";
+        await member.group.feed("kept").catch(() => {});
+        await cluster.sleep(9_500);
+        const stops = member.lines.filter(
+          (line) => line === "the storage failed; the member stops",
+        );
+        expect(stops).toHaveLength(attempts);
+        await expect(member.notes("weak")).rejects.toMatchObject({
+          code: "STORAGE_FAILED",
+          detail,
+        });
+        member.onCall = () => "done";
+        await whenSettled(cluster, [member]);
+        expect(await member.notes()).toEqual(["kept"]);
+      }),
+  );
 
   const damages: Record<string, (member: NotesMember, cluster: Cluster) => Promise<unknown>> = {
     "the last checkpoint is damaged": async (member) => {

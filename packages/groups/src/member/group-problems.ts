@@ -79,9 +79,13 @@ export function offlineText({
   members,
   reason,
   catchUp,
+  hasLostData,
 }: {
   readonly members: readonly Pick<GroupMember, "voting" | "bonded">[];
-} & Pick<GroupStatus, "reason" | "catchUp">): string {
+} & Pick<GroupStatus, "reason" | "catchUp" | "hasLostData">): string {
+  if (hasLostData) {
+    return "the data of a group was damaged or removed on this node: start the other members, or restore a backup if there are none";
+  }
   if (reason !== undefined) {
     return `a group has not begun, so it accepts no writes: ${reason}; start the other members`;
   }

@@ -27,6 +27,8 @@ export interface Mover {
   readonly hasState: boolean;
   /** True if the member has the whole log, and so can propose its commands again. */
   readonly bringsLog: boolean;
+  /** As `JoinOptions.givesWay`. */
+  readonly givesWay?: ((other: { readonly isOlder: boolean }) => boolean) | undefined;
 }
 
 /**
@@ -36,7 +38,8 @@ export interface Mover {
  * All members join an instance whose restored state replaces theirs, and members without a leader
  * join an instance that continues theirs. Apart from that, only in-memory groups move. The younger
  * instance joins the older instance, and members without a vote follow any leader once their own is
- * gone. In these two cases, no member gives up a state that it cannot take along.
+ * gone. In these two cases, no member gives up a state that it cannot take along. A group with
+ * `givesWay` takes nothing along, and decides for itself whether its state may be given up.
  */
 export function movesTo({ instance, isLed }: Conflict, mover: Mover): boolean | undefined {
   const { id: me, staleMs, timeoutMs, hasState, bringsLog } = mover;
@@ -46,14 +49,17 @@ export function movesTo({ instance, isLed }: Conflict, mover: Mover): boolean | 
   if (hasReplaced(instance, own)) return false;
   const isLeaderless = leader === undefined && staleMs > timeoutMs;
   if (isSuccessor(instance, own)) {
-    return isLeaderless ? isMemoryInstance(own) && bringsLog : undefined;
+    return isLeaderless ? isMemoryInstance(own) && bringsLog && !mover.givesWay : undefined;
   }
-  if (!isMemoryInstance(own) || (hasState && !bringsLog)) return undefined;
+  if (!isMemoryInstance(own)) return undefined;
   // An instance is always younger than the instance that it continues, however their ids sort.
   const isOlder = instance < own || isSuccessor(own, instance);
-  if (hasState && (!isMemoryInstance(instance) || isOlder)) return true;
   const votes = members.some(({ id, voting }) => voting && id === me);
-  return isLeaderless && !votes ? bringsLog : undefined;
+  const isStranded = isLeaderless && !votes;
+  if (mover.givesWay) return isStranded || mover.givesWay({ isOlder }) ? false : undefined;
+  if (hasState && !bringsLog) return undefined;
+  if (hasState && (!isMemoryInstance(instance) || isOlder)) return true;
+  return isStranded ? bringsLog : undefined;
 }
 
 /** The facts about a member that decide whether its group is gone. */

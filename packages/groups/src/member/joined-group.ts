@@ -7,7 +7,7 @@ import {
   waitAtMost,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { closeWaitMs, reopenBackoff, settleWaitMs } from "../config.ts";
+import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import { hasReplaced, type InstanceId, isMemoryInstance, noInstance } from "../raft/membership.ts";
@@ -19,7 +19,7 @@ import { CrashNote } from "./crash-note.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
-import { type Conflict, movesTo } from "./instances.ts";
+import { type Conflict, type Mover, movesTo } from "./instances.ts";
 import type { OpenMachine } from "./machine-folder.ts";
 import { countStorageError, reportChanges } from "./status.ts";
 import { openStoredMachine, type StoredMachine } from "./stored-state.ts";
@@ -63,6 +63,7 @@ export interface JoinedGroupInit {
   readonly level: number;
   /** Opens the machine in files, if it is a persistent one. */
   readonly openMachine: OpenMachine | undefined;
+  readonly givesWay: Mover["givesWay"];
   readonly hash: Hash;
   readonly create: (
     opened: OpenedStorage,
@@ -368,6 +369,7 @@ export class JoinedGroup {
       timeoutMs: 4 * member.limits.electionMaxMs,
       hasState,
       bringsLog: member.hasCompleteLog,
+      givesWay: this.#init.givesWay,
     });
     if (keeps === undefined || (durable && archive === undefined)) return;
     const { instance } = member.status.value;
@@ -414,7 +416,9 @@ export class JoinedGroup {
     const isRepeated = nowMs - this.#failedAtMs < 2 * reopenBackoff.longestMs;
     this.#repeatedFailures = isRepeated ? this.#repeatedFailures + 1 : 0;
     this.#failedAtMs = nowMs;
-    return isRepeated ? backoffMs(reopenBackoff, this.#repeatedFailures, "no-jitter") : 0;
+    if (!isRepeated) return 0;
+    if (isFullDisk(cause)) return reopenBackoff.firstMs;
+    return backoffMs(reopenBackoff, this.#repeatedFailures, "no-jitter");
   }
 
   #startMove(member: AnyMember, keepsCommands: boolean): void {
@@ -470,13 +474,18 @@ export class JoinedGroup {
   async #restart(predecessor: Predecessor, isRepair = false): Promise<void> {
     const { clock, log } = this.#init.context;
     for (let attempt = 1; !this.isEnding; attempt++) {
+      const startMs = clock.monotonic();
       try {
         await this.#open(predecessor, isRepair);
         return;
       } catch (error) {
         if (attempt === 1) log.warn("the member cannot continue yet", { error });
+        // Each attempt reads the log, which must not take more than half of this process's time.
+        const pauseMs = isFullDisk(error)
+          ? Math.max(fullDiskRetryMs, clock.monotonic() - startMs)
+          : backoffMs(reopenBackoff, attempt, "no-jitter");
+        await waitAtMost(clock, pauseMs, this.#ends.promise);
       }
-      await waitAtMost(clock, backoffMs(reopenBackoff, attempt, "no-jitter"), this.#ends.promise);
     }
   }
 }
@@ -484,6 +493,10 @@ export class JoinedGroup {
 function levelOf(stored: StoredState | undefined): number {
   const latest = stored?.entries.findLast(({ configuration }) => configuration !== undefined);
   return (latest?.configuration ?? stored?.snapshot?.configuration)?.level ?? 0;
+}
+
+function isFullDisk(cause: unknown): boolean {
+  return isMosaikError(cause, "STORAGE_FAILED", "full");
 }
 
 function isDamage(cause: unknown): boolean {

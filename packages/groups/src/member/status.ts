@@ -20,7 +20,7 @@ import {
   peerOf,
 } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
-import type { RaftStatus } from "../raft/node.ts";
+import { lostDataObstacle, type RaftStatus } from "../raft/node.ts";
 import { CatchUp, type SnapshotProgress } from "./catch-up.ts";
 import type { GroupProblems } from "./group-problems.ts";
 
@@ -269,6 +269,7 @@ export class GroupStatusSource {
     const next: GroupStatus = {
       state: "running",
       reason: raft.obstacle,
+      ...(raft.obstacle === lostDataObstacle && { hasLostData: true }),
       role,
       term,
       leader,

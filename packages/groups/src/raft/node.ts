@@ -456,6 +456,10 @@ function acceptsFrom(core: Core, from: MemberId, { kind, term }: Message): boole
   return core.comparedTerm === term && core.vote === from;
 }
 
+/** What a member waits for after its data was damaged or removed. */
+export const lostDataObstacle =
+  "its former data was set aside: waiting for a member that has the data";
+
 /** The reason why there is no group here yet. */
 function obstacleOf(core: Core): string | undefined {
   const { bootstrap, observer, instance, obstacle, joins } = core;
@@ -464,9 +468,7 @@ function obstacleOf(core: Core): string | undefined {
   }
   if (core.leader !== undefined) return undefined; // the group exists, even if its snapshot is still on the way
   if (joins !== undefined && !core.isFounded) return `waiting for a leader of instance ${joins}`;
-  if (core.joinsOnly && !core.isFounded) {
-    return "its former data was set aside: waiting for a member that has the data";
-  }
+  if (core.joinsOnly && !core.isFounded) return lostDataObstacle;
   if (!observer) return bootstrap && (bootstrap.obstacle ?? obstacle);
   if (instance !== noInstance) return undefined;
   return (

@@ -246,14 +246,17 @@ function behind(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[]
 
 function notStarted(snapshot: NetworkSnapshot, groups: Groups): FoundProblem {
   const [first] = groups;
-  const { reason = "fewer nodes are present than `founders` requires" } = first.best;
+  const { reason = "fewer nodes are present than `founders` requires", hasLostData } = first.best;
+  const startOthers = groups.some(isKeyspace)
+    ? "start the other data nodes; a single data node needs `founders: 1` (or --founders 1)"
+    : "start the others";
   return found({
     ...about("stopped", first, "error"),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} not started`,
     evidence: withNames(snapshot, reason),
-    remedy: groups.some(isKeyspace)
-      ? "start the other data nodes; a single data node needs `founders: 1` (or --founders 1)"
-      : "start the others",
+    remedy: hasLostData
+      ? "its files were damaged or removed: start the nodes that have a copy, or restore a backup if there are none"
+      : startOthers,
     graceMs: bootstrapMs,
   });
 }
