@@ -3,6 +3,7 @@ import {
   Deadline,
   type ErrorDetail,
   isMosaikError,
+  type MosaikError,
   type PeerId,
   type Random,
   type Timer,
@@ -49,6 +50,8 @@ interface SeedFailures {
   /** The error detail or code that the node's status currently shows. */
   kind: string | undefined;
   problem: Disposable | undefined;
+  /** The error of the last dial, if the seed has another network name or secret. */
+  refusal?: MosaikError | undefined;
 }
 
 /** The callbacks of {@link Bootstrap}. */
@@ -76,6 +79,7 @@ export class Bootstrap {
   readonly #searched: WatchSource<boolean>;
   #searchTimer: Timer | undefined;
   #timer: Timer | undefined;
+  #staysConnected = false;
   #closed = false;
 
   constructor(context: ServiceContext, listener: BootstrapListener) {
@@ -108,6 +112,18 @@ export class Bootstrap {
       if (contact.peer === undefined) return contact.isDialling || contact.attempts < 2;
       return connections.value.get(contact.peer)?.isResponsive === true;
     });
+  }
+
+  /** The error of one seed, if no peer is connected and every seed has another network name or secret. */
+  get refusal(): MosaikError | undefined {
+    if (this.#context.connections.value.size > 0) return undefined;
+    const errors = this.#otherSeeds().map(({ failures }) => failures?.refusal);
+    return errors.includes(undefined) ? undefined : errors[0];
+  }
+
+  /** From now on, dials a seed whenever it is not connected, and with short pauses. */
+  stayConnected(): void {
+    this.#staysConnected = true;
   }
 
   /**
@@ -157,13 +173,17 @@ export class Bootstrap {
   }
 
   #lookAtSeeds(): void {
+    if (this.#otherSeeds().length === 0) this.#listener.alone();
+  }
+
+  /** The seeds that may lead to another node. A resolved name is represented by its addresses. */
+  #otherSeeds(): Contact[] {
     const { peer: local } = this.#context;
     const leadsHere = ({ origin, addresses, peer, isResolved }: Contact): boolean => {
       if (origin === "name") return isResolved;
       return peer === local || this.#isOwn(addresses);
     };
-    const seeds = [...this.#contacts.values()].filter(isSeed);
-    if (seeds.every(leadsHere)) this.#listener.alone();
+    return [...this.#contacts.values()].filter((contact) => isSeed(contact) && !leadsHere(contact));
   }
 
   /** True if this node itself listens at these addresses, each of which is a multiaddr or `host:port`. */
@@ -239,7 +259,7 @@ export class Bootstrap {
     for (const [key, contact] of this.#contacts) {
       if (contact.isDialling) continue;
       // A peer may be found in another way while its contact backs off.
-      const isFound = contact.peer !== undefined && this.#listener.isKnown(contact.peer);
+      const isFound = contact.peer !== undefined && this.#isFound(contact.peer, contact.origin);
       if (isFound || contact.nextAtMs <= nowMs) this.#look(key, contact);
       else pauseMs = Math.min(pauseMs, contact.nextAtMs - nowMs);
     }
@@ -267,11 +287,18 @@ export class Bootstrap {
       const mayLeadElsewhere = origin === "seed" && selfDials < bootstrapLimits.selfDialsMax;
       return !mayLeadElsewhere || connections.value.size > 0 || this.#isOwn(addresses);
     }
-    if (peer !== undefined) return this.#listener.isKnown(peer);
+    if (peer !== undefined) return this.#isFound(peer, origin);
     if (this.#isOwn(addresses)) return true;
     // We only know for sure which peer is behind a configured seed once it has answered.
     const isGiven = origin === "seed" && name === undefined;
     return !isGiven && this.#listener.areKnown(addresses);
+  }
+
+  #isFound(peer: PeerId, origin: Origin): boolean {
+    // The catalog still lists a seed that has crashed, while a new node may already listen at its address.
+    const needsConnection = this.#staysConnected && origin === "seed";
+    if (needsConnection && !this.#context.connections.value.has(peer)) return false;
+    return this.#listener.isKnown(peer);
   }
 
   /** Resolves a DNS name again, and replaces the seeds that came from it. */
@@ -316,8 +343,9 @@ export class Bootstrap {
     contact.attempts += 1;
     const peer = await this.#connect(contact);
     contact.isDialling = false;
-    contact.nextAtMs =
-      clock.monotonic() + backoffMs(bootstrapLimits.backoff, contact.attempts, random);
+    const isUrgent = this.#staysConnected && isSeed(contact) && contact.peer !== undefined;
+    const backoff = isUrgent ? bootstrapLimits.reconnectBackoff : bootstrapLimits.backoff;
+    contact.nextAtMs = clock.monotonic() + backoffMs(backoff, contact.attempts, random);
     if (this.#closed) return;
     if (peer !== undefined) {
       contact.peer = peer;
@@ -356,6 +384,7 @@ export class Bootstrap {
   #failed({ failures }: Contact, address: string, error: unknown): void {
     const { clock, connections, diagnostics, log } = this.#context;
     if (failures === undefined) return;
+    failures.refusal = isMosaikError(error, "WRONG_NETWORK") ? error : undefined;
     const { code = "", detail } = isMosaikError(error) ? error : {};
     const kind = detail ?? code;
     const remedy = detail && refusals[detail];

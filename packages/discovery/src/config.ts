@@ -318,6 +318,8 @@ export const bootstrapLimits = {
    * maximum.
    */
   backoff: { firstMs: 250, longestMs: 5_000 },
+  /** The same for a seed that has answered before, after `keepSeedsConnected()`. */
+  reconnectBackoff: { firstMs: 250, longestMs: 1_000 },
   /**
    * How long a seed may be silent before a node without connections reports it, in milliseconds. If
    * this is too short, nodes that start together report each other.

@@ -1,4 +1,12 @@
-import type { Condition, Digest, NetworkId, PeerId, Result, Watch } from "@mosaik/primitives";
+import type {
+  Condition,
+  Digest,
+  MosaikError,
+  NetworkId,
+  PeerId,
+  Result,
+  Watch,
+} from "@mosaik/primitives";
 import type { Service } from "@mosaik/transport";
 
 /**
@@ -179,6 +187,21 @@ export interface Discovery extends Service {
    * while all seeds refuse or do not answer, although the node keeps trying them.
    */
   readonly isJoining: boolean;
+  /**
+   * A `WRONG_NETWORK` error while no peer is connected and every seed refuses this node's network name or secret, and
+   * otherwise `undefined`. The node keeps trying its seeds.
+   */
+  readonly refusal: MosaikError | undefined;
+  /**
+   * Keeps a connection to each seed from now on, and dials a lost seed every second. A seed that restarts without any
+   * memory of its peers then meets this node at once. Data nodes in memory call it.
+   *
+   * @example
+   * ```ts
+   * node.discovery.keepSeedsConnected();
+   * ```
+   */
+  keepSeedsConnected(): void;
   /**
    * True once the nodes that answered the first query by mDNS are in the catalog, which takes 0.3 to 1.5 seconds.
    * Without mDNS it is true from the start. `joined` does not wait for this, so that a lone node starts at once.

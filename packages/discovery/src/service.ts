@@ -222,6 +222,14 @@ class RunningDiscovery implements Discovery {
     return !this.#joined.value && this.#bootstrap.isReachingSeed;
   }
 
+  get refusal(): Discovery["refusal"] {
+    return this.#bootstrap.refusal;
+  }
+
+  keepSeedsConnected(): void {
+    this.#bootstrap.stayConnected();
+  }
+
   get searched(): Discovery["searched"] {
     return this.#bootstrap.searched;
   }

@@ -21,6 +21,9 @@ import { cachingEd25519 } from "./caching-ed25519.ts";
 
 /** Options of a simulated node. */
 export interface NodeInit {
+  /** The name of its network. Default: `test`. */
+  readonly network?: string;
+  readonly secret?: string;
   readonly tags?: readonly string[];
   /** The secret key. Default: a new one. */
   readonly secretKey?: Uint8Array;
@@ -85,6 +88,8 @@ export class SimulatedNetwork {
   async start<const Services extends ServiceFactories>(
     services: ComposeNodeOptions<Services>["services"],
     {
+      network: name = "test",
+      secret,
       tags = [],
       secretKey,
       seededWith,
@@ -108,7 +113,8 @@ export class SimulatedNetwork {
     const plain = this.memory.transport({ address: address ?? `/memory/${number}` });
     const transport = discoversAfterMs === undefined ? plain : discovering(plain, discoversAfterMs);
     const network = await composeNode<Services>({
-      network: "test",
+      network: name,
+      ...(secret !== undefined && { secret }),
       tags,
       seeds,
       secretKey: secretKey ?? random.bytes(32),
