@@ -42,6 +42,8 @@ jobs:
             run: pnpm sim all --seeds 1000 --from "$FROM"
           - name: planted bugs in data, the quota and turns
             run: pnpm sim data --planted && pnpm sim quota --planted && pnpm sim greedy --planted
+          - name: a restarted first node
+            run: pnpm sim first-node --seeds 500 --from "$FROM" && pnpm sim first-node --planted
           - name: streams in processes
             run: pnpm soak streams --minutes 30 --seed "$FROM"
           - name: shared data in processes

@@ -46,7 +46,8 @@ export interface DataOptions {
    *
    * Default: 3. A node with neither `secret` nor `seeds` instead starts the key space alone and
    * immediately. If another process on this machine runs the key space or has left it in its
-   * folder, the node joins as a spare.
+   * folder, the node joins as a spare. In memory and with a fixed port in `listen`, it first waits
+   * three seconds for running data nodes that have it as their seed.
    */
   readonly founders?: number | readonly string[] | undefined;
   /**
@@ -150,6 +151,11 @@ function isDataNode({ data, dir }: HostOptions): boolean {
   return data === "memory" || (data === undefined && dir !== undefined);
 }
 
+/** Whether a listen address, as `host:port` or as a multiaddr, is the same after a restart. */
+function hasFixedPort(address: string): boolean {
+  return /(:|\/tcp\/)[1-9]\d*(\/|$)/.test(address.replace(/^\/ip6\/[^/]+/, ""));
+}
+
 const diskEngine: DataEngine = async (files) => (await import("#platform")).sqliteEngine(files);
 
 /**
@@ -167,6 +173,7 @@ export function dataNodeOf(
   const withFounders = (start: Pick<DataNodeOptions, "founders" | "remedy">) =>
     dataNode({
       ...start,
+      mayBeSeed: [options.listen ?? []].flat().some(hasFixedPort),
       storage: isInMemory ? memoryStorage() : undefined,
       engine: isInMemory ? undefined : diskEngine,
       quotaBytes:

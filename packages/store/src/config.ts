@@ -279,7 +279,8 @@ export const diskLimits: DiskLimits = {
 
 /**
  * How long a starting data node that could serve on its own first looks for other data nodes, in milliseconds. It
- * waits only while it has not reached its seeds, or knows of data nodes that it has not met.
+ * waits only while it has not reached its seeds or knows of data nodes that it has not met, or if it is in memory and
+ * may be the seed of others. Those dial it every second.
  */
 export const lookAroundMs = 3_000;
 /**

@@ -73,6 +73,8 @@ export function decodeChanges(bytes: Uint8Array): readonly Change[] {
 export interface DataNodeStatus {
   /** Why it cannot serve requests, with the remedy. It is absent if the data node is ready. */
   readonly problem?: string | undefined;
+  /** Whether the problem lies in this data node, such as a full disk, and not in the absence of others. */
+  readonly hasFailed: boolean;
   /** The peer id of the leader, if there is one. */
   readonly leader?: string | undefined;
   /** The id that the key space got when it was first started. Backups keep it. */
@@ -158,6 +160,7 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
   status: {
     status: layout.struct({
       problem: layout.optional(layout.text()),
+      hasFailed: layout.flag,
       leader: layout.optional(layout.text()),
       origin: layout.text(),
       isDurable: layout.flag,

@@ -8,6 +8,8 @@ export interface Conditions {
   readonly dataNodes: number;
   /** Whether the data nodes keep their data on disk rather than in memory. */
   readonly isDurable: boolean;
+  /** Whether the first data node has no seeds and starts the key space alone, while all others have it as their only seed. */
+  readonly seedsPointOneWay: boolean;
   /** The length of the log after which a data node takes a checkpoint, or in memory a snapshot. Default: as in production. */
   readonly snapshotEntries: number | undefined;
   /** A message takes between one and this many milliseconds. */
@@ -25,6 +27,7 @@ export interface Conditions {
 const defaults: Conditions = {
   dataNodes: 3,
   isDurable: true,
+  seedsPointOneWay: false,
   snapshotEntries: undefined,
   latencyMsMax: 8,
   faults: [],
@@ -45,6 +48,7 @@ export function combineConditions(
   return {
     dataNodes: Math.max(...all.map((one) => one.dataNodes)),
     isDurable: all.some((one) => one.isDurable),
+    seedsPointOneWay: all.some((one) => one.seedsPointOneWay),
     snapshotEntries: snapshots.length === 0 ? undefined : Math.min(...snapshots),
     latencyMsMax: Math.max(...all.map((one) => one.latencyMsMax)),
     faults: faults.filter((fault) => !excludedFaults.includes(fault)),

@@ -30,7 +30,7 @@ export interface MachineOptions {
   readonly isDataNode?: boolean;
   /** Keeps the nemesis from choosing it as a victim, as an observer needs. Faults of the whole network still reach it. */
   readonly isSpared?: boolean;
-  /** Whether every process has the same key. Default: a data node does, and a client gets a new key in half of its lives. */
+  /** Whether every process has the same key. Default: a data node does unless the seeds point one way, and any other node gets a new key in half of its lives. */
   readonly keepsIdentity?: boolean;
   /** If false, it announces no address, so nobody can dial it. Default: true. */
   readonly isListening?: boolean;
@@ -157,7 +157,7 @@ export class Machine {
     const sim = this.#sim;
     const dice = this.#dice;
     const {
-      keepsIdentity = this.isDataNode || dice.chance(0.5),
+      keepsIdentity = (this.isDataNode && !sim.conditions.seedsPointOneWay) || dice.chance(0.5),
       options,
       services,
     } = this.#options;

@@ -1,3 +1,4 @@
+import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/src/data-node/simulation/workload.ts";
 import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
 import { streams } from "../../../packages/store/src/history/simulation/workload.ts";
@@ -16,6 +17,8 @@ const solitary: readonly Workload[] = [
   quota,
   // Its clients must live through the whole run, and its floods would make every seed of `all` slow.
   greedy,
+  // It may end with two key spaces.
+  firstNode,
 ];
 
 /** What `pnpm sim` can run, by name. */

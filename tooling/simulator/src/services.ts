@@ -24,11 +24,13 @@ export function simulatedServices(machine: Machine, conditions: Conditions): Ser
   const onDisk = memoryStorage({ disk: machine.disk, tuning: { segmentBytesMax: 16_384 } });
   const services = { groups: groups({ storage: onDisk }), diagnostics: diagnostics() };
   if (!machine.isDataNode) return services;
-  const { dataNodes, isDurable, snapshotEntries } = conditions;
+  const { dataNodes, isDurable, snapshotEntries, seedsPointOneWay } = conditions;
+  const isOnlySeed = seedsPointOneWay && machine.number === 0;
   return {
     ...services,
     dataNode: dataNode({
-      founders: Math.min(dataNodes, 3),
+      founders: isOnlySeed ? "this-node" : Math.min(dataNodes, 3),
+      mayBeSeed: isOnlySeed,
       storage: isDurable ? onDisk : memoryStorage(),
       engine: modelEngine,
       quotaBytes: machine.quotaBytes,

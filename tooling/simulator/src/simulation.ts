@@ -113,7 +113,8 @@ export class Simulation {
   /** The addresses that a machine dials first: those of the data nodes, or without data nodes those of the first clients. */
   seedsOf(machine: Machine): string[] {
     const known = this.conditions.dataNodes > 0 ? this.dataNodes : this.machines;
-    const others = known.filter((other) => other !== machine && other.isListening);
+    const seeds = this.conditions.seedsPointOneWay ? known.slice(0, 1) : known;
+    const others = seeds.filter((other) => other !== machine && other.isListening);
     return others.slice(0, 3).map(({ address }) => address);
   }
 

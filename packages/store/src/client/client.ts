@@ -131,6 +131,9 @@ export class KeyspaceClient implements Executor {
           part.detached();
       },
       refused: (error) => this.#subscriptions.fail(error, () => true),
+      cannotJoin: (error) => {
+        for (const queue of [this.#leaseWrites, this.#writes, this.#reads]) queue.failAll(error);
+      },
       status: (status) => this.#learn(status),
       message: (message) => this.#receive(message),
     });

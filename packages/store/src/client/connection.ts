@@ -43,6 +43,8 @@ export interface ConnectionListener {
   detached(): void;
   /** The data nodes no longer admit this node, so waiting for them is of no use until it has a new ticket. */
   refused(error: MosaikError): void;
+  /** Every seed has another network name or secret, so requests need not wait for a data node. */
+  cannotJoin(error: MosaikError): void;
   /** The data node at the other end of the link in use has sent its status, or the link is new. */
   status(status: DataNodeStatus): void;
   message(message: KeyspaceMessage): void;
@@ -118,6 +120,8 @@ export class DataNodeConnection {
         }
       }
     }
+    if (!this.#hasBeenServed && this.#discovery.refusal && this.#offering().length === 0)
+      this.#listener.cannotJoin(this.explain());
     this.review();
   }
 
@@ -155,6 +159,16 @@ export class DataNodeConnection {
     const answering = [...this.#candidates.values()].filter(
       ({ missedPings }) => missedPings <= missedPingsMax,
     );
+    // A data node that has failed knows the cause. The others only see that it is missing.
+    const failure = answering.find(({ status }) => status?.hasFailed)?.status?.problem;
+    if (failure !== undefined) return new MosaikError("NO_QUORUM", failure);
+    const { refusal } = this.#discovery;
+    if (refusal !== undefined && !this.#isUsable(this.#current)) {
+      const message = `every seed refuses this node, because ${refusal.message}`;
+      // Settings that have worked before may work again, so running workers and elections must keep trying.
+      if (this.#hasBeenServed) return new MosaikError("UNAVAILABLE", message, { cause: refusal });
+      return new MosaikError(refusal.code, message, { detail: refusal.detail });
+    }
     const problem = answering.find(({ status }) => status?.problem !== undefined)?.status?.problem;
     if (problem !== undefined) return new MosaikError("NO_QUORUM", problem);
     if (this.#isUsable(this.#current)) {
@@ -178,12 +192,10 @@ export class DataNodeConnection {
       const message = "all data nodes have stopped, or this node is cut off from them; check both";
       return new MosaikError("UNAVAILABLE", message, { cause: this.#lastDialError });
     }
-    const where = this.#discovery.joined.value
-      ? "the network has no data node"
-      : "this node has not joined its network, so check its seeds and its secret first. It knows no data node";
-    const remedy =
-      'pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir`';
-    return new MosaikError("UNAVAILABLE", `${where}: ${remedy}`);
+    const message = this.#discovery.joined.value
+      ? 'the network has no data node: pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir`'
+      : "this node has not joined its network, so it knows no data node: check that its seeds run, and read its warnings";
+    return new MosaikError("UNAVAILABLE", message);
   }
 
   close(): void {

@@ -62,6 +62,7 @@ import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
+import { whyFailed, whyOffline } from "./outages.ts";
 import { PeerLoads } from "./peer-loads.ts";
 import { QuotaKeeper } from "./quota-keeper.ts";
 import { ReadSlices } from "./read-slices.ts";
@@ -84,6 +85,11 @@ export interface DataNodeOptions {
    * start the other founders.
    */
   readonly remedy?: string | undefined;
+  /**
+   * Whether running data nodes may have this node's address as their seed. A data node in memory cannot know that it
+   * has run before, so it then waits three seconds for them before it serves a key space alone. Default: false.
+   */
+  readonly mayBeSeed?: boolean | undefined;
   /** Where this data node keeps its log. Default: the storage of the node's groups. */
   readonly storage?: LogStorage | undefined;
   /**
@@ -105,6 +111,7 @@ export interface DataNodeOptions {
 const optionNames: OptionNames<DataNodeOptions> = {
   founders: true,
   remedy: true,
+  mayBeSeed: "boolean",
   storage: true,
   quotaBytes: true,
   engine: true,
@@ -182,6 +189,7 @@ export function dataNode(
         machine,
         storage,
         founders: named,
+        givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
         preference: "normal",
         grant: keepData.grant,
         timings: { ...keyspaceTimings, ...options.timings },
@@ -211,6 +219,7 @@ export function dataNode(
           options.quotaBytes ??
           quotaBytesDefault[storage.durable && options.engine ? "disk" : "memory"],
         remedy,
+        mayBeSeed: options.mayBeSeed ?? false,
       });
       return running;
     },
@@ -261,6 +270,7 @@ interface RunningInit {
   readonly isDurable: boolean;
   readonly quotaBytes: number;
   readonly remedy: string | undefined;
+  readonly mayBeSeed: boolean;
 }
 
 class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode {
@@ -295,7 +305,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   #announced = "";
   #closing: Promise<void> | undefined;
 
-  constructor({ context, discovery, group, machine, isDurable, quotaBytes, remedy }: RunningInit) {
+  constructor(init: RunningInit) {
+    const { context, discovery, group, machine, isDurable, quotaBytes, remedy, mayBeSeed } = init;
     this.context = context;
     this.group = group;
     this.machine = machine;
@@ -315,7 +326,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
     this.clock = new AgreedClock(context, () => this.#flush.schedule());
     const changed = (): void => this.#flush.schedule();
-    this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, changed });
+    this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, mayBeSeed, changed });
     this.#crashes = new CrashedHolders(context, this.leases, changed);
     const loads = new PeerLoads(context.clock);
     const ownRights = new ClientRights(context.gate, this.registry, context.peer);
@@ -374,6 +385,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     const { origin, epoch, version, now } = this.machine.head;
     return {
       problem: this.#problem(),
+      hasFailed: whyFailed(this.group.overview.value, this.context.peer) !== undefined,
       leader: this.group.overview.value.leader?.split("#")[0],
       isDurable: this.isDurable,
       origin,
@@ -396,6 +408,12 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.clock.advanceTo(machine.head.now);
     if (machine.head.epoch === this.#epoch) this.#afterWrites.schedule();
     else this.#flush.schedule();
+  }
+
+  /** Whether this data node in memory discards its key space for another. It never discards a confirmed write. */
+  givesWay(isOtherOlder: boolean): boolean {
+    PLANTED: if (globalThis.plantedBug === "younger-key-space-is-dropped") return isOtherOlder;
+    return this.hasBegun && !this.machine.hasBeenWritten && this.#others.mayGiveWay(isOtherOlder);
   }
 
   close(): Promise<void> {
@@ -487,8 +505,9 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   /** The reason why this data node cannot serve requests, or `undefined` if it can. */
   #problem(): string | undefined {
     const status = this.group.overview.value;
-    if (status.state !== "running")
-      return `a data node has stopped: ${status.reason ?? "it was closed"}`;
+    if (status.state === "closed") return "a data node has stopped: it was closed";
+    const failure = whyFailed(status, this.context.peer);
+    if (failure !== undefined) return failure;
     if (!status.online) return this.#others.refusal ?? whyOffline(status, this.#remedy);
     if (this.#others.problem !== undefined) return this.#others.problem;
     if (this.clock.stamp() === undefined)
@@ -503,19 +522,4 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
     for (const link of [...this.#links]) link.close();
   }
-}
-
-/** The cause and the remedy for a data node that has no leader, or has not caught up with it. */
-function whyOffline({ members, reason, leader }: GroupStatus, remedy: string | undefined): string {
-  if (reason !== undefined) {
-    if (remedy !== undefined) return `the key space has not started: ${remedy}`;
-    return `the key space has not started yet (${reason}); start the other data nodes, or, in a new network, pass founders: 1 to the only one`;
-  }
-  if (leader !== undefined) return "the data node is still catching up with its leader";
-  const voters = members.filter(({ voting }) => voting);
-  const present = voters.filter(({ bonded }) => bonded).length;
-  const count = `${present} of ${voters.length} voting data nodes can be reached`;
-  return present * 2 > voters.length
-    ? `${count}, but they have not elected a leader; if this lasts, read their warnings, and if some have lost their data, see \`mosaik data recover\``
-    : `only ${count}, and more than half are needed; start the missing ones`;
 }

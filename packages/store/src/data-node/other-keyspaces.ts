@@ -27,6 +27,8 @@ export interface OtherKeyspacesInit {
   readonly discovery: Discovery;
   readonly group: KeyspaceGroup;
   readonly isDurable: boolean;
+  /** As `DataNodeOptions.mayBeSeed`. */
+  readonly mayBeSeed: boolean;
   /** Called when `problem` may have changed. */
   readonly changed: () => void;
 }
@@ -42,11 +44,14 @@ const messages = {
   foreignFolder:
     "the folder of this data node holds another key space than the one that runs in its network, so it serves no " +
     "requests. Its data is untouched. To join the running key space, stop this node and move its folder away; to use " +
-    "the data in the folder, start it with another network name, or stop the other data nodes and start it again",
+    "the data in the folder, stop the other data nodes and start it again",
   twoInstances:
     "the network has two key spaces that were started apart (split brain), and each client sees only one of them. " +
-    "Stop the data nodes of the one that you do not want and move their folders away, or give them another network " +
-    "name. Writes to that one are not merged",
+    "Stop the data nodes of the one that you do not want, move their folders away if they keep it on disk, and " +
+    "start them again with the others as their seeds. Writes to that one are not merged",
+  waitsForRunning:
+    "the data node has found a key space that was started before, and joins it once that has a leader. If most of " +
+    "its data nodes are gone, see `mosaik data recover`, or stop the remaining ones to begin without their data",
   twoKinds:
     "the network has two key spaces, one on disk and one in memory (split brain), and each client sees only one of " +
     'them. Stop the nodes with data: "memory", or give them another network name',
@@ -63,6 +68,8 @@ function storageOffer(isDurable: boolean): Digest {
  * A newcomer is refused: a data node without data that meets data nodes of the other kind (memory or disk), or one
  * whose folder holds another instance and that has not served anybody yet. If both sides have served, either may hold
  * acknowledged writes, so both go on and report the split until an operator chooses.
+ *
+ * A key space in memory that nobody has written to has nothing to lose, so its data node joins the other one by itself.
  */
 export class OtherKeyspaces implements Disposable {
   readonly #init: OtherKeyspacesInit;
@@ -74,6 +81,7 @@ export class OtherKeyspaces implements Disposable {
   #stopAsking: (() => void) | undefined;
   #hasLookedAround = false;
   #hasServed = false;
+  #waitsForRunning = false;
   /** Why this data node is refused, and the instance that it was in at that time. */
   #refusal: { readonly message: string; readonly instance: string } | undefined;
   #conflict: { readonly timer: Timer; isLasting: boolean } | undefined;
@@ -82,6 +90,7 @@ export class OtherKeyspaces implements Disposable {
   constructor(init: OtherKeyspacesInit) {
     const { context, discovery, group, isDurable } = init;
     this.#init = init;
+    if (!isDurable) discovery.keepSeedsConnected();
     this.#lookingAround = context.clock.after(lookAroundMs, () => {
       this.#hasLookedAround = true;
       init.changed();
@@ -107,6 +116,7 @@ export class OtherKeyspaces implements Disposable {
   /** The reason why this data node must not serve requests, or `undefined` if it may. */
   get problem(): string | undefined {
     if (this.#refusal !== undefined) return this.#refusal.message;
+    if (this.#waitsForRunning) return messages.waitsForRunning;
     return this.#hasLookedAround
       ? undefined
       : "the data node is still looking for other data nodes";
@@ -117,6 +127,15 @@ export class OtherKeyspaces implements Disposable {
    */
   serving(): void {
     this.#hasServed = true;
+  }
+
+  /** Whether it is up to this data node to join another instance, given that it has seen no write in its own. */
+  mayGiveWay(isOtherOlder: boolean): boolean {
+    const { overview, me } = this.#init.group;
+    // Other voters may have confirmed a write that has not arrived here yet.
+    if (overview.value.members.some(({ id, voting }) => voting && id !== me)) return false;
+    // The younger instance goes first, so that two empty ones do not change places.
+    return isOtherOlder || this.#conflict?.isLasting === true;
   }
 
   [Symbol.dispose](): void {
@@ -146,7 +165,9 @@ export class OtherKeyspaces implements Disposable {
     // After a recovery, a former member meets the new instance and follows it within seconds. It has no leader
     // meanwhile, so only a data node that could serve on its own has to be refused at once.
     const isForeign = status.conflicts.length > 0 && (status.online || this.#conflict?.isLasting);
-    if (isForeign && this.#init.isDurable && !this.#hasServed && !hasOtherVoter) {
+    const isNewcomer = !this.#hasServed && !hasOtherVoter;
+    this.#waitsForRunning = isNewcomer && !this.#init.isDurable && status.conflicts.length > 0;
+    if (isForeign && this.#init.isDurable && isNewcomer) {
       this.#refusal = { message: messages.foreignFolder, instance: status.instance };
     }
     if (this.#refusal !== undefined) this.#show("data.refused", this.#refusal.message);
@@ -159,7 +180,10 @@ export class OtherKeyspaces implements Disposable {
 
   /** True if every data node in the catalog is a member of this instance. A lone process knows that at once. */
   #knowsAllDataNodes({ members }: GroupStatus): boolean {
-    const { discovery } = this.#init;
+    const { discovery, isDurable, mayBeSeed } = this.#init;
+    PLANTED: if (globalThis.plantedBug === "seed-serves-at-once") return true;
+    // After a restart, the others are not in the catalog until they have dialled this node again.
+    if (mayBeSeed && !isDurable) return false;
     const { kind, id } = dataNodeOffer;
     if (!discovery.joined.value || discovery.isAsking(kind, id)) return false;
     return discovery.catalog.value

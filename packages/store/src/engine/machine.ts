@@ -270,6 +270,11 @@ export class KeyspaceMachine
     }
   }
 
+  /** Whether any client has ever sent a write. A session is forgotten only to make room for another. */
+  get hasBeenWritten(): boolean {
+    return this.#sessions.size > 0;
+  }
+
   /** A strong query of the group is the barrier before a linearizable read, and gives the machine to read from. */
   query(): KeyspaceMachine {
     return this;

@@ -142,7 +142,13 @@ export const rows: readonly Row[] = [
       return ({ raw, discovery }) => {
         const times = { epoch: 1, version: 1, now: 0, wallMs: 0 };
         const point = { version: 1, committedAt: 0, readAt: 0 };
-        const status = { ...times, origin: "made up", isDurable: false, areWatchesCurrent: true };
+        const status = {
+          ...times,
+          origin: "made up",
+          isDurable: false,
+          areWatchesCurrent: true,
+          hasFailed: false,
+        };
         discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
         raw.serve(KeyspaceProtocol, (link) =>
           link.listen({

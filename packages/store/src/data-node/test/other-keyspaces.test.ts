@@ -150,12 +150,26 @@ describe("a newcomer", () => {
     }));
 });
 
-test.each<Kind>(["disk", "memory"])(
-  "a key space on disk and another (%s) that meet late are both reported, and no client changes sides",
-  (kind) =>
+test("a key space in memory without any write gives way, even to a younger one", () =>
+  inCluster(async (cluster) => {
+    const idle = await cluster.dataNode({ founders: "this-node", storage: storageOf("memory") });
+    await cluster.sleep(5_000);
+    const used = await foundAlone(cluster, "memory", 1);
+    await idle.connect(used.invite());
+    await cluster.sleep(30_000);
+    expect([await read(idle), problemsOf(idle), problemsOf(used)]).toEqual([1, [], []]);
+  }));
+
+test.each<[Kind, Kind]>([
+  ["disk", "disk"],
+  ["disk", "memory"],
+  ["memory", "memory"],
+])(
+  "two key spaces (%s and %s) that meet late are both reported, and no client changes sides",
+  (firstKind, kind) =>
     inCluster(async (cluster) => {
       const [left, right] = [
-        await foundAlone(cluster, "disk", 1),
+        await foundAlone(cluster, firstKind, 1),
         await foundAlone(cluster, kind, 2),
       ];
       const client = await cluster.client({ seeds: right.addresses });

@@ -1,0 +1,47 @@
+import type { GroupStatus } from "@mosaik/groups";
+import { type PeerId, shortId } from "@mosaik/primitives";
+
+/** The cause and the remedy if this data node has failed itself, rather than waiting for others. */
+export function whyFailed(
+  { state, reason, haltedBy, hasLostData }: GroupStatus,
+  peer: PeerId,
+): string | undefined {
+  if (state === "halted") {
+    const stopped = `the data node ${shortId(peer)} has stopped`;
+    switch (haltedBy) {
+      case "full-disk":
+        return `${stopped} because its disk is full (${reason}). No confirmed write is lost. Free up space, and it resumes by itself`;
+      case "storage":
+        return `${stopped}: ${reason}. Check its disk; it resumes by itself once the disk works again`;
+      default:
+        return `${stopped}: ${reason}`;
+    }
+  }
+  if (!hasLostData) return undefined;
+  return (
+    `the files of the data node ${shortId(peer)} were damaged or removed, so it needs the data from the other data ` +
+    "nodes: start all of them. If it was the only one, stop it, move the key space's files (`groups/GROUP*`, as " +
+    "its log names them) out of its folder, start it again, and restore a backup"
+  );
+}
+
+/** The cause and the remedy for a data node that has no leader, or has not caught up with it. */
+export function whyOffline(
+  { members, reason, leader, instance }: GroupStatus,
+  remedy: string | undefined,
+): string {
+  if (reason !== undefined) {
+    // The key space exists, so the advice to found one would lead to a second.
+    if (instance !== "")
+      return `a data node cannot serve yet (${reason}); start the other data nodes`;
+    if (remedy !== undefined) return `the key space has not started: ${remedy}`;
+    return `the key space has not started yet (${reason}); start the other data nodes, or, in a new network, pass founders: 1 to the only one`;
+  }
+  if (leader !== undefined) return "the data node is still catching up with its leader";
+  const voters = members.filter(({ voting }) => voting);
+  const present = voters.filter(({ bonded }) => bonded).length;
+  const count = `${present} of ${voters.length} voting data nodes can be reached`;
+  return present * 2 > voters.length
+    ? `${count}, but they have not elected a leader; if this lasts, read their warnings, and if some have lost their data, see \`mosaik data recover\``
+    : `only ${count}, and more than half are needed; start the missing ones`;
+}
