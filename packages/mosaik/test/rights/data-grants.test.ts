@@ -274,7 +274,7 @@ describe("a queue", () => {
           job: { id: change.name, value: new Uint8Array(1) },
         }),
       ]) {
-        await expect(data.client.write([stolen])).rejects.toThrow("belongs to another node");
+        await expect(data.client.run<unknown>(stolen)).rejects.toThrow("belongs to another node");
       }
       expect((await emails.get("welcome"))?.state).toBe("running");
       await emails.cancel("welcome");
@@ -321,9 +321,9 @@ describe("a lease", () => {
         lease.check,
       ];
       for (const stolen of calls) {
-        await expect(data.client.write([stolen])).rejects.toThrow("belongs to another node");
+        await expect(data.client.run<unknown>(stolen)).rejects.toThrow("belongs to another node");
       }
-      await db.data.client.write([lease.check]);
+      await db.data.client.run(lease.check);
     }));
 
   test("cannot be renewed in the name of another lock", () =>

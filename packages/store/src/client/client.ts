@@ -261,6 +261,8 @@ export class KeyspaceClient implements Executor {
   /**
    * Carries out calls as one atomic write: in order, and all of them or none. A read among them sees the writes before
    * it, and can refuse the whole write. The writes of a client are applied in the order in which it makes them.
+   *
+   * @throws `INVALID_VALUE` if all calls only read; `TOO_LARGE` if together they exceed the budget of a request.
    */
   write(calls: readonly Call[], options?: WaitOptions): Promise<Written> {
     return this.#write(this.#writes, calls, options?.signal);

@@ -3,7 +3,12 @@ import { ByteReader } from "@mosaik/primitives/binary";
 import { type Gate, missingGrant, type TicketLimits } from "@mosaik/transport";
 import { type CheckedFrame, joinParts, splitParts, type WriteFrame } from "../engine/commands.ts";
 import type { Reader } from "../engine/machine.ts";
-import { type CollectionRef, inCollection, type Requirement } from "../engine/operation.ts";
+import {
+  type AnyOperation,
+  type CollectionRef,
+  inCollection,
+  type Requirement,
+} from "../engine/operation.ts";
 import type { Registry } from "../engine/registry.ts";
 import {
   type CallTarget,
@@ -74,29 +79,34 @@ export class ClientRights {
    * a frame that is sent again gets the same outcomes.
    */
   checkFrame(frame: WriteFrame): FrameVerdict {
-    if (!this.#gate.checksGrants) return { checked: { frame }, isOfWriter: true };
+    const { checksGrants } = this.#gate;
     // The limits are read first. A ticket that expires meanwhile must not leave its grants without them.
     const { limits } = this;
     const refused: Numbered[] = [];
     const withoutOutput: number[] = [];
     /** The targets that the peer may call with any input. */
     const allowed = new Set<CallTarget>();
-    let isOfWriter = false;
+    let isOfWriter = !checksGrants;
     const writes = splitParts(frame.writes).map((write, at) => {
       let target: CallTarget | undefined;
       try {
         const request = new ByteReader(write);
         const needs: Requirement[] = [];
+        let changesData = false;
         for (let left = readCallCount(request); left > 0; left--) {
           target = readTarget(request);
+          changesData ||= mayChangeData(this.#registry.operationOf(target));
+          if (changesData && !checksGrants) break;
           // Most writes of a frame are one call of the same target, and their inputs need not be read here.
           if (left === 1 && allowed.has(target)) break;
           const call = this.#registry.readCall(target, request);
+          if (!checksGrants) continue;
           const ofCall = needsOfCall(call, this.#registry);
           this.check(ofCall);
           needs.push(...ofCall);
           if (left === 1 && typeof call.operation.needs === "string") allowed.add(target);
         }
+        if (target !== undefined && !changesData) throw onlyReads();
         isOfWriter ||= needs.some(isToChange);
         if (needs.some((one) => one.isOnlyForOutput && !this.meets(one))) withoutOutput.push(at);
         return write;
@@ -133,4 +143,16 @@ export function encodeRefusal(collection: CollectionRef | undefined, error: unkn
 
 function isToChange({ anyOf: [grant] }: Requirement): boolean {
   return !grant.startsWith("read:") && !grant.startsWith("list:");
+}
+
+/** The check of a transaction runs in the log, but only reads. */
+function mayChangeData({ access, needs }: AnyOperation): boolean {
+  return access === "write" && needs !== "read";
+}
+
+/** In the log, every data node would have to carry out the reads, and again after each restart. */
+function onlyReads(): MosaikError {
+  const message =
+    "the write consists only of reads, so it was not carried out; send each of them as a read";
+  return new MosaikError("INVALID_VALUE", message);
 }

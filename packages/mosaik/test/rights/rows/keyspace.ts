@@ -80,7 +80,7 @@ export const rows: readonly Row[] = [
     const lock = await visitor.lock("invoice", { leaseMs: 600_000, waitMs: 0 }).catch(() => {});
     return async () => {
       if (lock === undefined) return false;
-      await visitor.data.client.write([lock.lease.check]);
+      await visitor.data.client.run(lock.lease.check);
       return true;
     };
   }),

@@ -82,6 +82,18 @@ describe("a client of the key space", () => {
       expect(removed.map((value) => value?.length)).toEqual(values.map(({ length }) => length));
     }));
 
+  test("refuses a write that only reads, and applies the next one", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNodes();
+      const { client } = (await cluster.client()).data;
+      const read = call(prices, getEntry, "nail");
+      const writes = [client.write([read, read]), client.write([read, put("nail", 1)])];
+      expect(await Promise.allSettled(writes)).toMatchObject([
+        { reason: { code: "INVALID_VALUE" } },
+        { status: "fulfilled" },
+      ]);
+    }));
+
   test("refuses an input that does not fit its layout, and names the field", () =>
     inCluster(async (cluster) => {
       const { client } = (await cluster.client()).data;

@@ -140,7 +140,7 @@ describe("node.lock", () => {
       const next = await cluster.within(4_100, server.lock("invoice"));
       node.clock.resume();
       expect(next.token).toBeGreaterThan(lock.token);
-      await expect(node.data.client.write([lock.lease.check])).rejects.toMatchObject({
+      await expect(node.data.client.run(lock.lease.check)).rejects.toMatchObject({
         code: "LEASE_LOST",
       });
     }));

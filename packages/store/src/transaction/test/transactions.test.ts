@@ -265,7 +265,9 @@ describe("a transaction", () => {
   test("cannot commit what it read before the present epoch", () =>
     withNode(async ({ data: { client } }) => {
       const reads = { version: client.epoch.value - 1, present: [], absent: ["ann"], ranges: [] };
-      await expect(client.run(call(Accounts, checkReads, reads))).rejects.toMatchObject({
+      await expect(
+        client.write([call(Accounts, checkReads, reads), call(Accounts, deleteEntry, "ann")]),
+      ).rejects.toMatchObject({
         code: "CONFLICT",
       });
     }));
@@ -274,7 +276,9 @@ describe("a transaction", () => {
     withNode(async ({ data: { client } }) => {
       const ranges = [["", null, 20_001] as const];
       const reads = { version: client.epoch.value, present: [], absent: [], ranges };
-      await expect(client.run(call(Accounts, checkReads, reads))).rejects.toMatchObject({
+      await expect(
+        client.write([call(Accounts, checkReads, reads), call(Accounts, deleteEntry, "ann")]),
+      ).rejects.toMatchObject({
         code: "TOO_LARGE",
         data: { collection: "accounts" },
       });
