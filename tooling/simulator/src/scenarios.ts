@@ -1,5 +1,6 @@
 import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/src/data-node/simulation/workload.ts";
+import { smallBudgets } from "../../../packages/store/src/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
 import { streams } from "../../../packages/store/src/history/simulation/workload.ts";
 import { queue } from "../../../packages/store/src/jobs/queue/simulation/workload.ts";
@@ -13,6 +14,8 @@ const sociable: readonly Workload[] = [data, queue, workflows, streams, topics];
 
 /** The workloads that need a cluster to themselves. */
 const solitary: readonly Workload[] = [
+  // It lowers the budget of every entry of the log.
+  smallBudgets,
   // Its model predicts the size of the whole key space to the byte, and in the end it fills the key space.
   quota,
   // Its clients must live through the whole run, and its floods would make every seed of `all` slow.

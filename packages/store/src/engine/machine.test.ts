@@ -2,6 +2,7 @@ import { MosaikError, randomInteger, seededRandom } from "@mosaik/primitives";
 import { ByteReader, layout } from "@mosaik/primitives/binary";
 import { describe, expect, test } from "vitest";
 import { cachedCollectionsMax } from "../config.ts";
+import { expireEntry } from "../map/operations.ts";
 import type { WriteFrame } from "./commands.ts";
 import { joinParts, splitParts } from "./commands.ts";
 import { countEntries, dropCollection, getEntry, readPage } from "./common-operations.ts";
@@ -43,7 +44,7 @@ const putView = defineWrite<null, void>({
 });
 const registry = new Registry([
   ...builtInKinds,
-  { name: "test", operations: [...plainWrites, crash, putView] },
+  { name: "test", operations: [...plainWrites, crash, putView, expireEntry] },
 ]);
 const prices = { name: "prices", kind: "test", codec: "raw" };
 const stock = { ...prices, name: "stock" };
@@ -93,13 +94,16 @@ class Subject {
   }
 
   /** Returns the error code of each write, or `ok`. */
-  apply(frame: WriteFrame): string | string[] {
-    const result = this.machine.apply({
-      kind: "frame",
-      ...this.#stamp,
-      peer: "ab".repeat(32),
-      frame,
-    });
+  apply(frame: WriteFrame, position?: number): string | string[] {
+    const result = this.machine.apply(
+      {
+        kind: "frame",
+        ...this.#stamp,
+        peer: "ab".repeat(32),
+        frame,
+      },
+      position === undefined ? undefined : { position },
+    );
     if (typeof result === "string") return result;
     return splitParts(result.outcomes).map((outcome) => decodeFailure(outcome)?.code ?? "ok");
   }
@@ -212,6 +216,43 @@ describe("the state machine of the key space", () => {
     subject.load();
     expect(subject.apply(frame)).toEqual(["ok"]);
     expect(subject.read(call(prices, getEntry, "nail")).output?.version).toBe(version);
+  });
+
+  test("undoes a write that exceeds its budget, and defers the rest of its entry", () => {
+    const subject = new Subject();
+    subject.write(call(prices, putEntry, { key: "large", value: new Uint8Array(500_000) }));
+    const touches = Array.from({ length: 50 }, (_, at) =>
+      call(prices, expireEntry, { key: "large", lifetime: at + 1 }),
+    );
+    expect(subject.apply(subject.frame([put("nail", 1), ...touches], [put("nail", 2)]), 7)).toEqual(
+      ["TOO_LARGE"],
+    );
+    const other = { ...subject.frame([put("screw", 3)]), session: new Uint8Array(8).fill(1) };
+    expect(subject.apply(other, 7)).toBe("deferred");
+    expect(subject.read(call(prices, countEntries, null)).output).toBe(1);
+    expect(subject.apply(other, 8)).toEqual(["ok"]);
+  });
+
+  test("doubts only the writes that have run, if the answer to a cut frame was too large to remember", () => {
+    const subject = new Subject();
+    subject.write(call(prices, putEntry, { key: "large", value: new Uint8Array(500_000) }));
+    const frame = subject.frame(
+      ...new Array(9).fill([put("nail", 1), call(prices, getEntry, "large")]),
+    );
+    expect(subject.apply(frame)).toEqual(new Array(3).fill("ok"));
+    expect(subject.apply(frame)).toEqual(new Array(3).fill("UNKNOWN_OUTCOME"));
+  });
+
+  test("refuses to read an earlier value that a bulk write has replaced without keeping it", () => {
+    const subject = new Subject();
+    const keys = [..."abcdefg"];
+    for (const key of keys)
+      subject.write(call(prices, putEntry, { key, value: new Uint8Array(500_000) }));
+    const { point } = subject.read(call(prices, countEntries, null));
+    subject.write(...keys.map((key) => call(prices, deleteEntry, key)));
+    expect(subject.read(call(prices, countEntries, null), point).output).toBe(7);
+    expect(subject.read(call(prices, getEntry, "a"), point).output?.value.length).toBe(500_000);
+    expect(() => subject.read(call(prices, getEntry, "g"), point)).toThrow("too much has changed");
   });
 
   test("never applies a frame again after 10,000 other clients have made it forget the session", () => {

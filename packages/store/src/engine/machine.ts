@@ -19,6 +19,7 @@ import { type LoggedChange, outdated } from "./change-log.ts";
 import {
   type CheckedFrame,
   type CommandResult,
+  type FrameFailure,
   joinParts,
   type KeyspaceCommand,
   type ReplacedState,
@@ -430,6 +431,8 @@ export class KeyspaceMachine
     const session = sessionKey(peer, frame.session);
     const position = ++this.#head.version;
     const verdict = this.#sessions.admit({ session, sequence, settled, givenAt }, position);
+    PLANTED: if (globalThis.plantedBug === "overtakes-deferred" && verdict === "gap")
+      return this.#applyOwnWrites(splitParts(frame.writes));
     if (verdict === "gap") return "refused";
     if (verdict === "stale") return "forgotten";
     if (verdict === "duplicate") return this.#answerAgain(session, frame);

@@ -119,6 +119,36 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
     expect(shown(read)).toEqual(shown(entries));
   });
 
+  it("undoes changes of values that are saved, being saved or new, with the entries that they returned", async () => {
+    const subject = await open();
+    const random = seededRandom(3);
+    const model = new Map<Key, Entry | undefined>();
+    let version = 0;
+    const write = (): void => {
+      const { engine } = subject;
+      const changes = Array.from({ length: 4 }, () => {
+        const key = `${randomInteger(random, 0, 3)}`;
+        const bytes = [0, 3, 1_000, 5_000][randomInteger(random, 0, 3)];
+        const after = bytes ? entryOf(++version, bytes) : undefined;
+        return { key, after, before: after ? engine.set(key, after) : engine.delete(key) };
+      });
+      if (random.next() < 0.3) for (const { key, after } of changes) model.set(key, after);
+      else
+        for (const { key, before } of changes.reverse()) {
+          if (before === undefined) engine.delete(key);
+          else engine.set(key, before);
+        }
+      expect(shown([...model.keys()].map((key) => [key, engine.get(key)]))).toEqual(shown(model));
+    };
+    for (let round = 0; round < 30; round++) {
+      write();
+      const saving = subject.save();
+      write();
+      await saving;
+      write();
+    }
+  });
+
   it.each([3, 3_000])("copies a value of %i bytes out of a larger buffer", async (bytes) => {
     const { engine } = await open();
     const buffer = new Uint8Array(9_000);

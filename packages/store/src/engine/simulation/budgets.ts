@@ -1,0 +1,116 @@
+// Clients append rising numbers to lists without waiting for the answers, while the budget of an entry is so small that
+// most frames are cut short. In the end, each list must hold what its client was told, in the order of the calls.
+import type { Machine, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import { defineList, isMosaikError } from "mosaik";
+import { z } from "zod";
+import { budgets } from "../../config.ts";
+
+/** What a seed does. */
+interface Plan {
+  /** A push costs about ten units. */
+  readonly entryBudget: number;
+  readonly isDurable: boolean;
+}
+
+/** The order of each client's writes when they are deferred. */
+export const smallBudgets: Workload<Plan> = {
+  name: "budgets",
+  plan: (dice, seed) => ({ entryBudget: dice.between(1, 40), isDurable: seed % 4 !== 0 }),
+  conditions: ({ isDurable }) => ({
+    isDurable,
+    snapshotEntries: 100,
+    faults: [
+      "isolate-client",
+      "isolate-leader",
+      "lossy",
+      "pause-leader",
+      "transfer",
+      ...(isDurable ? (["kill-leader", "power-loss"] as const) : []),
+    ],
+  }),
+  plantedBugs: [
+    {
+      name: "overtakes-deferred",
+      bug: "a frame is applied before the deferred writes of its client",
+    },
+  ],
+  create: (sim, plan) => new BudgetRun(sim, plan),
+};
+
+type Outcome = "applied" | "failed" | "unknown";
+
+class BudgetRun implements WorkloadRun {
+  readonly #sim: Simulation;
+  readonly #usualBudget = budgets.entry;
+  /** For each client, what it was told about each of its numbers. */
+  readonly #outcomes = new Map<Machine, Outcome[]>();
+
+  constructor(sim: Simulation, { entryBudget }: Plan) {
+    this.#sim = sim;
+    // Simulations run one after the other, and `check` ends each of them.
+    budgets.entry = entryBudget;
+    for (const number of [1, 2, 3])
+      this.#outcomes.set(sim.addMachine({ name: `appender-${number}` }), []);
+  }
+
+  async start(): Promise<void> {
+    for (const machine of this.#outcomes.keys()) await machine.start();
+    for (const machine of this.#outcomes.keys()) await listOf(machine);
+  }
+
+  async act(): Promise<void> {
+    await Promise.all(
+      [...this.#outcomes].map(([machine, outcomes]) => this.#append(machine, outcomes)),
+    );
+  }
+
+  async settle(): Promise<void> {
+    const sim = this.#sim;
+    for (const [machine, outcomes] of this.#outcomes) {
+      const stored: number[] = [];
+      for await (const number of (await listOf(machine)).values()) {
+        const last = stored.at(-1) ?? -1;
+        if (number <= last) sim.violation(`${machine.name} has ${number} after ${last}`);
+        stored.push(number);
+      }
+      for (const [number, outcome] of outcomes.entries()) {
+        sim.count(outcome);
+        if (outcome !== "unknown" && stored.includes(number) !== (outcome === "applied"))
+          sim.violation(`${machine.name} was wrongly told "${outcome}" for ${number}`);
+      }
+    }
+  }
+
+  check(): string[] {
+    budgets.entry = this.#usualBudget;
+    return [];
+  }
+
+  async #append(machine: Machine, outcomes: Outcome[]): Promise<void> {
+    const { dice } = processOf(machine);
+    const list = await listOf(machine);
+    let next = 0;
+    while (this.#sim.isStormy) {
+      const pushes: Promise<Outcome>[] = [];
+      for (let frames = dice.between(1, 4); frames > 0; frames--) {
+        for (let writes = dice.between(3, 12); writes > 0; writes--)
+          pushes.push(list.push(next++).then(() => "applied", outcomeOf));
+        await this.#sim.sleep(dice.between(1, 5));
+      }
+      outcomes.push(...(await Promise.all(pushes)));
+    }
+  }
+}
+
+function outcomeOf(error: unknown): Outcome {
+  return isMosaikError(error, "UNKNOWN_OUTCOME") ? "unknown" : "failed";
+}
+
+function processOf({ name, process }: Machine): Process {
+  if (process === undefined) throw new Error(`${name} is not running`);
+  return process;
+}
+
+function listOf(machine: Machine) {
+  return processOf(machine).node.open(defineList(machine.name, { schema: z.number() }));
+}
