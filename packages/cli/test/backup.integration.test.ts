@@ -156,6 +156,15 @@ test("after a restore, watchers resync, locks end, and the next token is higher 
   expect(next.token).toBeGreaterThan(Math.max(held.token, Number(readFileSync(started, "utf8"))));
 });
 
+test("an operator takes a lock from its holder by force", async () => {
+  const lock = await client.lock("deploy", { leaseMs: 600_000 });
+  const ending = ["data", "end-lease", "deploy", "--force", ...writing];
+  expect(JSON.parse(await succeeds(...ending))).toMatchObject({ ended: 1 });
+  await using next = await client.lock("deploy", { waitMs: 0 });
+  expect(next.token).toBeGreaterThan(lock.token);
+  await lock.release();
+});
+
 test("a restore that is refused changes nothing, and leaves no file", async () => {
   const whole = readFileSync(join(folder, "bank.backup"));
   writeFileSync(join(folder, "cut.backup"), whole.subarray(0, -10));

@@ -116,7 +116,7 @@ export const peerLimits = {
   /** Twice a client's window, because the reads of a link that has just closed may still wait for a majority. */
   reads: (2 * readsInFlightMax) as number,
   /**
-   * A client has two sessions and may send a frame again before the answer to it has come, so it may exceed the window
+   * A client has three sessions and may send a frame again before the answer to it has come, so it may exceed the window
    * of one session.
    */
   frameBytes: (8 * bytesInFlightMax) as number,
@@ -309,7 +309,17 @@ export const clockRate = 0.999;
 export const leaseMsDefault = 4_000;
 /** The shortest lease, in milliseconds. */
 export const leaseMsMin = 500;
-/** The longest lease, in milliseconds: 24 hours. */
+/** The longest lease of a node whose ticket names no other limit, in milliseconds: ten minutes. */
+export const leaseMsCapDefault = 600_000;
+/** The most leases that one write ends, that one renewal reports as lost, or that one audit checks. */
+export const leaseBatchMax = 128;
+/** The pause between two batches in which a data node checks a peer's leases against its grants, in milliseconds. */
+export const leaseAuditMs = 50;
+/** The most runs of one node that may hold leases at the same time. */
+export const holdersPerPeerMax = 16;
+/** How many locks with a lease above the default a data node remembers by name, in case of a restore. */
+export const longLocksMax = 256;
+/** The longest lease that a ticket can allow, in milliseconds: 24 hours. */
 export const leaseMsMax = 86_400_000;
 /** How many times a holder renews its lease within the duration of the lease. */
 export const renewalsPerLease = 8;

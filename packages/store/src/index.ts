@@ -70,6 +70,7 @@ export {
   DataNodeSection,
   DropCollectionAction,
   EditEntriesAction,
+  EndLeaseAction,
   EntriesSection,
   type EntryEdit,
   type EntryReport,

@@ -442,6 +442,20 @@ export function createCommands(environment: Environment): AnyCommand[] {
         listing,
         "list the locks and elections with their holders and waiters",
       ).action(run(async () => (await import("./data/coordination.ts")).listLocks)),
+      command("end-lease", acting, "take a lock, an election or jobs from their holder")
+        .argument("<name>", "name of the lock, election or schedule, or of the workers' queue")
+        .addOption(
+          new Option("--kind <kind>", "what holds the lease (default: lock)").choices([
+            "lock",
+            "election",
+            "schedule",
+            "worker",
+          ]),
+        )
+        .option("--holder <peer-id>", "end only this node's leases, even if it is still waiting")
+        .option("--force", "pass the lease on before its holder has been told")
+        .addHelpText("after", examples("mosaik data end-lease deploy --authority-key keys/admin"))
+        .action(run(async () => (await import("./data/end-lease.ts")).endLease)),
       command("schedules", listing, "list the schedules with their last and next runs").action(
         run(async () => (await import("./data/coordination.ts")).printSchedules),
       ),

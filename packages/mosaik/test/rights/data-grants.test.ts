@@ -33,9 +33,10 @@ import {
 } from "../../../store/src/jobs/workflow/operations/step-operations.ts";
 import {
   abandonLease,
+  holderOf,
   leasesCollection,
   releaseLease,
-  renewLease,
+  renewLeases,
 } from "../../../store/src/lock/lease-operations.ts";
 import { locksCollection } from "../../../store/src/lock/operations.ts";
 import { checkReads } from "../../../store/src/transaction/operations.ts";
@@ -313,9 +314,8 @@ describe("a lease", () => {
     withDataNode(async ({ db, client }) => {
       const { lease } = await db.lock("invoice");
       const { data } = await client("*");
-      const ref = { id: lease.id, collection: locksCollection, key: "invoice" };
       const calls = [
-        call(leasesCollection, renewLease, ref),
+        call(leasesCollection, renewLeases, { holder: holderOf(lease.id), abandoned: [] }),
         call(leasesCollection, releaseLease, lease.id),
         call(leasesCollection, abandonLease, lease.id),
         lease.check,
@@ -326,13 +326,31 @@ describe("a lease", () => {
       await db.data.client.run(lease.check);
     }));
 
-  test("cannot be renewed in the name of another lock", () =>
-    withDataNode(async ({ client }) => {
-      const node = await client("hold:lock:*");
-      const { lease } = await node.lock("invoice");
-      const ref = { id: lease.id, collection: locksCollection, key: "another" };
-      expect(await node.data.client.run(call(leasesCollection, renewLease, ref))).toBe(false);
+  test("is lost with its grant, even behind many leases that its node may keep", () =>
+    withDataNode(async ({ scene, db }) => {
+      const node = await scene.visit([
+        { class: "join", grants: ["hold:lock:user:*"] },
+        { class: "join", grants: ["hold:lock:invoice"], expiresAt: scene.clock.now() + 5_000 },
+      ]);
+      const kept = await Promise.all(
+        Array.from({ length: 200 }, (_, at) => node.lock(`user:${at}`)),
+      );
+      const lost = await node.lock("invoice", { leaseMs: 60_000 });
+      await db.lock("invoice", { waitMs: 7_000 });
+      expect(lost.signal.reason.message).toContain('"hold:lock:invoice"');
+      await scene.world.sleep(5_000);
+      expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
     }));
+
+  test.each([5_000, 3_600_000])("may last as long as a ticket allows (%i ms)", (leaseMsMax) =>
+    withDataNode(async ({ scene }) => {
+      const node = await scene.visit([{ class: "join", grants: ["*"], limits: { leaseMsMax } }]);
+      await expect(node.lock("invoice", { leaseMs: leaseMsMax + 1 })).rejects.toThrow(
+        `at most ${leaseMsMax}`,
+      );
+      await node.lock("invoice", { leaseMs: leaseMsMax });
+    }),
+  );
 
   test("of a revoked holder is lost at its next renewal, and its lock passes on", () =>
     withDataNode(async ({ scene, db, client }) => {

@@ -91,6 +91,7 @@ export class KeyspaceClient implements Executor {
   readonly #connection: DataNodeConnection;
   readonly #writes: WriteSession;
   readonly #leaseWrites: WriteSession;
+  readonly #renewals: WriteSession;
   readonly #gatherer: Gatherer;
   readonly #reads: ReadQueue;
   readonly #discovery: Discovery;
@@ -127,12 +128,19 @@ export class KeyspaceClient implements Executor {
       metOther: (status) => this.#metOther(status),
       detached: () => {
         this.#leader = undefined;
-        for (const part of [this.#leaseWrites, this.#writes, this.#reads, this.#subscriptions])
+        for (const part of [
+          this.#renewals,
+          this.#leaseWrites,
+          this.#writes,
+          this.#reads,
+          this.#subscriptions,
+        ])
           part.detached();
       },
       refused: (error) => this.#subscriptions.fail(error, () => true),
       cannotJoin: (error) => {
-        for (const queue of [this.#leaseWrites, this.#writes, this.#reads]) queue.failAll(error);
+        for (const queue of [this.#renewals, this.#leaseWrites, this.#writes, this.#reads])
+          queue.failAll(error);
       },
       status: (status) => this.#learn(status),
       message: (message) => this.#receive(message),
@@ -148,6 +156,7 @@ export class KeyspaceClient implements Executor {
     let lastId = 0;
     this.#writes = new WriteSession(host, () => ++lastId);
     this.#leaseWrites = new WriteSession(host, () => ++lastId);
+    this.#renewals = new WriteSession(host, () => ++lastId);
     this.#gatherer = new Gatherer(context.clock, (gathered) => this.run(gathered));
     this.#reads = new ReadQueue(host);
     this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
@@ -159,6 +168,7 @@ export class KeyspaceClient implements Executor {
         return this.#firstVersion ?? 0;
       },
       write: (calls) => this.#write(this.#leaseWrites, calls, undefined),
+      writeRenewal: (renewal) => this.#write(this.#renewals, [renewal], undefined),
       wake: () => this.#wake(),
     });
     this.#catalog = discovery.catalog.subscribe(() => {
@@ -323,7 +333,8 @@ export class KeyspaceClient implements Executor {
     this.#catalog[Symbol.dispose]();
     this.#reviews[Symbol.dispose]();
     this.#connection.close();
-    for (const queue of [this.#leaseWrites, this.#writes, this.#reads]) queue.failAll(closed());
+    for (const queue of [this.#renewals, this.#leaseWrites, this.#writes, this.#reads])
+      queue.failAll(closed());
     this.#subscriptions.fail(closed(), () => true);
     this.#endLoss();
     this.#epoch.close();
@@ -386,7 +397,7 @@ export class KeyspaceClient implements Executor {
   #wake(): void {
     if (this.#stopPinging !== undefined || this.#isClosed) return;
     const { clock } = this.context;
-    const queues = [this.#leaseWrites, this.#writes, this.#reads];
+    const queues = [this.#renewals, this.#leaseWrites, this.#writes, this.#reads];
     this.#stopPinging = every(clock, pingIntervalMs, () => {
       this.#waitedMs += pingIntervalMs;
       for (const queue of queues) queue.expire();
@@ -403,7 +414,8 @@ export class KeyspaceClient implements Executor {
     const { link } = this.#connection;
     if (link === undefined || this.#known === undefined) return;
     this.#subscriptions.send(link, this.#known.version);
-    for (const queue of [this.#leaseWrites, this.#writes, this.#reads]) queue.resume();
+    for (const queue of [this.#renewals, this.#leaseWrites, this.#writes, this.#reads])
+      queue.resume();
   }
 
   #accepts({ origin, epoch }: DataNodeStatus): boolean {
@@ -457,7 +469,13 @@ export class KeyspaceClient implements Executor {
     // The former data nodes are back, or a backup of their key space was restored.
     if (origin === this.#loss?.lostOrigin) this.#endLoss();
     if (before !== undefined && !isSameEpoch) {
-      for (const part of [this.#leaseWrites, this.#writes, this.#subscriptions, this.leases])
+      for (const part of [
+        this.#renewals,
+        this.#leaseWrites,
+        this.#writes,
+        this.#subscriptions,
+        this.leases,
+      ])
         part.epochChanged();
     } else if (areWatchesCurrent) this.#subscriptions.advance(version);
     this.#epoch.set(epoch);
@@ -475,10 +493,12 @@ export class KeyspaceClient implements Executor {
     switch (message.kind) {
       case "written":
         this.#writes.written(message.id, message.outcomes);
+        this.#renewals.written(message.id, message.outcomes);
         return this.#leaseWrites.written(message.id, message.outcomes);
       case "not-written":
         this.#sawVersion(message.version);
         this.#writes.notWritten(message.id, message.failure);
+        this.#renewals.notWritten(message.id, message.failure);
         return this.#leaseWrites.notWritten(message.id, message.failure);
       case "answers":
         return this.#reads.answered(message.answers);

@@ -2,7 +2,6 @@ import {
   type Clock,
   detached,
   encodeHex,
-  every,
   isMosaikError,
   MosaikError,
   type Timer,
@@ -10,17 +9,19 @@ import {
 import type { ServiceContext } from "@mosaik/transport";
 import { leaseSafeShare, renewalsPerLease } from "../config.ts";
 import { type Call, call } from "../engine/operation.ts";
+import type { Written } from "../engine/requests.ts";
 import {
   abandonLease,
   checkLease,
-  endEarlierRuns,
   grantLease,
   type LeaseRef,
   type LeaseTerms,
   leasePrefix,
   leasesCollection,
+  type Renewal,
   releaseLease,
-  renewLease,
+  renewLeases,
+  termsPrefix,
 } from "../lock/lease-operations.ts";
 
 /** A lease that this node holds, and renews until it is released or lost. */
@@ -38,7 +39,7 @@ export interface Lease {
   readonly isHeld: boolean;
   /** A call that fails a write with `LEASE_LOST`, unless the lease is held when the write is applied. */
   readonly check: Call<void>;
-  /** Aborts `signal`, and gives the lease back. It never rejects: if no data node answers, the lease runs out. */
+  /** Aborts `signal`, and gives the lease back. It never rejects: if no data node answers, the lease ends later. */
   release(): Promise<void>;
   /**
    * Aborts `signal` with `LEASE_LOST`, and tells the data nodes that the lease was lost rather than released.
@@ -52,25 +53,48 @@ export interface Lease {
 export interface LeaseHost {
   /** Waits for a data node, and returns a version from before this run of the node was granted any lease. */
   firstVersion(): Promise<number>;
-  /** Writes in a session of its own, so that a renewal never waits behind the application's writes. */
-  write(calls: readonly Call[]): Promise<{ readonly outputs: readonly unknown[] }>;
+  /** Writes in a session of its own, so that grants and releases never wait behind the application's writes. */
+  write(calls: readonly Call[]): Promise<Written>;
+  /** Writes in a further session, so that a renewal never waits behind a burst of grants either. */
+  writeRenewal(renewal: Call): Promise<Written>;
   /** Called when a lease begins, so that the client keeps its connection alive. */
   wake(): void;
 }
 
-/** The leases of one run of a node. This is the only lease mechanism: locks, elections, schedules and workers use it. */
+/** What this node knows about its record at the data nodes. A new epoch needs a new record. */
+interface HolderState {
+  readonly id: string;
+  /** When the last successful renewal was sent, on the monotonic clock. */
+  renewedMs: number;
+  /** The leases that were granted before this version have ended. */
+  lostBefore: number;
+}
+
+/**
+ * The leases of one run of a node. This is the only lease mechanism: locks, elections, schedules and workers use it.
+ * One timer and one renewal serve them all, at the pace of the shortest.
+ */
 export class Leases {
   readonly #context: ServiceContext;
   readonly #host: LeaseHost;
-  readonly #prefix: string;
-  readonly #held = new Set<HeldLease>();
+  readonly #held = new Map<string, HeldLease>();
+  /** The same leases by their duration. Each set is in the order in which its leases are granted and run out. */
+  readonly #byDuration = new Map<number, Set<HeldLease>>();
+  /** Releases that have failed. They must be repeated, or the renewals would keep their leases for ever. */
+  readonly #failedReleases: Call[] = [];
+  #holder: HolderState;
   #lastNumber = 0;
-  #hasEndedEarlierRuns = false;
+  /** The renewal for which refused grants are waiting. */
+  #clearing: Promise<void> | undefined;
+  /** The monotonic time from which the pause before the next renewal counts. */
+  #pacedFromMs = 0;
+  #timer: Timer | undefined;
+  #timerMs = Number.POSITIVE_INFINITY;
 
   constructor(context: ServiceContext, host: LeaseHost) {
     this.#context = context;
     this.#host = host;
-    this.#prefix = `${leasePrefix(context.peer)}${encodeHex(context.random.bytes(6))}/`;
+    this.#holder = this.#newHolder();
   }
 
   get isBusy(): boolean {
@@ -80,10 +104,9 @@ export class Leases {
   /**
    * Obtains a lease, and makes a call that uses it in the same write, so that both cost one commit.
    *
-   * The lease counts from before the write was sent. If the write took longer than the lease lasts, the lease is
-   * returned with its `signal` aborted.
+   * If the data nodes were silent for longer than the lease lasts, the lease is returned with its `signal` aborted.
    *
-   * @param use - creates the call from the id of the lease.
+   * @param use - creates the call from the id of the lease. It may be called again with another id.
    * @throws as every write. No lease is left behind.
    */
   async grant<Output>(
@@ -91,97 +114,190 @@ export class Leases {
     use: (id: string) => Call<Output>,
   ): Promise<{ readonly lease: Lease; readonly output: Output }> {
     const seen = await this.#host.firstVersion();
-    const id = this.#prefix + (++this.#lastNumber).toString(36);
+    const id = termsPrefix(this.#holder.id, terms) + (++this.#lastNumber).toString(36);
     const { name, kind, codec } = terms.collection;
-    const granted = { ...terms, collection: { name, kind, codec }, id };
-    const calls = [
-      ...(this.#hasEndedEarlierRuns ? [] : [call(leasesCollection, endEarlierRuns, { seen })]),
-      call(leasesCollection, grantLease, granted),
-      use(id),
-    ];
-    const lease: HeldLease = new HeldLease(granted, this.#context.clock, this.#host, () =>
-      this.#held.delete(lease),
-    );
+    const granted = { ...terms, collection: { name, kind, codec }, id, seen };
+    const calls = [call(leasesCollection, grantLease, granted), use(id)];
+    const lease = new HeldLease(granted, this.#holder, this.#context.clock, this.#end);
     // It is listed before it is granted, so that closing the node or a restore also ends a grant that is under way.
-    this.#held.add(lease);
-    this.#host.wake();
+    this.#add(lease);
     try {
-      const { outputs } = await this.#host.write(calls);
-      this.#hasEndedEarlierRuns = true;
-      lease.start();
+      const { version, outputs } = await this.#host.write(calls);
+      lease.grantedAt = version;
+      if (lease.isHeld) this.#wakeBy(lease.safeUntilMs);
+      this.#repeatReleases();
       return { lease, output: outputs.at(-1) as Output }; // the output of the last call
     } catch (error) {
-      void lease.release(); // the grant may have been applied without being confirmed
-      throw error;
+      if (isMosaikError(error, "UNKNOWN_OUTCOME")) void lease.release();
+      else this.#remove(lease);
+      if (!isMosaikError(error, "CONFLICT")) throw error;
     }
+    // Another lease of this node was revoked. The renewal finds out which, and gives it back.
+    this.#clearing ??= this.#renew().finally(() => {
+      this.#clearing = undefined;
+    });
+    await this.#clearing;
+    return this.grant(terms, use);
   }
 
-  /** Renews the non-exclusive leases now. After a new link or a new leader, this shows that the node has not crashed. */
+  /** Renews now. After a new link or a new leader, this shows that the node has not crashed. */
   proveAlive(): void {
-    for (const lease of [...this.#held]) lease.proveAlive();
+    if (this.isBusy) void this.#renew();
   }
 
-  /** The key space has begun a new epoch, which has ended all leases. */
+  /** The key space has begun a new epoch, in which no earlier lease can be renewed. */
   epochChanged(): void {
-    for (const lease of [...this.#held]) lease.lose("the key space was restored or replaced");
+    this.#holder = this.#newHolder();
+    for (const lease of [...this.#held.values()])
+      lease.lose("the key space was restored or replaced");
   }
 
   async releaseAll(): Promise<void> {
-    await Promise.all([...this.#held].map((lease) => lease.release()));
+    await Promise.all([...this.#held.values()].map((lease) => lease.release()));
+  }
+
+  #newHolder(): HolderState {
+    const { peer, random } = this.#context;
+    const id = `${leasePrefix(peer)}${encodeHex(random.bytes(6))}/`;
+    return { id, renewedMs: Number.NEGATIVE_INFINITY, lostBefore: 0 };
+  }
+
+  #add(lease: HeldLease): void {
+    const { id, leaseMs } = lease;
+    const nowMs = this.#context.clock.monotonic();
+    if (!this.isBusy) this.#pacedFromMs = nowMs;
+    this.#held.set(id, lease);
+    this.#byDuration.set(
+      leaseMs,
+      (this.#byDuration.get(leaseMs) ?? new Set<HeldLease>()).add(lease),
+    );
+    this.#wakeBy(nowMs + leaseMs / renewalsPerLease);
+    this.#host.wake();
+  }
+
+  #remove(lease: HeldLease): void {
+    this.#held.delete(lease.id);
+    const leases = this.#byDuration.get(lease.leaseMs);
+    leases?.delete(lease);
+    if (leases?.size === 0) this.#byDuration.delete(lease.leaseMs);
+    if (this.isBusy) return;
+    this.#timer?.cancel();
+    this.#timerMs = Number.POSITIVE_INFINITY;
+  }
+
+  readonly #end = (lease: HeldLease, release: Call): Promise<void> => {
+    this.#remove(lease);
+    return this.#release(release);
+  };
+
+  async #release(release: Call): Promise<void> {
+    await this.#host.write([release]).catch(() => this.#failedReleases.push(release));
+  }
+
+  #repeatReleases(): void {
+    for (const release of this.#failedReleases.splice(0)) void this.#release(release);
+  }
+
+  #wakeBy(atMs: number): void {
+    if (atMs >= this.#timerMs || !this.isBusy) return;
+    const { clock } = this.#context;
+    this.#timer?.cancel();
+    this.#timerMs = atMs;
+    this.#timer = clock.after(Math.max(0, Math.ceil(atMs - clock.monotonic())), () => {
+      this.#timerMs = Number.POSITIVE_INFINITY;
+      this.#review();
+    });
+  }
+
+  /** Gives up the leases that can no longer be relied on, renews the others if that is due, and sets the timer. */
+  #review(): void {
+    let pauseMs = Number.POSITIVE_INFINITY;
+    for (const [leaseMs, leases] of this.#byDuration) {
+      for (const lease of leases) {
+        if (!lease.isHeld) continue;
+        pauseMs = Math.min(pauseMs, leaseMs / renewalsPerLease);
+        // The answer to a grant can be lost and overtaken, so a lease that waits for it says nothing about the next.
+        if (lease.grantedAt === undefined) continue;
+        this.#wakeBy(lease.safeUntilMs);
+        break;
+      }
+    }
+    if (this.#context.clock.monotonic() >= this.#pacedFromMs + pauseMs) void this.#renew();
+    this.#wakeBy(this.#pacedFromMs + pauseMs);
+  }
+
+  /**
+   * Renewals do not wait for each other. A renewal that was delayed by an election says little
+   * about the time after the election.
+   */
+  async #renew(abandoned: readonly string[] = []): Promise<void> {
+    const holder = this.#holder;
+    const sentMs = this.#context.clock.monotonic();
+    this.#pacedFromMs = sentMs;
+    const renewal = call(leasesCollection, renewLeases, { holder: holder.id, abandoned });
+    // A failure does not show that a lease has ended, so each is lost only when its time runs out.
+    const written = await this.#host.writeRenewal(renewal).catch(() => undefined);
+    if (written === undefined) return;
+    const { lostBefore, lost, isRenewed } = written.outputs[0] as Renewal; // the output of that call
+    holder.lostBefore = Math.max(holder.lostBefore, lostBefore);
+    for (const [id, reason] of lost) this.#held.get(id)?.lose(reason);
+    this.#repeatReleases();
+    if (isRenewed) {
+      holder.renewedMs = Math.max(holder.renewedMs, sentMs);
+      return this.#review();
+    }
+    // The other leases cannot wait for the releases of these, which may be behind a burst of grants.
+    await this.#renew(lost.map(([id]) => id));
   }
 }
 
 class HeldLease implements Lease {
   readonly id: string;
   readonly check: Call<void>;
-  readonly #ref: LeaseRef;
-  readonly #leaseMs: number;
-  readonly #isExclusive: boolean;
+  readonly leaseMs: number;
+  /** The version of the write that granted it, or `undefined` while that write is under way. */
+  grantedAt: number | undefined;
+  readonly #holder: HolderState;
   readonly #clock: Clock;
-  readonly #host: LeaseHost;
-  readonly #ended: () => void;
+  readonly #askedMs: number;
+  readonly #giveBack: (lease: HeldLease, release: Call) => Promise<void>;
   readonly #controller = new AbortController();
-  /** The end of the time for which the lease can be relied on, on the monotonic clock. */
-  #safeUntilMs: number;
-  #expiry: Timer | undefined;
-  #stopRenewing: (() => void) | undefined;
   #releasing: Promise<void> | undefined;
 
-  constructor(terms: LeaseTerms & LeaseRef, clock: Clock, host: LeaseHost, ended: () => void) {
-    const { id, collection, key } = terms;
+  constructor(
+    { id, collection, key, leaseMs }: LeaseTerms & LeaseRef,
+    holder: HolderState,
+    clock: Clock,
+    giveBack: (lease: HeldLease, release: Call) => Promise<void>,
+  ) {
     this.id = id;
-    this.#ref = { id, collection, key };
-    this.check = call(leasesCollection, checkLease, this.#ref);
-    this.#leaseMs = terms.leaseMs;
-    this.#isExclusive = terms.isExclusive;
+    this.check = call(leasesCollection, checkLease, { id, collection, key });
+    this.leaseMs = leaseMs;
+    this.#holder = holder;
     this.#clock = clock;
-    this.#host = host;
-    this.#ended = ended;
-    this.#safeUntilMs = this.#safeEnd();
+    this.#askedMs = clock.monotonic();
+    this.#giveBack = giveBack;
   }
 
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
+  /**
+   * The end of the time for which the lease can be relied on, on the monotonic clock. Data nodes count from when they
+   * apply a grant or a renewal, so counting from before it was sent always ends earlier. That also holds for a renewal
+   * that has overtaken the grant, which is why a grant may wait in a long queue.
+   */
+  get safeUntilMs(): number {
+    if (this.grantedAt === undefined) return Number.POSITIVE_INFINITY;
+    return Math.max(this.#askedMs, this.#holder.renewedMs) + this.leaseMs * leaseSafeShare;
+  }
+
   get isHeld(): boolean {
-    if (this.#clock.monotonic() >= this.#safeUntilMs) this.lose("it could not be renewed in time");
+    if (this.#clock.monotonic() >= this.safeUntilMs) this.lose("it could not be renewed in time");
+    else if (this.grantedAt !== undefined && this.grantedAt < this.#holder.lostBefore)
+      this.lose("the data nodes have ended it");
     return !this.signal.aborted;
-  }
-
-  /** Starts to renew the lease, which has been granted. */
-  start(): void {
-    this.#watchExpiry();
-    if (this.signal.aborted) return;
-    const intervalMs = this.#leaseMs / renewalsPerLease;
-    this.#stopRenewing = every(this.#clock, intervalMs, () => void this.#renew());
-    // A slow grant has used up a part of the lease, and the rest may not last until the first regular renewal.
-    if (this.#safeEnd() - this.#safeUntilMs > intervalMs) void this.#renew();
-  }
-
-  proveAlive(): void {
-    // A grant that is still under way is a sign of life itself.
-    if (!this.#isExclusive && this.#stopRenewing !== undefined) void this.#renew();
   }
 
   lose(reason: string, cause?: unknown): void {
@@ -196,48 +312,10 @@ class HeldLease implements Lease {
   }
 
   #end(reason: MosaikError): Promise<void> {
-    this.#expiry?.cancel();
-    this.#stopRenewing?.();
-    this.#ended();
-    // The write leaves in a later turn, so the holder has been told before anyone else can get the lease. If it fails,
-    // the lease runs out by itself.
+    // The write leaves in a later turn, so the holder has been told before anyone else can get the lease.
     const operation = reason.code === "LEASE_LOST" ? abandonLease : releaseLease;
-    const ignore = (): void => {};
-    this.#releasing = this.#host
-      .write([call(leasesCollection, operation, this.id)])
-      .then(ignore, ignore);
+    this.#releasing = this.#giveBack(this, call(leasesCollection, operation, this.id));
     detached(() => this.#controller.abort(reason));
     return this.#releasing;
-  }
-
-  /** Data nodes count from when they apply a renewal, so counting from before it is sent always ends earlier. */
-  #safeEnd(): number {
-    return this.#clock.monotonic() + this.#leaseMs * leaseSafeShare;
-  }
-
-  #watchExpiry(): void {
-    if (!this.isHeld) return;
-    this.#expiry = this.#clock.after(Math.ceil(this.#safeUntilMs - this.#clock.monotonic()), () =>
-      this.#watchExpiry(),
-    );
-  }
-
-  /**
-   * Renewals do not wait for each other. A renewal that was delayed by an election says little
-   * about the time after the election.
-   */
-  async #renew(): Promise<void> {
-    if (!this.isHeld) return;
-    const safeUntilMs = this.#safeEnd();
-    try {
-      const { outputs } = await this.#host.write([call(leasesCollection, renewLease, this.#ref)]);
-      if (outputs[0] !== true) this.lose("the data nodes have ended it");
-      else this.#safeUntilMs = Math.max(this.#safeUntilMs, safeUntilMs);
-    } catch (error) {
-      // Any other failure does not show that the lease has ended, so the lease is lost only when
-      // its time runs out.
-      if (isMosaikError(error, "NOT_ALLOWED"))
-        this.lose(`its renewal was refused: ${error.message}`);
-    }
   }
 }

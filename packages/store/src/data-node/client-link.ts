@@ -22,6 +22,7 @@ import {
   type Request,
 } from "../wire.ts";
 import { ClientRights, encodeRefusal, unmetError } from "./client-rights.ts";
+import type { LeaseAudits } from "./lease-audits.ts";
 import type { KeyspaceMember } from "./member.ts";
 import type { PeerLoad } from "./peer-loads.ts";
 import type { ReadSlices } from "./read-slices.ts";
@@ -35,6 +36,7 @@ export interface Server {
   readonly context: ServiceContext;
   readonly member: KeyspaceMember;
   readonly registry: Registry;
+  readonly audits: LeaseAudits;
   readonly watches: Watches;
   readonly readSlices: ReadSlices;
   readonly turns: Turns;
@@ -192,6 +194,7 @@ export class ClientLink implements FrameSource {
   #receive(message: KeyspaceMessage): void {
     switch (message.kind) {
       case "write":
+        this.#server.audits.beforeFrameOf(this.#link.peer);
         return this.#write(message.id, message.frame);
       case "read":
         return void this.#read(message.reads);
@@ -233,8 +236,7 @@ export class ClientLink implements FrameSource {
   #admit(isBusy: boolean): boolean {
     const { turns, readSlices } = this.#server;
     const load = this.#load;
-    if ((!isBusy || turns.admit(load.resume)) && readSlices.admit(load.resume))
-      return true;
+    if ((!isBusy || turns.admit(load.resume)) && readSlices.admit(load.resume)) return true;
     load.waiting.add(this.#work);
     return false;
   }
@@ -242,7 +244,8 @@ export class ClientLink implements FrameSource {
   /** Like `#admit`, but a read also has to be within the rate of the peer's tickets. */
   #admitRead(): boolean {
     const load = this.#load;
-    if (load.readRate.available(load.resume) > 0) return this.#admit(this.#server.turns.isBusy(load));
+    if (load.readRate.available(load.resume) > 0)
+      return this.#admit(this.#server.turns.isBusy(load));
     load.waiting.add(this.#work);
     return false;
   }

@@ -3,15 +3,12 @@ import type { ServiceContext } from "@mosaik/transport";
 import { wasRefused } from "@mosaik/transport/advanced";
 import { crashCheck } from "../config.ts";
 import { KeyspaceProtocol } from "../wire.ts";
-import type { LeaseTimers, TimedLease } from "./lease-timers.ts";
+import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";
 
 /** The holder of non-exclusive leases, to which the leader has no connection. */
 interface Suspect {
-  /**
-   * The leases that it held when the connection was lost. A renewal of any of them shows that it is
-   * alive.
-   */
-  readonly leases: readonly TimedLease[];
+  /** Its runs that held leases when the connection was lost. A renewal shows that a run is alive. */
+  readonly runs: readonly TimedHolder[];
   /**
    * `closed`: the other end has closed the connection. `silent`: it stopped answering. `former-leader`: its connection
    * was to the former leader.
@@ -76,9 +73,9 @@ export class CrashedHolders implements Disposable {
   }
 
   #suspect(peer: PeerId, cause: Suspect["cause"]): void {
-    const leases = this.#leases.nonExclusiveOf(peer);
-    if (leases.length === 0) return;
-    const suspect: Suspect = { leases, cause, address: "unknown", isDialling: false, rounds: 0 };
+    const runs = this.#leases.nonExclusiveOf(peer);
+    if (runs.length === 0) return;
+    const suspect: Suspect = { runs, cause, address: "unknown", isDialling: false, rounds: 0 };
     this.#suspects.set(peer, suspect);
     this.#stopChecking ??= every(this.#context.clock, crashCheck.roundMs, () => this.#check());
   }
@@ -92,14 +89,14 @@ export class CrashedHolders implements Disposable {
   #check(): void {
     for (const [peer, suspect] of this.#suspects) {
       suspect.rounds++;
-      const leases = suspect.leases.filter((lease) => this.#leases.isLatest(lease));
-      if (leases.length === 0 || this.#context.connections.value.has(peer)) {
+      const runs = suspect.runs.filter((run) => this.#leases.isLatest(run));
+      if (runs.length === 0 || this.#context.connections.value.has(peer)) {
         this.#suspects.delete(peer);
       } else if (hasCrashed(suspect)) {
         this.#suspects.delete(peer);
         this.#context.log.info("a worker's process has ended, so its jobs run elsewhere", { peer });
         PLANTED: if (globalThis.plantedBug === "crash-waits") continue;
-        for (const lease of leases) this.#leases.cutShort(lease);
+        for (const run of runs) this.#leases.cutShort(run);
         this.#found();
       } else if (!suspect.isDialling) void this.#dial(peer, suspect);
     }

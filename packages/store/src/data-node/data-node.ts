@@ -59,6 +59,7 @@ import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
 import { LeaderDuties } from "./leader-duties.ts";
+import { LeaseAudits } from "./lease-audits.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
@@ -278,6 +279,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly group: KeyspaceGroup;
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
+  readonly audits: LeaseAudits;
   readonly readSlices: ReadSlices;
   readonly turns: Turns;
   readonly writeTurns: WriteTurns;
@@ -285,7 +287,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
   watches: Watches;
-  predecessor: ReplacedState = { version: 0, longestLeaseMs: 0 };
+  predecessor: ReplacedState = { version: 0, longLocks: [], longestLeaseMs: 0 };
   readonly capacity: Capacity;
   readonly isDurable: boolean;
   readonly #remedy: string | undefined;
@@ -327,6 +329,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.clock = new AgreedClock(context, () => this.#flush.schedule());
     const changed = (): void => this.#flush.schedule();
     this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, mayBeSeed, changed });
+    this.audits = new LeaseAudits(context, this, this.registry);
     this.#crashes = new CrashedHolders(context, this.leases, changed);
     const loads = new PeerLoads(context.clock);
     const ownRights = new ClientRights(context.gate, this.registry, context.peer);
@@ -337,6 +340,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
       { [Symbol.dispose]: () => void localReaders.delete(discovery) },
       this.#crashes,
       this.turns,
+      this.audits,
       new Reporter(context, discovery, this),
       context.serve(KeyspaceProtocol, (link) => {
         const load = loads.of(link.peer);
@@ -405,6 +409,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
 
   applied(machine: KeyspaceMachine): void {
     if (machine !== this.machine) this.#replace(machine);
+    this.leases.followEpoch(machine);
     this.clock.advanceTo(machine.head.now);
     if (machine.head.epoch === this.#epoch) this.#afterWrites.schedule();
     else this.#flush.schedule();
@@ -432,10 +437,9 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   #replace(machine: KeyspaceMachine): void {
     // The files of the old machine may be closed or damaged, so this uses only what is in memory.
     const { head } = this.machine;
-    const { longestLeaseMs } = this.leases;
     this.predecessor = {
+      ...this.leases.addLocksTo(this.predecessor),
       version: Math.max(this.predecessor.version, head.version),
-      longestLeaseMs: Math.max(this.predecessor.longestLeaseMs, longestLeaseMs),
     };
     // The cursors of their watches belong to the old machine. Clients come back and say where they were.
     for (const link of [...this.#links]) link.close();

@@ -6,7 +6,8 @@ import { splitParts } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import { call } from "../engine/operation.ts";
 import { decodeFailure, encodeWrite } from "../engine/requests.ts";
-import { expireLease, leasesCollection } from "../lock/lease-operations.ts";
+import { expireLeases } from "../lock/ending-operations.ts";
+import { leasesCollection } from "../lock/lease-operations.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /**
@@ -99,7 +100,7 @@ export class LeaderDuties {
     const scheduled = schedules.due(stamp.wallMs);
     const expiries = leases
       .overdue(frameWritesMax)
-      .map((lease) => encodeWrite([call(leasesCollection, expireLease, lease)]));
+      .map((silence) => encodeWrite([call(leasesCollection, expireLeases, silence)]));
     const writes = [...scheduled.map(({ write }) => write), ...expiries];
     const isDue =
       writes.length > 0 || machine.store.hasChores || machine.store.nextExpiry <= stamp.now;

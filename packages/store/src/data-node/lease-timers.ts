@@ -1,36 +1,47 @@
 import type { Clock, PeerId } from "@mosaik/primitives";
+import { leaseMsDefault, longLocksMax } from "../config.ts";
 import type { LoggedChange } from "../engine/change-log.ts";
+import type { LongLock, ReplacedState } from "../engine/commands.ts";
+import { unlessEngineFails } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
-import type { Entry } from "../engine/table.ts";
-import { leasesCollection, readLease } from "../lock/lease-operations.ts";
+import { type Entry, prefixRange } from "../engine/table.ts";
+import type { Silence } from "../lock/ending-operations.ts";
+import {
+  type Holder,
+  holderOf,
+  holdersCollection,
+  leasesCollection,
+  readHolder,
+  readLease,
+  sortPrefix,
+} from "../lock/lease-operations.ts";
+import { locksCollection } from "../lock/operations.ts";
 
-/** A lease, with the version of the renewal that was timed. */
-export interface TimedLease {
-  readonly id: string;
-  readonly renewedAt: number;
-}
+/** A holder, with the version of the renewal that was timed. */
+export type TimedHolder = Pick<Silence, "holder" | "renewedAt">;
 
-interface LeaseTimer {
-  readonly renewedAt: number;
-  /**
-   * The holder of a non-exclusive lease. It is `undefined` for an exclusive lease, which always
-   * lasts its full duration.
-   */
-  readonly holder: PeerId | undefined;
-  readonly leaseMs: number;
-  dueMs: number;
+interface HolderTimer extends Holder {
+  /** When this data node applied the last renewal, on the monotonic clock. */
+  readonly renewedMs: number;
+  isCutShort: boolean;
+  /** The longest of its locks that found no room among those that are remembered by name, in milliseconds. */
+  unnamedMs: number;
 }
 
 /**
- * Times each lease on the monotonic clock, starting when this data node applied its last renewal.
+ * Times each holder of leases on the monotonic clock, starting when this data node applied its last renewal. The leases
+ * themselves stay on disk.
  *
  * Followers do this too, so a new leader keeps its running timers and does not renew anything. Only
- * a data node that has just loaded its state restarts all timers, which extends a lease by at most
- * its own duration.
+ * a data node that has just loaded its state or begun an epoch restarts all timers, which extends a
+ * lease by at most its own duration.
  */
 export class LeaseTimers {
   readonly #clock: Clock;
-  readonly #timers = new Map<string, LeaseTimer>();
+  readonly #timers = new Map<string, HolderTimer>();
+  /** A bounded number of locks with long leases, by the id of the lease. After a restore, the disk no longer has them. */
+  readonly #longLocks = new Map<string, LongLock>();
+  #epoch = 0;
   #earliestMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -45,81 +56,126 @@ export class LeaseTimers {
     return this.#earliestMs;
   }
 
-  /** The longest duration among the exclusive leases, in milliseconds. */
+  /** No lease is longer than this, in milliseconds. */
   get longestLeaseMs(): number {
-    let longestMs = 0;
-    for (const { holder, leaseMs } of this.#timers.values()) {
-      if (holder === undefined) longestMs = Math.max(longestMs, leaseMs);
-    }
-    return longestMs;
+    return [...this.#timers.values()].reduce((ms, { longestMs }) => Math.max(ms, longestMs), 0);
   }
 
-  /** The durations of all leases, in milliseconds. */
-  durationsMs(): number[] {
-    return [...this.#timers.values()].map(({ leaseMs }) => leaseMs);
+  /** Adds the locks of the present state, which is about to be replaced, to those of the states before it. */
+  addLocksTo(earlier: ReplacedState): ReplacedState {
+    const all = [...this.#longLocks.values(), ...earlier.longLocks];
+    const byName = Map.groupBy(all, ({ collection, key }) => `${collection.name} ${key}`);
+    const longLocks = [...byName.values()].map((same) =>
+      same.reduce((a, b) => (a.leaseMs > b.leaseMs ? a : b)),
+    );
+    const unnamed = [
+      ...longLocks.splice(longLocksMax).map(({ leaseMs }) => leaseMs),
+      ...[...this.#timers.values()].map(({ unnamedMs }) => unnamedMs),
+    ];
+    const longestLeaseMs = unnamed.reduce((a, b) => Math.max(a, b), earlier.longestLeaseMs);
+    return { ...earlier, longLocks, longestLeaseMs };
   }
 
-  /** Starts the timers of all leases of a machine. */
+  /** Starts the timers of all holders of a machine. */
   load(machine: KeyspaceMachine): void {
     this.#timers.clear();
-    for (const [id, entry] of machine.view(leasesCollection).scan({})) this.#start(id, entry);
+    this.#longLocks.clear();
+    this.#epoch = machine.head.epoch;
+    for (const [id, entry] of machine.view(holdersCollection).scan({})) this.#start(id, entry);
+    for (const holder of this.#timers.keys()) {
+      const longestFirst = { ...prefixRange(sortPrefix(holder, true)), reverse: true };
+      for (const [id, entry] of machine.view(leasesCollection).scan(longestFirst))
+        if (!this.#remember(id, entry)) break;
+    }
+  }
+
+  /** Restarts the timers in a new epoch, because a recovery may have lost the latest renewals. */
+  followEpoch(machine: KeyspaceMachine): void {
+    if (machine.head.epoch !== this.#epoch) unlessEngineFails(() => this.load(machine));
   }
 
   follow({ collection, change }: LoggedChange): void {
-    if (collection.name !== leasesCollection.name || change.kind === "cleared") return;
-    if (change.kind === "put") this.#start(change.key, change.entry);
-    else this.#timers.delete(change.key);
+    if (change.kind === "cleared") return;
+    if (collection.name === holdersCollection.name) {
+      if (change.kind === "put") this.#start(change.key, change.entry);
+      else this.#timers.delete(change.key);
+    } else if (collection.name === leasesCollection.name) {
+      if (change.kind === "put") this.#remember(change.key, change.entry);
+      else this.#longLocks.delete(change.key);
+    }
   }
 
-  /** Up to `limit` leases that have run out. They stay until their end is applied. */
-  overdue(limit: number): TimedLease[] {
+  /** Up to `limit` holders with leases that may have run out. They stay until the end of those leases is applied. */
+  overdue(limit: number): Silence[] {
     const nowMs = this.#clock.monotonic();
-    const overdue: TimedLease[] = [];
+    const overdue: Silence[] = [];
     this.#earliestMs = Number.POSITIVE_INFINITY;
-    for (const [id, { renewedAt, dueMs }] of this.#timers) {
-      this.#earliestMs = Math.min(this.#earliestMs, dueMs);
-      if (dueMs <= nowMs && overdue.length < limit) overdue.push({ id, renewedAt });
+    for (const [holder, timer] of this.#timers) {
+      this.#earliestMs = Math.min(this.#earliestMs, dueMs(timer));
+      if (dueMs(timer) > nowMs || overdue.length === limit) continue;
+      const { renewedAt, renewedMs, isCutShort } = timer;
+      const silentMs = Math.round(nowMs - renewedMs);
+      overdue.push({ holder, renewedAt, epoch: this.#epoch, silentMs, isCutShort });
     }
     return overdue;
   }
 
   /** The peers that hold non-exclusive leases. */
   nonExclusiveHolders(): Set<PeerId> {
-    return new Set([...this.#timers.values()].flatMap(({ holder }) => holder ?? []));
+    const timers = [...this.#timers.values()].filter(({ nonExclusive }) => nonExclusive > 0);
+    return new Set(timers.map(({ peer }) => peer as PeerId)); // taken from the link of its client
   }
 
-  /** The non-exclusive leases of a peer. */
-  nonExclusiveOf(peer: PeerId): TimedLease[] {
-    const leases: TimedLease[] = [];
-    for (const [id, { holder, renewedAt }] of this.#timers) {
-      if (holder === peer) leases.push({ id, renewedAt });
-    }
-    return leases;
+  /** The runs of a peer that hold non-exclusive leases. */
+  nonExclusiveOf(peer: PeerId): TimedHolder[] {
+    return [...this.#timers]
+      .filter(([, timer]) => timer.peer === peer && timer.nonExclusive > 0)
+      .map(([holder, { renewedAt }]) => ({ holder, renewedAt }));
   }
 
-  /** Whether a lease has neither ended nor been renewed since. */
-  isLatest({ id, renewedAt }: TimedLease): boolean {
-    return this.#timers.get(id)?.renewedAt === renewedAt;
+  /** Whether a holder has neither gone nor renewed since. */
+  isLatest({ holder, renewedAt }: TimedHolder): boolean {
+    return this.#timers.get(holder)?.renewedAt === renewedAt;
   }
 
-  /** Lets a lease run out now. A renewal that is applied before its end still saves it. */
-  cutShort({ id }: TimedLease): void {
-    const timer = this.#timers.get(id);
+  /** Lets the non-exclusive leases of a holder run out now. A renewal that is applied before their end still saves them. */
+  cutShort({ holder }: TimedHolder): void {
+    const timer = this.#timers.get(holder);
     if (timer === undefined) return;
-    timer.dueMs = this.#clock.monotonic();
-    this.#earliestMs = Math.min(this.#earliestMs, timer.dueMs);
+    timer.isCutShort = true;
+    this.#earliestMs = Math.min(this.#earliestMs, dueMs(timer));
   }
 
   #start(id: string, entry: Entry): void {
-    const { leaseMs, isExclusive, peer } = readLease(entry);
-    const dueMs = this.#clock.monotonic() + leaseMs;
-    const holder = isExclusive ? undefined : (peer as PeerId); // taken from the link of its client
-    this.#timers.set(id, { renewedAt: entry.version, holder, leaseMs, dueMs });
-    this.#earliestMs = Math.min(this.#earliestMs, dueMs);
-    PLANTED: if (globalThis.plantedBug === "short-lease") {
-      const earlyMs = dueMs - leaseMs / 2;
-      this.#timers.set(id, { renewedAt: entry.version, holder, leaseMs, dueMs: earlyMs });
-      this.#earliestMs = Math.min(this.#earliestMs, earlyMs);
-    }
+    const holder = readHolder(entry);
+    const before = this.#timers.get(id);
+    let renewedMs = this.#clock.monotonic();
+    PLANTED: if (globalThis.plantedBug === "short-lease") renewedMs -= holder.shortestMs / 2;
+    const isCutShort = holder.createdAt < this.#epoch;
+    const timer: HolderTimer =
+      before?.renewedAt === holder.renewedAt
+        ? { ...before, ...holder }
+        : { ...holder, renewedMs, isCutShort, unnamedMs: before?.unnamedMs ?? 0 };
+    // The holder moves to the back, so that one with many overdue leases takes turns with the others.
+    this.#timers.delete(id);
+    this.#timers.set(id, timer);
+    this.#earliestMs = Math.min(this.#earliestMs, dueMs(timer));
   }
+
+  /** Notes an exclusive lease that outlasts the usual grace period, and returns whether there was room for its name. */
+  #remember(id: string, entry: Entry): boolean {
+    const { collection, key, leaseMs, isExclusive } = readLease(entry);
+    const timer = this.#timers.get(holderOf(id));
+    if (timer === undefined || !isExclusive || leaseMs <= leaseMsDefault) return false;
+    if (this.#longLocks.size < longLocksMax && collection.kind === locksCollection.kind) {
+      this.#longLocks.set(id, { collection, key, leaseMs });
+      return true;
+    }
+    timer.unnamedMs = Math.max(timer.unnamedMs, leaseMs);
+    return false;
+  }
+}
+
+function dueMs({ renewedMs, shortestMs, isOver, isCutShort, nonExclusive }: HolderTimer): number {
+  return isOver || (isCutShort && nonExclusive > 0) ? renewedMs : renewedMs + shortestMs;
 }

@@ -16,7 +16,7 @@ export interface Outlook {
    * a schedule. It is `Infinity` if nothing is, and may lie in the past.
    */
   readonly dueMs: number;
-  /** The duration of the longest lease, in milliseconds, or 0. */
+  /** No lease is longer than this, in milliseconds. */
   readonly longestLeaseMs: number;
 }
 
@@ -38,5 +38,5 @@ export function outlookOf(node: DataNode): Outlook | undefined {
     const afterMs = Math.max(record.doneMs, stamp.wallMs - scheduleLateMs);
     dueMs = Math.min(dueMs, timesOf(record).next(afterMs));
   }
-  return { dueMs, longestLeaseMs: leases.durationsMs().reduce((a, b) => Math.max(a, b), 0) };
+  return { dueMs, longestLeaseMs: leases.longestLeaseMs };
 }

@@ -3,7 +3,7 @@ import { ByteReader } from "@mosaik/primitives/binary";
 import { peerLimits } from "../config.ts";
 import type { CommandResult, FrameFailure, WriteFrame } from "../engine/commands.ts";
 import { readCallCount, readTarget } from "../engine/requests.ts";
-import { renewLease } from "../lock/lease-operations.ts";
+import { renewLeases } from "../lock/lease-operations.ts";
 import { RequestRate } from "./request-rate.ts";
 
 /** The link over which frames have come. */
@@ -203,7 +203,7 @@ function onlyRenews({ writes }: WriteFrame): boolean {
   try {
     for (const parts = new ByteReader(writes); parts.left > 0; ) {
       const write = new ByteReader(parts.bytes());
-      if (readCallCount(write) !== 1 || readTarget(write).operation !== renewLease.name)
+      if (readCallCount(write) !== 1 || readTarget(write).operation !== renewLeases.name)
         return false;
     }
     return true;

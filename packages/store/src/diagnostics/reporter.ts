@@ -10,10 +10,10 @@ import { type Call, call } from "../engine/operation.ts";
 import { addJobCall, describeJobs, queueCall, signalCall } from "../jobs/queue/diagnostics.ts";
 import { describeSchedules } from "../jobs/schedule/diagnostics.ts";
 import { describeSteps } from "../jobs/workflow/diagnostics.ts";
+import { describeLocks, endLeaseCalls } from "../lock/diagnostics.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { DataNodeStatus } from "../wire.ts";
 import { describeCollections, getCollection } from "./collections.ts";
-import { describeLocks } from "./coordination.ts";
 import { countChanged, describeEntries, editCalls } from "./entries.ts";
 import { browseLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";
@@ -26,6 +26,7 @@ import {
   DataNodeSection,
   DropCollectionAction,
   EditEntriesAction,
+  EndLeaseAction,
   EntriesSection,
   JobsSection,
   LocksSection,
@@ -104,6 +105,13 @@ export class Reporter implements Disposable {
       diagnostics.addAction(DropCollectionAction, async ({ collection }) => {
         const dropping = call(getCollection(node.machine, collection), dropCollection, null);
         return { version: (await write([dropping])).version };
+      }),
+      diagnostics.addAction(EndLeaseAction, async (input) => {
+        let ended = 0;
+        // Each lease has a write of its own, because the end of a worker gives all its jobs back.
+        for (const ending of endLeaseCalls(node.machine, input))
+          if ((await write([ending])).outputs[0] === true) ended++;
+        return { ended };
       }),
       diagnostics.addAction(AddJobAction, async (input) => {
         const [added] = (await write([addJobCall(node.machine, input)])).outputs;

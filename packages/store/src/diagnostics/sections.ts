@@ -373,7 +373,30 @@ const lock = v.object({
 /** A lock or an election as {@link LocksSection} reports it. */
 export type LockReport = v.InferOutput<typeof lock>;
 
-/** The locks and elections that are held or waited for: the first 256 by name, and how many there are in all. */
+/**
+ * Ends up to 256 leases: that of the holder of a lock, an election or a schedule, or those of the workers of a queue.
+ * A lease passes on when its holder has been told, or when its time is over.
+ */
+export const EndLeaseAction = defineAction("keyspace.end-lease", {
+  version: 1,
+  input: v.object({
+    kind: v.picklist(["lock", "election", "schedule", "worker"]),
+    /** For workers, this is the name of their queue. */
+    name: text,
+    /** Chooses the leases of the node whose peer id begins like this, even if it only waits for the lock. */
+    peer: v.optional(v.pipe(text, v.hexadecimal())),
+    /** Chooses only the holder with this fencing token. */
+    token: v.optional(count),
+    /** Passes the lease on at once. Only fencing tokens then protect against its holder. */
+    force: v.optional(v.boolean()),
+  }),
+  output: v.object({ ended: count }),
+});
+
+/**
+ * Up to 256 of the locks and elections that are held or waited for, by name, and how many there are in all. Beyond
+ * 1,024 holders and waiters of one kind, each further one counts as a lock of its own.
+ */
 export const LocksSection = defineSection("keyspace.locks", {
   version: 1,
   isContent: true,

@@ -2,6 +2,8 @@ import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/
 import { frameWritesMax } from "../config.ts";
 import type { Capacity } from "./head.ts";
 import type { WriteLimits } from "./operation.ts";
+import { type CollectionRef, collectionLayout, keyLayout } from "./operation.ts";
+import type { Key } from "./table.ts";
 
 /**
  * Joins encoded writes or outcomes, each after its length. They pass from the client through the
@@ -81,7 +83,17 @@ export interface Stamp {
 /** What a data node knows about the state that a restore has replaced. */
 export interface ReplacedState {
   readonly version: number;
+  /** Its locks whose leases were longer than the default, as far as the data node remembers their names. */
+  readonly longLocks: readonly LongLock[];
+  /** No lease of any other lock was longer than this or than the default, in milliseconds. */
   readonly longestLeaseMs: number;
+}
+
+/** A lock, with the duration for which its holder may rely on it without hearing of a restore. */
+export interface LongLock {
+  readonly collection: CollectionRef;
+  readonly key: Key;
+  readonly leaseMs: number;
 }
 
 /** A command of the log. */
@@ -148,7 +160,13 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
     ...stamp,
     instance: layout.text(),
     after: layout.uint64,
-    predecessor: layout.struct({ version: layout.uint64, longestLeaseMs: layout.uint() }),
+    predecessor: layout.struct({
+      version: layout.uint64,
+      longLocks: layout.list(
+        layout.struct({ collection: collectionLayout, key: keyLayout, leaseMs: layout.uint() }),
+      ),
+      longestLeaseMs: layout.uint(),
+    }),
     capacity,
     overheadBytes: layout.uint(),
   },

@@ -1,7 +1,7 @@
 import { queueKind } from "../jobs/queue/operations/queue-kind.ts";
 import { scheduleKind } from "../jobs/schedule/firing-operations.ts";
 import { listKind } from "../list/operations.ts";
-import { leaseKind } from "../lock/lease-operations.ts";
+import { holderKind, leaseKind } from "../lock/ending-operations.ts";
 import { lockKind } from "../lock/operations.ts";
 import { cellKind, mapKind, onceKind, setKind } from "../map/operations.ts";
 import { priorityQueueKind } from "../priority-queue/operations.ts";
@@ -16,6 +16,7 @@ export const builtInKinds: readonly Kind[] = [
   // mosaik's own
   catalogKind,
   leaseKind,
+  holderKind,
   lockKind,
   scheduleKind,
   // the application's

@@ -64,7 +64,7 @@ class Subject {
   }
 
   begin(instance: string, predecessorVersion = 0): void {
-    const predecessor = { version: predecessorVersion, longestLeaseMs: 0 };
+    const predecessor = { version: predecessorVersion, longLocks: [], longestLeaseMs: 0 };
     this.machine.apply({
       kind: "begin",
       ...this.#stamp,

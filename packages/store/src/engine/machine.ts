@@ -12,7 +12,7 @@ import {
   leaseMsDefault,
   resultBytesMax,
 } from "../config.ts";
-import { endLease, leasesCollection, readLease } from "../lock/lease-operations.ts";
+import { withholdLock } from "../lock/operations.ts";
 import { encodeData } from "../wire.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { type LoggedChange, outdated } from "./change-log.ts";
@@ -51,7 +51,7 @@ import { needsOfCall } from "./rights.ts";
 import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { type DueEntry, Store } from "./store.ts";
-import { type ReadonlyTable, take } from "./table.ts";
+import type { ReadonlyTable } from "./table.ts";
 import { TableView } from "./tables.ts";
 import { Write, type WriteTarget } from "./write.ts";
 
@@ -142,16 +142,6 @@ export class KeyspaceMachine
 
   get head(): Readonly<Head> {
     return this.#head;
-  }
-
-  /** The longest duration among the exclusive leases, in milliseconds. */
-  get #longestLeaseMs(): number {
-    let longestMs = 0;
-    for (const [, entry] of this.view(leasesCollection).scan({})) {
-      const { isExclusive, leaseMs } = readLease(entry);
-      if (isExclusive) longestMs = Math.max(longestMs, leaseMs);
-    }
-    return longestMs;
   }
 
   /** A collection as it is now. The view is valid until the next command is applied. */
@@ -250,6 +240,7 @@ export class KeyspaceMachine
       table = new TableView(this.store, collection, point, budget);
       const context = {
         now: point.readAt,
+        epoch: this.#head.epoch,
         peer,
         collections: (query: CatalogQuery) => this.store.catalog.list(query),
         has: (ref: CollectionRef) => this.store.has(ref),
@@ -336,7 +327,7 @@ export class KeyspaceMachine
   #begin(instance: string, predecessor: ReplacedState): void {
     const head = this.#head;
     const isFirst = head.epoch === 0 && predecessor.version === 0;
-    const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs, this.#longestLeaseMs);
+    const graceMs = Math.max(leaseMsDefault, predecessor.longestLeaseMs);
     head.graceUntil = isFirst ? 0 : Math.max(head.graceUntil, head.now + graceMs);
     const known = Math.max(head.version, predecessor.version);
     const byTime = head.now * 1_000;
@@ -348,13 +339,9 @@ export class KeyspaceMachine
     head.instance = instance;
     head.origin ||= instance;
     this.store.log.reset(head.version);
-    for (const [id] of take(
-      this.#context("").table(leasesCollection),
-      {},
-      Number.POSITIVE_INFINITY,
-    )) {
-      this.#housekeep((context) => endLease(context.table(leasesCollection), id, "lost", context));
-    }
+    // The leases in this state can no longer be renewed, and the leader ends them like any that run out.
+    for (const lock of predecessor.longLocks)
+      this.#housekeep((context) => withholdLock(lock, context));
   }
 
   /** Removes expired, evicted and dropped entries, for about this many units of work. */

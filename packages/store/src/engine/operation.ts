@@ -61,6 +61,8 @@ export interface CatalogQuery {
 export interface ReadContext {
   /** The time of the key space, in milliseconds since 1970. It never falls. */
   readonly now: number;
+  /** The version at which the key space was started, restored or recovered last. */
+  readonly epoch: number;
   /** The peer id of the client. It is empty for the requests of the data nodes themselves. */
   readonly peer: string;
   /** A page of the application's collections, sorted by name. */
@@ -81,8 +83,6 @@ export interface WriteContext extends ReadContext {
    * once ahead. Use it only to turn a calendar time into a delay.
    */
   readonly wallMs: number;
-  /** The version at which the key space was started, restored or recovered last. */
-  readonly epoch: number;
   /**
    * Until this time, a holder from before the last restore or recovery may still believe in its lease, so nothing
    * exclusive may be granted. It lies in the past at all other times.

@@ -1,6 +1,10 @@
 import { formatBytes, MosaikError } from "@mosaik/primitives";
 import { quotaReserveBytesMin, quotaReserveShare, quotaWarningShare } from "../config.ts";
-import { leasesCollection } from "../lock/lease-operations.ts";
+import {
+  holdersCollection,
+  leasesCollection,
+  noticesCollection,
+} from "../lock/lease-operations.ts";
 import { electionsCollection, locksCollection, schedulersCollection } from "../lock/operations.ts";
 import type { Capacity, QuotaState } from "./head.ts";
 import type { Store } from "./store.ts";
@@ -15,6 +19,8 @@ export type QuotaLevel = "ok" | "nearly-full" | "full";
 
 const coordinationCollections = [
   leasesCollection,
+  holdersCollection,
+  noticesCollection,
   locksCollection,
   electionsCollection,
   schedulersCollection,

@@ -1,13 +1,19 @@
-import { MosaikError } from "@mosaik/primitives";
+import { invariant, MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
-import { leaseMsMax, leaseMsMin } from "../config.ts";
+import {
+  holdersPerPeerMax,
+  leaseBatchMax,
+  leaseMsCapDefault,
+  leaseMsMax,
+  leaseMsMin,
+  lockNameBytesMax,
+} from "../config.ts";
 import {
   type CollectionRef,
   collectionLayout,
   defineRead,
   defineWrite,
   type EndedLease,
-  type Kind,
   keyLayout,
   type NeedScope,
   type ReadContext,
@@ -16,7 +22,7 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../engine/operation.ts";
-import { need, needToKeep } from "../engine/rights.ts";
+import { need } from "../engine/rights.ts";
 import {
   type Entry,
   type Key,
@@ -29,11 +35,33 @@ import {
 /**
  * The collection of all leases, by their ids. Locks, elections, schedules and workers all hold leases from here.
  *
- * A lease has no expiry in the time of the key space, because that time may jump. Instead, each data node notes on its
- * own monotonic clock when it applied the last renewal, and the leader ends a lease whose duration has passed since.
+ * A lease is written once. It lasts for its own duration from the last renewal of its {@link Holder}.
+ *
+ * It has no expiry in the time of the key space, because that time may jump. Instead, each data node notes on its
+ * own monotonic clock when it applied that renewal, and the leader ends a lease whose duration has passed since.
  * That is always later than the holder's own deadline, which counts from when it sent the renewal.
  */
 export const leasesCollection: CollectionRef = { name: "mosaik/leases", kind: "lease", codec: "" };
+
+/** The {@link Holder} records, by their ids. */
+export const holdersCollection: CollectionRef = {
+  name: "mosaik/holders",
+  kind: "holder",
+  codec: "",
+};
+
+/**
+ * For each lease that was revoked or ended without its holder asking for it, the reason. The holder gets these notices
+ * in the answer to its renewal, and removes each by giving the lease back.
+ */
+export const noticesCollection: CollectionRef = {
+  name: "mosaik/lease-notices",
+  kind: "holder",
+  codec: "",
+};
+
+/** The layout of a notice. It completes the sentence "the lease was lost, because". */
+export const noticeLayout: Layout<string> = layout.text();
 
 /** The duration and the purpose of a lease. */
 export interface LeaseTerms {
@@ -43,20 +71,16 @@ export interface LeaseTerms {
   readonly collection: CollectionRef;
   readonly key: Key;
   /**
-   * True if the holder relies on the lease alone. Such a lease always lasts its full duration, and
-   * a restored key space waits until it has expired. Any other lease also ends when the leader has
+   * True if the holder relies on the lease alone. Such a lease always lasts its full duration, even
+   * after a restore. Any other lease also ends when the leader has
    * evidence that its holder has crashed.
    */
   readonly isExclusive: boolean;
 }
 
-/**
- * The value of an entry of {@link leasesCollection}. The entry has the version of the last renewal.
- */
+/** The value of an entry of {@link leasesCollection}. */
 export interface StoredLease extends LeaseTerms {
   readonly peer: string;
-  /** The version at which it was granted. */
-  readonly grantedAt: number;
 }
 
 const storedLeaseLayout: Layout<StoredLease> = layout.struct({
@@ -65,7 +89,6 @@ const storedLeaseLayout: Layout<StoredLease> = layout.struct({
   key: keyLayout,
   isExclusive: layout.flag,
   peer: layout.text(),
-  grantedAt: layout.uint64,
 });
 
 /** Decodes an entry of {@link leasesCollection}. */
@@ -73,12 +96,88 @@ export function readLease({ value }: Entry): StoredLease {
   return layout.decode(storedLeaseLayout, value);
 }
 
-/** The text with which the ids of a peer's leases begin. The id of the peer's run and a counter follow. */
+/** One run of a node in one epoch, which renews all its leases together. */
+export interface Holder {
+  readonly peer: string;
+  /** The version at which this record was created. Any lease of the holder from before has ended. */
+  readonly createdAt: number;
+  /** The version of its last renewal or grant. */
+  readonly renewedAt: number;
+  /** None of its leases is shorter or longer than these durations. A release does not update them. */
+  readonly shortestMs: number;
+  readonly longestMs: number;
+  /** The number of its leases that are not exclusive. */
+  readonly nonExclusive: number;
+  /** The number of revoked leases that it still holds. It cannot renew until it has given them back. */
+  readonly revoked: number;
+  /** True if nobody relies on its leases any more, and the leader is removing what is left. */
+  readonly isOver: boolean;
+}
+
+const holderLayout: Layout<Holder> = layout.struct({
+  peer: layout.text(),
+  createdAt: layout.uint64,
+  renewedAt: layout.uint64,
+  shortestMs: layout.uint(),
+  longestMs: layout.uint(),
+  nonExclusive: layout.uint(),
+  revoked: layout.uint(),
+  isOver: layout.flag,
+});
+
+/** Decodes an entry of {@link holdersCollection}. */
+export function readHolder({ value }: Entry): Holder {
+  return layout.decode(holderLayout, value);
+}
+
+/** The record of a holder, if it has one. */
+export function findHolder(id: string, context: WriteContext): Holder | undefined {
+  const entry = context.table(holdersCollection).get(id);
+  return entry && readHolder(entry);
+}
+
+function storeHolder(id: string, holder: Holder, context: WriteContext): void {
+  context.table(holdersCollection).put(id, layout.encode(holderLayout, holder));
+}
+
+/** Changes some fields of a holder that exists. */
+export function changeHolder(
+  id: string,
+  context: WriteContext,
+  change: (holder: Holder) => Partial<Holder>,
+): void {
+  const holder = findHolder(id, context);
+  invariant(holder !== undefined, "the record of a holder outlasts its leases");
+  storeHolder(id, { ...holder, ...change(holder) }, context);
+}
+
+// The id of a lease has the form `peer/run/` + `w` or `x` + duration + counter, and `peer/run/` is the id of its holder.
+// So the collection of leases is its own index: it lists a holder's leases in the order in which they run out.
+
+/** The text with which the ids of a peer's holders and leases begin. */
 export function leasePrefix(peer: string): string {
   return `${peer.slice(0, 32)}/`;
 }
 
-/** The layout of the id of a lease. */
+/** The text with which the ids of a holder's exclusive leases begin, or those of its other leases. */
+export function sortPrefix(holder: string, isExclusive: boolean): string {
+  return holder + (isExclusive ? "x" : "w");
+}
+
+/** The text with which the ids of a holder's leases with these terms begin. */
+export function termsPrefix(
+  holder: string,
+  terms: Pick<LeaseTerms, "isExclusive" | "leaseMs">,
+): string {
+  return sortPrefix(holder, terms.isExclusive) + terms.leaseMs.toString(36).padStart(6, "0");
+}
+
+/** The id of the holder of a lease. */
+export function holderOf(lease: string): string {
+  return lease.slice(0, lease.lastIndexOf("/") + 1);
+}
+
+/** The layout of the id of a lease or of a holder. */
 export const leaseIdLayout: Layout<string> = layout.latin1(96);
 
 /**
@@ -95,11 +194,18 @@ const leaseRefLayout = layout.struct({
   key: keyLayout,
 });
 
-function needsOfLease({ collection, key }: LeaseRef, { kindOf }: NeedScope): Requirement[] {
-  return [kindOf(collection).needToLease?.(key, collection) ?? need(collection, "work")];
+/** The requirements for obtaining a lease, and for keeping it. */
+export function needsOfLease(
+  { collection, key }: Omit<LeaseRef, "id">,
+  scope: Pick<NeedScope, "kindOf">,
+): Requirement[] {
+  return [scope.kindOf(collection).needToLease?.(key, collection) ?? need(collection, "work")];
 }
 
-/** A node needs no right to end its own leases, so it can still give them back after it has lost a grant. */
+/**
+ * A node needs no right to end its own leases, so it can still give them back after it has lost a grant. A renewal
+ * names no lease and needs none either. Instead, data nodes revoke the leases for which a node has lost the grant.
+ */
 function onlyOwnLeases(): Requirement[] {
   return [];
 }
@@ -115,47 +221,157 @@ export function findOwnLease(
 ): Entry | undefined {
   checkHolder(id, context);
   const entry = leases.get(id);
-  if (entry === undefined) return undefined;
+  // A lease from before a restore only keeps others waiting until its holder must have stopped.
+  if (entry === undefined || entry.version < context.epoch) return undefined;
   const terms = readLease(entry);
   const { name, kind, codec } = terms.collection;
   const isSame = name === collection.name && kind === collection.kind && codec === collection.codec;
   return isSame && terms.key === key ? entry : undefined;
 }
 
-/** Grants a lease under an id that its holder has chosen. */
-export const grantLease: WriteOperation<LeaseTerms & { readonly id: string }, void> = defineWrite({
+/**
+ * Grants a lease under an id that its holder has chosen, and renews the holder's other leases. It fails with `CONFLICT`
+ * while the holder cannot renew. `seen` is a version from the start of the holder's run.
+ */
+export const grantLease: WriteOperation<
+  LeaseTerms & { readonly id: string; readonly seen: number },
+  void
+> = defineWrite({
   name: "lease.grant",
   needs: needsOfLease,
   allowance: "locks",
   input: layout.struct({
-    id: leaseIdLayout,
+    id: layout.checked(leaseIdLayout, (id) => /^\w+\/\w+\/\w+$/.test(id)),
+    seen: layout.uint64,
     leaseMs: layout.uint(leaseMsMin, leaseMsMax),
     collection: collectionLayout,
-    key: keyLayout,
+    key: layout.latin1(lockNameBytesMax),
     isExclusive: layout.flag,
   }),
   output: layout.nothing,
-  run: (table, { id, ...terms }, context) => {
+  run: (table, { id, seen, ...terms }, context) => {
     checkHolder(id, context);
-    if (table.get(id) !== undefined)
+    checkDuration(terms.leaseMs, context);
+    const holderId = holderOf(id);
+    if (!id.startsWith(termsPrefix(holderId, terms)))
+      throw new MosaikError("INVALID_VALUE", `the id ${id} does not match the terms of its lease`);
+    if ((table.get(id) ?? context.table(noticesCollection).get(id)) !== undefined)
       throw new MosaikError("ALREADY_EXISTS", `the lease ${id} exists`);
     context.table(terms.collection); // refuses a collection that cannot exist
-    const lease: StoredLease = { ...terms, peer: context.peer, grantedAt: context.version };
-    table.put(id, layout.encode(storedLeaseLayout, lease));
+    const holder = findHolder(holderId, context) ?? beginRun(table, seen, context);
+    if (!isCurrent(holder, context) || holder.revoked > 0)
+      throw new MosaikError(
+        "CONFLICT",
+        "this node must first give back the leases that it has lost",
+      );
+    const renewed: Holder = {
+      ...holder,
+      renewedAt: context.version,
+      shortestMs: Math.min(holder.shortestMs, terms.leaseMs),
+      longestMs: Math.max(holder.longestMs, terms.leaseMs),
+      nonExclusive: holder.nonExclusive + (terms.isExclusive ? 0 : 1),
+    };
+    storeHolder(holderId, renewed, context);
+    table.put(id, layout.encode(storedLeaseLayout, { ...terms, peer: context.peer }));
   },
 });
 
-/** Renews a lease, and returns false if it has ended. */
-export const renewLease: WriteOperation<LeaseRef, boolean> = defineWrite({
+function checkDuration(leaseMs: number, { limits }: WriteContext): void {
+  const capMs = limits?.leaseMsMax ?? leaseMsCapDefault;
+  if (leaseMs <= capMs) return;
+  const message =
+    `leaseMs is ${leaseMs}, but this node may ask for at most ${capMs}, so it got no lease. ` +
+    "Lower leaseMs, which does not limit how long a lease is held, or use a ticket with a higher leaseMsMax";
+  throw new MosaikError("NOT_ALLOWED", message, { data: { leaseMs, leaseMsMax: capMs } });
+}
+
+/** Ends the client's earlier runs, and returns the record of a holder without leases. */
+function beginRun(leases: Table, seen: number, context: WriteContext): Holder {
+  const { peer, version, epoch } = context;
+  const runs = take(
+    context.table(holdersCollection),
+    prefixRange(leasePrefix(peer)),
+    holdersPerPeerMax,
+  );
+  if (runs.length === holdersPerPeerMax) {
+    const message = `${runs.length} processes with this node's key hold leases already; give each process its own key`;
+    throw new MosaikError("OVERLOADED", message);
+  }
+  for (const [id, entry] of runs) {
+    const holder = readHolder(entry);
+    // A delayed request from an earlier run must not end a later run.
+    if (holder.createdAt > Math.max(seen, epoch)) continue;
+    storeHolder(id, { ...holder, isOver: true }, context);
+    // This very write may ask for one of these locks. The leader ends the remaining leases in a moment.
+    if (context.isBudgetLow()) continue;
+    for (const [lease] of take(leases, prefixRange(sortPrefix(id, true)), leaseBatchMax))
+      if (!context.isBudgetLow()) endLease(leases, lease, "lost", context);
+  }
+  return {
+    peer,
+    createdAt: version,
+    renewedAt: version,
+    shortestMs: leaseMsMax,
+    longestMs: 0,
+    nonExclusive: 0,
+    revoked: 0,
+    isOver: false,
+  };
+}
+
+function isCurrent({ isOver, createdAt }: Holder, { epoch }: ReadContext): boolean {
+  return !isOver && createdAt > epoch;
+}
+
+/** The answer to a renewal. */
+export interface Renewal {
+  /** The holder has lost the leases that were granted before this version. */
+  readonly lostBefore: number;
+  /** It has lost these leases too, and must give them back. */
+  readonly lost: readonly (readonly [id: string, reason: string])[];
+  /** Whether all its other leases were renewed. If not, it has to give those back first. */
+  readonly isRenewed: boolean;
+}
+
+/**
+ * Renews all leases of a holder, at a cost that does not depend on their number. It first gives back the leases in
+ * `abandoned`, which the answer to an earlier renewal has named as lost.
+ */
+export const renewLeases: WriteOperation<
+  { readonly holder: string; readonly abandoned: readonly string[] },
+  Renewal
+> = defineWrite({
   name: "lease.renew",
-  needs: needsOfLease,
+  needs: onlyOwnLeases,
   allowance: "always",
-  input: leaseRefLayout,
-  output: layout.flag,
-  run: (table, lease, context) => {
-    const entry = findOwnLease(table, lease, context);
-    if (entry !== undefined) table.put(lease.id, entry.value);
-    return entry !== undefined;
+  input: layout.struct({
+    holder: leaseIdLayout,
+    abandoned: layout.list(leaseIdLayout, leaseBatchMax),
+  }),
+  output: layout.struct({
+    lostBefore: layout.uint64,
+    lost: layout.list(layout.tuple(leaseIdLayout, noticeLayout)),
+    isRenewed: layout.flag,
+  }),
+  run: (table, { holder: id, abandoned }, context) => {
+    checkHolder(id, context);
+    for (const lease of abandoned) {
+      checkHolder(lease, context);
+      // Renewals pass the queues of other clients, so they must not serve for ordinary releases.
+      if (context.table(noticesCollection).get(lease) === undefined || context.isBudgetLow()) break;
+      endLease(table, lease, "lost", context);
+    }
+    const holder = findHolder(id, context);
+    if (holder === undefined || !isCurrent(holder, context))
+      return { lostBefore: context.version, lost: [], isRenewed: true };
+    const notices = take(context.table(noticesCollection), prefixRange(id), leaseBatchMax);
+    const lost = notices.map(
+      ([lease, { value }]) => [lease, layout.decode(noticeLayout, value)] as const,
+    );
+    // If the list is incomplete, the holder would take the leases that it omits for renewed.
+    const isRenewed = holder.revoked === 0 && lost.length < leaseBatchMax;
+    if (isRenewed) storeHolder(id, { ...holder, renewedAt: context.version }, context);
+    return { lostBefore: holder.createdAt, lost, isRenewed };
   },
 });
 
@@ -197,72 +413,23 @@ export const checkLease: ReadOperation<LeaseRef, void> = defineRead({
   },
 });
 
-/**
- * Ends the leases of the client's earlier runs. `seen` is a version from the start of the current
- * run. Only leases from before it end, so a delayed request from an earlier run cannot end the
- * leases of a later run.
- */
-export const endEarlierRuns: WriteOperation<{ readonly seen: number }, void> = defineWrite({
-  name: "lease.end-earlier-runs",
-  needs: onlyOwnLeases,
-  allowance: "always",
-  input: layout.struct({ seen: layout.uint() }),
-  output: layout.nothing,
-  run: (table, { seen }, context) => {
-    const own = take(table, prefixRange(leasePrefix(context.peer)), Number.POSITIVE_INFINITY);
-    for (const [id, entry] of own) {
-      if (readLease(entry).grantedAt <= seen) endLease(table, id, "lost", context);
-    }
-  },
-});
-
-/**
- * Ends a lease that has run out. It names the renewal that the leader has timed, so the request of a stalled former
- * leader cannot end a lease that was renewed since.
- */
-export const expireLease: WriteOperation<
-  { readonly id: string; readonly renewedAt: number },
-  void
-> = defineWrite({
-  name: "lease.expire",
-  needs: () => [needToKeep],
-  allowance: "always",
-  input: layout.struct({ id: leaseIdLayout, renewedAt: layout.uint() }),
-  output: layout.nothing,
-  run: (table, { id, renewedAt }, context) => {
-    if (context.peer !== "") throw new MosaikError("NOT_ALLOWED", "only data nodes expire leases");
-    if (table.get(id)?.version === renewedAt) endLease(table, id, "lost", context);
-  },
-});
-
-/** Ends a lease, and tells the kind that owns it. */
+/** Ends a lease, removes its notice, and tells the kind that owns it. */
 export function endLease(
   leases: Table,
   id: string,
   reason: EndedLease["reason"],
   context: WriteContext,
 ): void {
+  const hadNotice = context.table(noticesCollection).delete(id);
   const entry = leases.get(id);
   if (entry === undefined) return;
+  const { collection, key, isExclusive } = readLease(entry);
   leases.delete(id);
-  const { collection, key } = readLease(entry);
+  if (hadNotice) changeHolder(holderOf(id), context, ({ revoked }) => ({ revoked: revoked - 1 }));
+  if (!isExclusive)
+    changeHolder(holderOf(id), context, ({ nonExclusive }) => ({ nonExclusive: nonExclusive - 1 }));
   context.leaseEnded({ id, collection, key, reason });
 }
-
-/** The kind of {@link leasesCollection}. */
-export const leaseKind: Kind = {
-  name: "lease",
-  ownCollections: [leasesCollection],
-  operations: [
-    grantLease,
-    renewLease,
-    releaseLease,
-    abandonLease,
-    checkLease,
-    endEarlierRuns,
-    expireLease,
-  ],
-};
 
 function checkHolder(id: string, { peer }: ReadContext): void {
   if (id.startsWith(leasePrefix(peer))) return;

@@ -42,7 +42,7 @@ export interface Lock extends Leadership, AsyncDisposable {
   /**
    * Aborts `signal` and hands the lock to the next waiter. Await the writes that the lock protects
    * before you call it. It never rejects, and calling it again is harmless. If no data node
-   * answers, the lock becomes free when its lease expires.
+   * answers, the lock becomes free when one answers again, or when its lease expires.
    * @example
    * ```ts
    * const lock = await node.lock("invoice:7");
@@ -66,7 +66,7 @@ export interface LockOptions {
   readonly waitMs?: number | undefined;
   /**
    * How long the lock stays taken after its holder has crashed or was cut off, in milliseconds,
-   * from 500 ms to 24 hours. This does not limit how long you can hold the lock. Choose a value
+   * from 500 ms to 10 minutes. This does not limit how long you can hold the lock. Choose a value
    * above the longest pause of the process. Default: 4,000.
    */
   readonly leaseMs?: number | undefined;
@@ -90,6 +90,8 @@ export interface Locks extends Service {
    * @throws `TIMEOUT` after `waitMs`, `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer,
    * `CLOSED` if the node closes, or the reason of `signal`. In each case this node neither holds
    * the lock nor waits for it any longer.
+   * @throws `NOT_ALLOWED` if `leaseMs` is above ten minutes, or above the `leaseMsMax` of this node's
+   * ticket if it has one.
    * @throws `TypeError` or `RangeError` if the name or an option is invalid.
    * @example
    * ```ts

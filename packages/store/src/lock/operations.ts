@@ -1,5 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
+import type { LongLock } from "../engine/commands.ts";
 import {
   type CollectionRef,
   defineWrite,
@@ -57,7 +58,12 @@ const claimLayout: Layout<Claim> = layout.struct({
 
 /** The key of a lease's claim. Ids of leases have no `.`, so no such key is a prefix of another. */
 export function claimKey(name: Key, lease: string): Key {
-  return `c${withLength(name)}${lease}.`;
+  return `${claimsPrefix(name)}${lease}.`;
+}
+
+/** The text with which the keys of a lock's claims begin. */
+export function claimsPrefix(name: Key): Key {
+  return `c${withLength(name)}`;
 }
 
 /** Decodes the entry under a {@link claimKey}. */
@@ -65,8 +71,12 @@ export function readClaim({ value }: Entry): Claim {
   return layout.decode(claimLayout, value);
 }
 
-function queuePrefix(name: Key): Key {
-  return `q${withLength(name)}`;
+/** The text with which the keys of all queues begin. */
+export const queuesPrefix: Key = "q";
+
+/** The text with which the keys of a lock's queue begin. Their values are the ids of leases. */
+export function queuePrefix(name: Key): Key {
+  return `${queuesPrefix}${withLength(name)}`;
 }
 
 /** Prefixes a name with its length in two bytes, so that no name is a prefix of another. */
@@ -99,7 +109,8 @@ export const claimLock: WriteOperation<
       throw new MosaikError("NOT_ALLOWED", "a lock needs a new exclusive lease of the same node");
     const prefix = queuePrefix(name);
     const isFree =
-      context.now >= context.graceUntil && take(table, prefixRange(prefix), 1).length === 0;
+      context.now >= graceEnd(table, name, context) &&
+      take(table, prefixRange(prefix), 1).length === 0;
     if (!isFree && !mayWait) throw new MosaikError("TIMEOUT", "the lock is not free");
     const ticket = context.nextToken();
     const claim: Claim = { ticket, token: isFree ? ticket : null };
@@ -110,14 +121,25 @@ export const claimLock: WriteOperation<
   },
 });
 
+/** Until this time, a holder of the lock from before a restore may not have heard of the restore. */
+function graceEnd(table: Table, name: Key, { graceUntil }: WriteContext): number {
+  return Math.max(graceUntil, table.get(`t${name}`)?.expiresAt ?? 0);
+}
+
+/** Extends the grace period of one lock, which was held in the state that a restore has replaced. */
+export function withholdLock({ collection, key, leaseMs }: LongLock, context: WriteContext): void {
+  const table = context.table(collection);
+  const graceUntil = Math.max(graceEnd(table, key, context), context.now + leaseMs);
+  table.put(`t${key}`, new Uint8Array(0), graceUntil);
+}
+
 /** Gives a lock to the first claim of its queue, unless that claim has it already. */
 function handOver(table: Table, name: Key, context: WriteContext): void {
   const [first] = take(table, prefixRange(queuePrefix(name)), 1);
   if (first === undefined) return;
-  // A holder from before a restore may not have heard of it yet. This branch also covers the start of the new epoch,
-  // which ends the leases of the backup one by one, and must not hand the lock to those that are still to be ended.
-  if (context.now < context.graceUntil) {
-    table.put(`t${name}`, new Uint8Array(0), context.graceUntil);
+  const graceUntil = graceEnd(table, name, context);
+  if (context.now < graceUntil) {
+    table.put(`t${name}`, new Uint8Array(0), graceUntil);
     return;
   }
   const key = claimKey(name, layout.decode(leaseIdLayout, first[1].value));
@@ -137,7 +159,7 @@ export const lockKind: Kind = {
   needToRead: (range, collection) => {
     const { start = "" } = range;
     const name = start.slice(3, 3 + 256 * start.charCodeAt(1) + start.charCodeAt(2));
-    const isOfClaims = isWithin(range, prefixRange(`c${withLength(name)}`));
+    const isOfClaims = isWithin(range, prefixRange(claimsPrefix(name)));
     return isOfClaims ? needToHold(sortOf(collection), name) : undefined;
   },
   expired: (table, key, _entry, context) => handOver(table, key.slice(1), context),

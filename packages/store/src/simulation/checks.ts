@@ -122,7 +122,7 @@ export function* checkExpiry(journal: Journal, steps: readonly Step[]): Generato
 
 /**
  * One holder at a time, with rising tokens. A holder whose process was paused may learn late that it has lost its lease,
- * but its token is still unique.
+ * and so may one that an operator has removed by force, but its token is still unique.
  */
 export function* checkExclusion(journal: Journal): Generator<string> {
   const byName = Map.groupBy(journal.holdings.values(), ({ name }) => name);
@@ -139,6 +139,7 @@ export function* checkExclusion(journal: Journal): Generator<string> {
         if (earlier.token === later.token && !isSameLease)
           yield `one token was given twice: ${pair}`;
         if (journal.wasPaused(later.process, later.at - 1, later.at)) continue;
+        if (journal.forcedTokens.has(Math.min(earlier.token, later.token))) continue;
         if (later.token < earlier.token) yield `a token fell: ${pair}`;
         if (later.at < earlier.endedAt && wasAwake(earlier)) yield `two holders at once: ${pair}`;
       }

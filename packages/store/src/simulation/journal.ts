@@ -11,6 +11,8 @@ export class Journal {
   /** When the first call of `queue.schedule` resolved. */
   scheduledAt: number | undefined;
   readonly holdings: Map<string, Holding> = new Map();
+  /** The fencing tokens of the holders that an operator has tried to remove by force. */
+  readonly forcedTokens: Set<number> = new Set();
   readonly copies: Extract<Event, { kind: "copy" }>[] = [];
   readonly jobRuns: Extract<Event, { kind: "job-ran" }>[] = [];
   readonly violations: string[] = [];

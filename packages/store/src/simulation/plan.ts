@@ -8,6 +8,8 @@ export interface Plan {
   /** The roles of each client. */
   readonly clients: readonly (readonly Role[])[];
   readonly conditions: Partial<Conditions>;
+  /** Whether an operator ends the leases of locks and elections. */
+  readonly endsLeases: boolean;
 }
 
 const mainRoles = roles.filter((role) => !sideRoles.includes(role));
@@ -29,5 +31,6 @@ export function drawPlan(dice: Dice): Plan {
       faults: dice.chance(0.05) ? [] : dice.sample(faultNames, dice.between(1, 5)),
       faultEveryMs: dice.between(500, 2_000),
     },
+    endsLeases: dice.chance(0.5),
   };
 }

@@ -35,6 +35,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 126,
   },
   {
+    name: "revoked-at-once",
+    bug: "a lease that an operator ends without force passes on before its holder has been told",
+    needs: (plan, conditions) => plan.endsLeases && seedsWith(["elect"])(plan, conditions),
+  },
+  {
     name: "resume-skips",
     bug: "a watch that changes its data node continues at the present version",
     needs: seedsWith(["watch", "replica"], [...cuts, "lossy"]),

@@ -1,3 +1,4 @@
+import { isMosaikError } from "@mosaik/primitives";
 import type {
   Machine,
   Process,
@@ -6,6 +7,7 @@ import type {
   Workload,
   WorkloadRun,
 } from "@mosaik/simulator";
+import { EndLeaseAction, LocksSection } from "../diagnostics/sections.ts";
 import {
   checkCopies,
   checkExclusion,
@@ -53,9 +55,11 @@ class DataRun implements WorkloadRun {
   readonly #epochMs: number;
   /** Whether the programs only watch, work and lead, and no longer write. */
   #isResting = false;
+  readonly #endsLeases: boolean;
 
   constructor(sim: Simulation, plan: Plan) {
     this.#sim = sim;
+    this.#endsLeases = plan.endsLeases;
     this.#journal = new Journal(sim);
     this.#log = new FinalLog(() => sim.now);
     this.#epochMs = sim.world.clock().now();
@@ -71,6 +75,32 @@ class DataRun implements WorkloadRun {
 
   async start(): Promise<void> {
     for (const client of this.#clients) await client.start();
+    if (this.#endsLeases) void this.#operate();
+  }
+
+  async #operate(): Promise<void> {
+    const sim = this.#sim;
+    for (; !this.#isResting; await sim.sleep(2_000)) {
+      const process = sim.leader?.process;
+      // A run without faults must have no errors, and the holder of an ended lease gets one.
+      if (process === undefined || sim.faults.length === 0) continue;
+      this.#endLease(process).catch((error: unknown) => {
+        if (!isMosaikError(error)) throw error;
+      });
+    }
+  }
+
+  /** Takes a lock or an election from its holder, as an operator would. */
+  async #endLease({ node, dice }: Process): Promise<void> {
+    await using inspection = await node.diagnostics.inspect(node.peer);
+    const { locks } = await inspection.read(LocksSection);
+    for (const { kind, name, holder } of dice.some(locks, 0.5)) {
+      if (holder === undefined || kind === "schedule") continue;
+      const [{ token }, force] = [holder, dice.chance(0.3)];
+      if (force) this.#journal.forcedTokens.add(token);
+      const { ended } = await inspection.act(EndLeaseAction, { kind, name, token, force });
+      this.#sim.count(force ? "forcedLeases" : "revokedLeases", ended);
+    }
   }
 
   async settle(): Promise<void> {

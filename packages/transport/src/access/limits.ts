@@ -17,7 +17,7 @@ export interface TicketLimits {
    * Default: no limit, but the peer takes turns with other clients.
    */
   readonly requestsPerSecond?: number | undefined;
-  /** The longest lease that the peer may ask for, in milliseconds. Default: as without a ticket. */
+  /** The longest lease that the peer may ask for, in milliseconds, up to 24 hours. Default: ten minutes. */
   readonly leaseMsMax?: number | undefined;
 }
 

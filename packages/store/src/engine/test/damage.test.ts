@@ -1,6 +1,7 @@
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import { expect, test } from "vitest";
 import { inCluster } from "../../../test/cluster.ts";
+import { holderOf } from "../../lock/lease-operations.ts";
 
 test("a data node that meets damage while it replays its log starts all the same, and is repaired", () =>
   inCluster(async (cluster) => {
@@ -8,8 +9,9 @@ test("a data node that meets damage while it replays its log starts all the same
     const others = [await cluster.dataNode(), await cluster.dataNode()];
     const node = await cluster.dataNode({ storage: memoryStorage({ disk }) });
     const client = await cluster.client();
-    await client.lock("a lock whose lease is renewed");
-    // After a checkpoint, the log has further renewals, which read the block of the lease.
+    const { lease } = await client.lock("a lock whose lease is renewed");
+    const holder = holderOf(lease.id);
+    // After a checkpoint, the log has further renewals, which read the block of their holder.
     await cluster.sleep(8_000);
     const { id, me } = node.dataNode.group;
     cluster.kill(node);
@@ -18,11 +20,7 @@ test("a data node that meets damage while it replays its log starts all the same
     const file = await directory.open("state-1", "buffered");
     const content = Buffer.from(await file.read(0, await file.size()));
     await directory.close();
-    for (
-      let at = content.indexOf("whose lease");
-      at >= 0;
-      at = content.indexOf("whose lease", at + 1)
-    )
+    for (let at = content.indexOf(holder); at >= 0; at = content.indexOf(holder, at + 1))
       disk.flip(id, "state-1", at);
 
     const again = await cluster.restart(node);

@@ -63,7 +63,7 @@ function startMachine(): KeyspaceMachine {
     ...stamp,
     instance: "first",
     after: 0,
-    predecessor: { version: 0, longestLeaseMs: 0 },
+    predecessor: { version: 0, longLocks: [], longestLeaseMs: 0 },
     capacity: { peer, bytes: 2 ** 30 },
     overheadBytes: 64,
   });

@@ -48,6 +48,7 @@ export function describeJobs(
   const { store, head } = machine;
   const context = {
     now: head.now,
+    epoch: head.epoch,
     peer: "",
     collections: store.catalog.list.bind(store.catalog),
     has: store.has.bind(store),

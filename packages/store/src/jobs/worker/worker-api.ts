@@ -83,7 +83,7 @@ export interface WorkOptions {
   readonly concurrency?: number | undefined;
   /**
    * How long the worker may be unresponsive before its jobs run elsewhere, in milliseconds, from
-   * 1,000 to 24 hours. A job may take longer than this, because the worker renews its lease, but
+   * 1,000 to 10 minutes. A job may take longer than this, because the worker renews its lease, but
    * **a handler must not block the event loop for that long.** If the process dies while its
    * machine stays up, its jobs move without waiting for the lease. Default: 15,000.
    */

@@ -150,7 +150,7 @@ describe("node.lock", () => {
       await cluster.dataNode(alone);
       const secretKey = new Uint8Array(32).fill(7);
       const before = await cluster.client({ secretKey });
-      await before.lock("invoice", { leaseMs: 3_600_000 });
+      await before.lock("invoice", { leaseMs: 600_000 });
       cluster.kill(before);
       await (await cluster.client({ secretKey })).lock("invoice", { waitMs: 0 });
     }));
