@@ -82,7 +82,9 @@ test("an operator gets back to the state before an entry that ends the data node
   await whenState("halted", 2);
   const named = new RegExp(`entry \\d+ of the log, which peer ${client.peer} wrote`);
   await expect(notes.get("a")).rejects.toThrow(named);
-  expect((await mosaik("status")).out).toContain("discard the entry: mosaik data recover");
+  expect((await mosaik("status", "--json")).out).toContain(
+    "discard the entry: mosaik data recover",
+  );
   const halted = names.find((name) => named.test(logs.get(name) ?? "")) ?? "";
   expect(halted).not.toBe("");
 

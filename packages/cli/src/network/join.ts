@@ -65,8 +65,15 @@ export async function baseInit(
   options: JoinFlags,
   { listen = "nowhere", relay, logs, origins }: NodeDefaults = {},
 ): Promise<BaseInit> {
-  const { announce, mdns, tag, verbose } = options;
-  const { name, seeds } = networkOf(options);
+  const { network, announce, mdns, tag, verbose } = options;
+  const own = options.seed ?? [];
+  const seeds = network !== undefined && isInvite(network) ? [network, ...own] : own;
+  const invites = seeds.filter(isInvite).map(parseInvite);
+  const name = network !== undefined && !isInvite(network) ? network : invites[0]?.network;
+  if (name === undefined)
+    throw new CliError("INVALID_CONFIG", "no network given", {
+      hint: "add --network NAME, or an invite",
+    });
   const place = { text: options.secret, file: options.secretFile, env: options.secretEnv };
   const secret = await readSecret(environment, place);
   // Even a command that logs nothing else must say who can reach its node, which the transport warns about.
@@ -92,20 +99,6 @@ export async function baseInit(
         ? transportFor(listen, transport)
         : libp2pTransport({ ...transport, listen: options.listen }),
   };
-}
-
-/** The name of the network and its seeds, either of which may come from an invite. @throws `INVALID_CONFIG` */
-export function networkOf({ network, seed = [] }: JoinFlags): {
-  name: string;
-  seeds: readonly string[];
-} {
-  const seeds = network !== undefined && isInvite(network) ? [network, ...seed] : seed;
-  const invites = seeds.filter(isInvite).map(parseInvite);
-  const name = network !== undefined && !isInvite(network) ? network : invites[0]?.network;
-  if (name !== undefined) return { name, seeds };
-  throw new CliError("INVALID_CONFIG", "no network given", {
-    hint: "add --network NAME, or an invite",
-  });
 }
 
 const localTcp = "/ip4/127.0.0.1/tcp/0";

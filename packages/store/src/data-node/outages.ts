@@ -13,6 +13,8 @@ export function whyFailed(
         return `${stopped} because its disk is full (${reason}). No confirmed write is lost. Free up space, and it resumes by itself`;
       case "storage":
         return `${stopped}: ${reason}. Check its disk; it resumes by itself once the disk works again`;
+      case "entry":
+        return `${stopped}: ${reason}. Its data is intact. Restart it with more memory to try the entry once more, or discard the entry with \`mosaik data recover\``;
       default:
         return `${stopped}: ${reason}`;
     }

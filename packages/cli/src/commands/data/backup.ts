@@ -1,7 +1,7 @@
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { snapshotFromFiles } from "@mosaik/groups/node";
-import { formatBytes, isMosaikError, networkId } from "@mosaik/primitives";
+import { formatBytes, networkId } from "@mosaik/primitives";
 import { openIdentity } from "@mosaik/primitives/storage/node";
 import { ed25519 } from "@mosaik/primitives/system";
 import { keyspaceGroupKey, keyspaceMachine, keyspaceMachineName } from "@mosaik/store";
@@ -9,7 +9,7 @@ import { sqliteEngine } from "@mosaik/store/node";
 import type { ActFlags, InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { networkOf, withNode } from "../../network/join.ts";
+import { withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { type RestoreFlags, recoverGroup, restoreSnapshot, verifyFile } from "../groups/recover.ts";
@@ -64,17 +64,18 @@ async function saveFolder(
   folder: string,
   file: string,
 ): Promise<{ readonly size: number; readonly peer: string }> {
-  const { name } = networkOf(options);
-  const notFound = new CliError("NOT_FOUND", `${folder} has no data of the network '${name}'`, {
-    hint: "give the --dir and the --network that the data node was started with",
-  });
-  // Opening the identity would create one.
-  if (!existsSync(join(folder, "node.key"))) throw notFound;
+  // Opening the identity would create a key.
+  if (!["node.key", "network"].every((name) => existsSync(join(folder, name)))) {
+    throw new CliError("NOT_FOUND", `${folder} is not the folder of a node`, {
+      hint: "give the --dir that the data node was started with",
+    });
+  }
+  const network = readFileSync(join(folder, "network"), "utf8").replace(/\n$/, "");
   const identity = await openIdentity(folder);
   try {
     const { peer } = ed25519.identity(identity.secretKey);
     const chunks = snapshotFromFiles(join(folder, "groups"), {
-      key: keyspaceGroupKey(networkId(name), true),
+      key: keyspaceGroupKey(networkId(network), true),
       machine: keyspaceMachine(undefined, sqliteEngine),
       peer,
     });
@@ -82,8 +83,6 @@ async function saveFolder(
     const why = result.haltReason ?? "other data nodes may have later writes";
     notice(environment, options, `the backup ends with entry ${result.head.position}; ${why}`);
     return { size, peer };
-  } catch (error) {
-    throw isMosaikError(error, "NOT_FOUND") ? notFound : error;
   } finally {
     await identity.close();
   }
