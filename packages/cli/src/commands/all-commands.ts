@@ -455,7 +455,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--holder <peer-id>", "end only this node's leases, even if it is still waiting")
         .option("--force", "pass the lease on before its holder has been told")
         .addHelpText("after", examples("mosaik data end-lease deploy --authority-key keys/admin"))
-        .action(run(async () => (await import("./data/end-lease.ts")).endLease)),
+        .action(run(async () => (await import("./data/end-lease.ts")).endChosenLeases)),
       command("schedules", listing, "list the schedules with their last and next runs").action(
         run(async () => (await import("./data/coordination.ts")).printSchedules),
       ),

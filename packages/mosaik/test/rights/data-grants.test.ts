@@ -352,6 +352,15 @@ describe("a lease", () => {
     }),
   );
 
+  test("of a banned holder is not renewed, and passes on after the holder has stopped", () =>
+    withDataNode(async ({ scene, db, client }) => {
+      const holder = await client("hold:lock:invoice");
+      const lock = await holder.lock("invoice");
+      scene.revoke({ peer: holder.peer });
+      await db.lock("invoice", { waitMs: 5_000 });
+      expect(lock.signal.aborted).toBe(true);
+    }));
+
   test("of a revoked holder is lost at its next renewal, and its lock passes on", () =>
     withDataNode(async ({ scene, db, client }) => {
       const holder = await client("hold:lock:invoice");

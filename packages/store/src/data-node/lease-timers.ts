@@ -7,9 +7,9 @@ import type { KeyspaceMachine } from "../engine/machine.ts";
 import { type Entry, prefixRange } from "../engine/table.ts";
 import type { Silence } from "../lock/ending-operations.ts";
 import {
-  type Holder,
   holderOf,
   holdersCollection,
+  type LeaseHolder,
   leasesCollection,
   readHolder,
   readLease,
@@ -20,7 +20,7 @@ import { locksCollection } from "../lock/operations.ts";
 /** A holder, with the version of the renewal that was timed. */
 export type TimedHolder = Pick<Silence, "holder" | "renewedAt">;
 
-interface HolderTimer extends Holder {
+interface HolderTimer extends LeaseHolder {
   /** When this data node applied the last renewal, on the monotonic clock. */
   readonly renewedMs: number;
   isCutShort: boolean;

@@ -35,7 +35,7 @@ import {
 /**
  * The collection of all leases, by their ids. Locks, elections, schedules and workers all hold leases from here.
  *
- * A lease is written once. It lasts for its own duration from the last renewal of its {@link Holder}.
+ * A lease is written once. It lasts for its own duration from the last renewal of its {@link LeaseHolder}.
  *
  * It has no expiry in the time of the key space, because that time may jump. Instead, each data node notes on its
  * own monotonic clock when it applied that renewal, and the leader ends a lease whose duration has passed since.
@@ -43,7 +43,7 @@ import {
  */
 export const leasesCollection: CollectionRef = { name: "mosaik/leases", kind: "lease", codec: "" };
 
-/** The {@link Holder} records, by their ids. */
+/** The {@link LeaseHolder} records, by their ids. */
 export const holdersCollection: CollectionRef = {
   name: "mosaik/holders",
   kind: "holder",
@@ -97,7 +97,7 @@ export function readLease({ value }: Entry): StoredLease {
 }
 
 /** One run of a node in one epoch, which renews all its leases together. */
-export interface Holder {
+export interface LeaseHolder {
   readonly peer: string;
   /** The version at which this record was created. Any lease of the holder from before has ended. */
   readonly createdAt: number;
@@ -114,7 +114,7 @@ export interface Holder {
   readonly isOver: boolean;
 }
 
-const holderLayout: Layout<Holder> = layout.struct({
+const holderLayout: Layout<LeaseHolder> = layout.struct({
   peer: layout.text(),
   createdAt: layout.uint64,
   renewedAt: layout.uint64,
@@ -126,17 +126,17 @@ const holderLayout: Layout<Holder> = layout.struct({
 });
 
 /** Decodes an entry of {@link holdersCollection}. */
-export function readHolder({ value }: Entry): Holder {
+export function readHolder({ value }: Entry): LeaseHolder {
   return layout.decode(holderLayout, value);
 }
 
 /** The record of a holder, if it has one. */
-export function findHolder(id: string, context: WriteContext): Holder | undefined {
+export function findHolder(id: string, context: WriteContext): LeaseHolder | undefined {
   const entry = context.table(holdersCollection).get(id);
   return entry && readHolder(entry);
 }
 
-function storeHolder(id: string, holder: Holder, context: WriteContext): void {
+function storeHolder(id: string, holder: LeaseHolder, context: WriteContext): void {
   context.table(holdersCollection).put(id, layout.encode(holderLayout, holder));
 }
 
@@ -144,7 +144,7 @@ function storeHolder(id: string, holder: Holder, context: WriteContext): void {
 export function changeHolder(
   id: string,
   context: WriteContext,
-  change: (holder: Holder) => Partial<Holder>,
+  change: (holder: LeaseHolder) => Partial<LeaseHolder>,
 ): void {
   const holder = findHolder(id, context);
   invariant(holder !== undefined, "the record of a holder outlasts its leases");
@@ -241,7 +241,7 @@ export const grantLease: WriteOperation<
   needs: needsOfLease,
   allowance: "locks",
   input: layout.struct({
-    id: layout.checked(leaseIdLayout, (id) => /^\w+\/\w+\/\w+$/.test(id)),
+    id: leaseIdLayout,
     seen: layout.uint64,
     leaseMs: layout.uint(leaseMsMin, leaseMsMax),
     collection: collectionLayout,
@@ -253,7 +253,7 @@ export const grantLease: WriteOperation<
     checkHolder(id, context);
     checkDuration(terms.leaseMs, context);
     const holderId = holderOf(id);
-    if (!id.startsWith(termsPrefix(holderId, terms)))
+    if (!/^\w+\/\w+\/\w+$/.test(id) || !id.startsWith(termsPrefix(holderId, terms)))
       throw new MosaikError("INVALID_VALUE", `the id ${id} does not match the terms of its lease`);
     if ((table.get(id) ?? context.table(noticesCollection).get(id)) !== undefined)
       throw new MosaikError("ALREADY_EXISTS", `the lease ${id} exists`);
@@ -264,7 +264,7 @@ export const grantLease: WriteOperation<
         "CONFLICT",
         "this node must first give back the leases that it has lost",
       );
-    const renewed: Holder = {
+    const renewed: LeaseHolder = {
       ...holder,
       renewedAt: context.version,
       shortestMs: Math.min(holder.shortestMs, terms.leaseMs),
@@ -286,7 +286,7 @@ function checkDuration(leaseMs: number, { limits }: WriteContext): void {
 }
 
 /** Ends the client's earlier runs, and returns the record of a holder without leases. */
-function beginRun(leases: Table, seen: number, context: WriteContext): Holder {
+function beginRun(leases: Table, seen: number, context: WriteContext): LeaseHolder {
   const { peer, version, epoch } = context;
   const runs = take(
     context.table(holdersCollection),
@@ -319,7 +319,7 @@ function beginRun(leases: Table, seen: number, context: WriteContext): Holder {
   };
 }
 
-function isCurrent({ isOver, createdAt }: Holder, { epoch }: ReadContext): boolean {
+function isCurrent({ isOver, createdAt }: LeaseHolder, { epoch }: ReadContext): boolean {
   return !isOver && createdAt > epoch;
 }
 

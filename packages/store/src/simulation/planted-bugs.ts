@@ -38,6 +38,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "revoked-at-once",
     bug: "a lease that an operator ends without force passes on before its holder has been told",
     needs: (plan, conditions) => plan.endsLeases && seedsWith(["elect"])(plan, conditions),
+    seed: 14,
   },
   {
     name: "resume-skips",

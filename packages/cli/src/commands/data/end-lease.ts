@@ -15,7 +15,7 @@ export type EndLeaseFlags = ActFlags & {
 };
 
 /** Takes a lock, an election or a schedule from its holder, or the jobs of a queue from its workers. */
-export async function endLease(
+export async function endChosenLeases(
   environment: Environment,
   name: string,
   options: EndLeaseFlags,
