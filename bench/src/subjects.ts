@@ -116,7 +116,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "list-writes": "Writes to the middle of a list of 30,000 values, 256 at a time",
       "small-reads": "Small reads, 4,096 at a time",
       "bulk-reads": "Reads of 1,000 entries, 64 at a time",
-      watches: "5,000 watches of the polite client's map",
+      watches: "2,000 watches of the polite client's map",
     },
     sides: {},
     packages: [],

@@ -1,4 +1,4 @@
-import { defineList, type Node } from "mosaik";
+import { defineList, defineMap, type Node } from "mosaik";
 import { z } from "zod";
 import { openTexts } from "../data/network.ts";
 
@@ -8,16 +8,19 @@ interface Flood {
   call(number: number): Promise<unknown>;
 }
 
+/** The map of the polite client. */
+export const Sessions = defineMap("sessions", { schema: z.string() });
+
 const rows = Array.from({ length: 1_000 }, (_, at) => [`row-${at}`, "x"] as const);
 
-/** Opens a map of 1,000 entries. The polite client uses another. */
+/** Opens a map of 1,000 entries. */
 async function openRows(node: Node) {
-  const map = await openTexts(node, 1);
+  const map = await openTexts(node);
   await map.setMany(rows);
   return map;
 }
 
-/** Prepares each kind of flood. They all use only the public API. */
+/** Prepares each kind of flood. */
 export const floods = {
   async "small-writes"(node) {
     const map = await openRows(node);
@@ -46,16 +49,17 @@ export const floods = {
     const keys = rows.map(([key]) => key);
     return { pending: 64, call: () => map.getMany(keys) };
   },
+  /** It ignores the changes. With `map.watch()`, it would exhaust its own processor before the data node's. */
   async watches(node) {
-    const map = await openTexts(node);
-    const idle = Array.from({ length: 5_000 }, () => map.watch()[Symbol.asyncIterator]());
-    const call = async (): Promise<void> => {
-      const watch = idle.pop();
-      if (watch === undefined) throw new Error("there are more calls than watches");
-      await watch.next();
-      idle.push(watch);
+    let next = Promise.withResolvers<void>();
+    const changes = (): void => next.resolve();
+    const listener = { changes, resync: changes, failed: (error: Error) => next.reject(error) };
+    for (let left = 2_000; left > 0; left--) node.data.client.subscribe(Sessions, {}, listener);
+    const call = (): Promise<void> => {
+      next = Promise.withResolvers();
+      return next.promise;
     };
-    return { pending: idle.length, call };
+    return { pending: 1, call };
   },
 } satisfies Record<string, (node: Node) => Promise<Flood>>;
 

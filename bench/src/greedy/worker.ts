@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { createNode, type Node } from "mosaik";
-import { joinNetwork, openTexts } from "../data/network.ts";
+import { joinNetwork } from "../data/network.ts";
 import { keepPending } from "../keep-pending.ts";
 import type { Answers } from "../processes/calls.ts";
 import { nowUs } from "../processes/clock.ts";
 import { serveCalls } from "../processes/serve.ts";
 import type { Calls } from "./calls.ts";
-import { floods } from "./floods.ts";
+import { floods, Sessions } from "./floods.ts";
 
 const opened = Promise.withResolvers<Node>();
 let floodCalls = 0;
@@ -38,7 +38,7 @@ const answers: Answers<Calls> = {
     return floodCalls;
   },
   async probe({ ms }) {
-    const map = await openTexts(await opened.promise);
+    const map = await (await opened.promise).open(Sessions);
     const writesUs: number[] = [];
     const readsUs: number[] = [];
     for (const endUs = nowUs() + ms * 1_000; nowUs() < endUs; ) {
