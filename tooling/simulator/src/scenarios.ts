@@ -1,5 +1,5 @@
 import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
-import { greedy } from "../../../packages/store/src/data-node/simulation/workload.ts";
+import { greedy } from "../../../packages/store/src/data-node/simulation/greedy.ts";
 import { smallBudgets } from "../../../packages/store/src/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
 import { streams } from "../../../packages/store/src/history/simulation/workload.ts";

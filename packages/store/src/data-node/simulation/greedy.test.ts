@@ -1,6 +1,6 @@
 import { simulate } from "@mosaik/simulator";
 import { expect, test } from "vitest";
-import { greedy } from "./workload.ts";
+import { greedy } from "./greedy.ts";
 
 // More seeds: pnpm sim greedy --seeds 200
 test.each([1, 2])("greedy clients take turns with a polite client in seed %i", async (seed) => {

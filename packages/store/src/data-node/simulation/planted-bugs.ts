@@ -12,3 +12,16 @@ export const firstNodeBugs: readonly PlantedBug<{ readonly endsApart: boolean }>
     needs: ({ endsApart }) => endsApart,
   },
 ];
+
+/** The bugs that the workload `greedy` must find. */
+export const greedyBugs: readonly PlantedBug[] = [
+  {
+    name: "no-turns",
+    bug: "The writes of all clients enter the log in the order in which they arrive.",
+    needs: (_, conditions) => conditions.faults.length === 0,
+  },
+  {
+    name: "rest-keeps-number",
+    bug: "The rest of a frame that was cut counts as a copy of its beginning.",
+  },
+];

@@ -9,6 +9,7 @@ import type {
 } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineMap } from "../../map/map.ts";
+import { greedyBugs } from "./planted-bugs.ts";
 
 const Rows = defineMap("greedy-rows", { schema: z.number() });
 const Counts = defineMap("greedy-counts", { schema: z.number() });
@@ -49,17 +50,7 @@ export const greedy: Workload<Plan> = {
     conditions: { faults: seed % 2 === 1 ? [] : dice.sample(faults, 3), latencyMsMax: 20 },
   }),
   conditions: (plan) => plan.conditions,
-  plantedBugs: [
-    {
-      name: "no-turns",
-      bug: "The writes of all clients enter the log in the order in which they arrive.",
-      needs: (_, conditions) => conditions.faults.length === 0,
-    },
-    {
-      name: "rest-keeps-number",
-      bug: "The rest of a frame that was cut counts as a copy of its beginning.",
-    },
-  ],
+  plantedBugs: greedyBugs,
   create: (sim, plan) => new GreedyRun(sim, plan),
 };
 
@@ -126,25 +117,24 @@ class GreedyRun implements WorkloadRun {
   /** Each increment adds another power of two, so its result names all increments before it. */
   async #write({ node }: Process, key: string): Promise<void> {
     const [map, counts] = [await node.open(Rows), await node.open(Counts)];
+    // The increments that may or may not have been applied, and those that were not.
+    let [inDoubt, failed] = [0n, 0n];
     const pairs = Array.from({ length: burstPairs }, async (_, at) => {
+      const own = 1n << BigInt(at);
       map.setMany(rows).catch(this.#failed);
-      const sum = await counts.increment(key, 2 ** at);
-      this.#appliedPairs++;
-      return sum;
-    });
-    let [applied, inDoubt] = [0n, 0n];
-    for (const [at, outcome] of (await Promise.allSettled(pairs)).entries()) {
-      if (outcome.status === "rejected") {
-        if (isMosaikError(outcome.reason, "UNKNOWN_OUTCOME")) inDoubt |= 1n << BigInt(at);
-        this.#failed(outcome.reason);
-        continue;
+      try {
+        const sum = BigInt(await counts.increment(key, Number(own)));
+        this.#appliedPairs++;
+        const expected = (2n * own - 1n) & ~failed;
+        if ((sum | inDoubt) !== (expected | inDoubt))
+          this.#sim.violation(`increment ${at} of ${key} gave ${sum}, not ${expected}`);
+      } catch (error) {
+        if (isMosaikError(error, "UNKNOWN_OUTCOME")) inDoubt |= own;
+        else failed |= own;
+        this.#failed(error);
       }
-      applied |= 1n << BigInt(at);
-      if ((BigInt(outcome.value) & ~inDoubt) !== applied)
-        return this.#sim.violation(
-          `increment ${at} of ${key} gave ${outcome.value}, not ${applied}`,
-        );
-    }
+    });
+    await Promise.all(pairs);
   }
 
   async #read({ node }: Process): Promise<void> {
@@ -161,7 +151,7 @@ class GreedyRun implements WorkloadRun {
   }
 
   readonly #failed = (error: unknown): undefined => {
-    if (!isMosaikError(error)) throw error;
+    if (!isMosaikError(error)) return void this.#sim.violation(`a call has failed with ${error}`);
     this.#sim.count(error.code);
     if (this.#sim.faults.length === 0)
       this.#sim.violation(`although there was no fault, ${error.message}`);
