@@ -149,7 +149,7 @@ export const turnLimits = {
   restMsMin: 2,
   restMsMax: 250,
   /** How long a unit of cost takes on a slow machine. */
-  msPerCostMax: 0.005,
+  msPerCostMax: 0.01,
 } as const;
 
 /** How often a busy client checks its deadlines and asks its data node for a sign of life, in milliseconds. */
