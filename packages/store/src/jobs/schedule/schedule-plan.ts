@@ -97,9 +97,16 @@ export function describeSchedule({ name, queue }: StoredSchedule): string {
 
 type Times = Pick<CronTimes, "next" | "last">;
 
+/** The expression that was parsed last. Schedules that are stored or due together mostly share it. */
+let parsed: { times: string; timeZone: string; cron: CronTimes } | undefined;
+
 /** @throws `RangeError` if this machine does not understand the expression or the time zone. */
 export function timesOf({ times, timeZone }: ScheduleTerms): Times {
-  if (typeof times === "string") return new CronTimes(times, timeZone);
+  if (typeof times === "string") {
+    if (parsed?.times !== times || parsed.timeZone !== timeZone)
+      parsed = { times, timeZone, cron: new CronTimes(times, timeZone) };
+    return parsed.cron;
+  }
   // An interval counts from 1970, so that storing the schedule again at each start cannot put it off.
   const latest = (ms: number) => ms - (ms % times);
   return {
