@@ -80,6 +80,19 @@ test("a data node reports its role, its collections and its load, also as metric
     expect(metrics["mosaik_keyspace_watches"]?.numbers).toEqual({ "": 1 });
   }));
 
+test("a data node reports the last and the next run of a schedule as metrics", () =>
+  inCluster(async (cluster) => {
+    const { client, tool } = await start(cluster);
+    const first = await new Promise<number>((resolve) => {
+      void client.schedule("poll", { everyMs: 8_000 }, ({ at }) => resolve(at.getTime() / 1_000));
+    });
+    await cluster.sleep(6_000);
+    expect(await tool.read(MetricsSection)).toMatchObject({
+      mosaik_schedule_last_run_timestamp_seconds: { numbers: { poll: first } },
+      mosaik_schedule_next_run_timestamp_seconds: { numbers: { poll: first + 8 } },
+    });
+  }));
+
 test("a client says that it waits for a data node until one serves it", () =>
   inCluster(async (cluster) => {
     const client = await startClient(cluster);

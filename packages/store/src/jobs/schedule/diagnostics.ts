@@ -3,7 +3,7 @@ import type { ScheduleReport, SchedulesSection } from "../../diagnostics/section
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import { schedulePage } from "./operations.ts";
 import {
-  neverMs,
+  noNextMs,
   type ScheduleRecord,
   schedulesCollection,
   unplannedMs,
@@ -27,6 +27,6 @@ function reportOf(record: ScheduleRecord): ScheduleReport {
     timeZone,
     author,
     ...(lastMs !== null && { lastAt: lastMs }),
-    ...(nextMs !== unplannedMs && nextMs !== neverMs && { nextAt: nextMs }),
+    ...(nextMs !== unplannedMs && nextMs !== noNextMs && { nextAt: nextMs }),
   };
 }

@@ -51,7 +51,7 @@ export interface ScheduleTerms {
 export interface ScheduleProgress {
   /** Every time up to this one has been started or skipped. */
   readonly doneMs: number;
-  /** The first time after that, or {@link unplannedMs} or {@link neverMs}. */
+  /** The first time after that, or {@link unplannedMs} or {@link noNextMs}. */
   readonly nextMs: number;
   /** The time of the last run that was started. */
   readonly lastMs: number | null;
@@ -62,7 +62,7 @@ export interface ScheduleProgress {
 /** The next time of a new or changed schedule. It is always due, so the real time is soon worked out. */
 export const unplannedMs = 0;
 /** The next time of a schedule that has none. It is the last time that a `Date` can hold. */
-export const neverMs = 8.64e15;
+export const noNextMs = 8.64e15;
 
 /** The record of a schedule. */
 export interface ScheduleRecord extends ScheduleTerms, ScheduleProgress {
@@ -97,7 +97,7 @@ export interface Sweep {
 }
 
 export const scheduleNameLayout: Layout<string> = layout.text(lockNameBytesMax);
-export const scheduleTimeLayout: Layout<number> = layout.uint(0, neverMs);
+export const scheduleTimeLayout: Layout<number> = layout.uint(0, noNextMs);
 const termsFields = {
   name: scheduleNameLayout,
   times: layout.either(

@@ -2,7 +2,7 @@ import type { Logger } from "@mosaik/primitives";
 import { CronTimes } from "@mosaik/primitives/cron";
 import { scheduleLateMs, scheduleRewindMs } from "../../config.ts";
 import {
-  neverMs,
+  noNextMs,
   type ScheduleProgress,
   type ScheduleTerms,
   type StoredSchedule,
@@ -25,7 +25,7 @@ export interface ScheduleStep {
  */
 export class SchedulePlan {
   readonly record: StoredSchedule;
-  /** The first time that has been neither started nor skipped, or {@link neverMs}. */
+  /** The first time that has been neither started nor skipped, or {@link noNextMs}. */
   readonly nextMs: number;
   readonly #times: Times;
   readonly #log: Logger;
@@ -82,7 +82,7 @@ export class SchedulePlan {
   }
 
   #after(doneMs: number): number {
-    return Math.min(this.#times.next(doneMs), neverMs);
+    return Math.min(this.#times.next(doneMs), noNextMs);
   }
 
   #warn(what: string): void {

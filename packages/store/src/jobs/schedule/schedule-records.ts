@@ -6,7 +6,7 @@ import type { Key } from "../../engine/table.ts";
 import { nameKey } from "../../lock/names.ts";
 import { deleteSchedule, readSchedules, storeSchedule } from "./operations.ts";
 import {
-  neverMs,
+  noNextMs,
   type ScheduledJob,
   type ScheduleRecord,
   type ScheduleTerms,
@@ -168,7 +168,7 @@ function toInfo(record: ScheduleRecord): ScheduleInfo {
     author,
     timeZone,
     missed,
-    next: nextMs >= neverMs ? undefined : new Date(nextMs),
+    next: nextMs >= noNextMs ? undefined : new Date(nextMs),
     last: lastMs === null ? undefined : new Date(lastMs),
   };
 }
@@ -180,6 +180,6 @@ function nextTime(record: ScheduleRecord): number {
   } catch {
     // The node that stored the schedule may know a time zone that this node does not. The schedule
     // can still be listed and replaced.
-    return neverMs;
+    return noNextMs;
   }
 }
