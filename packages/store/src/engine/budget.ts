@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { budgets, costs, largeValueBytes } from "../config.ts";
-import { type Entry, type Key, LazyEntry, leadingNumber, valueBytes } from "./table.ts";
+import { type Entry, type Key, LazyEntry, leadingNumber, valueLength } from "./table.ts";
 
 /**
  * Counts work in the units of {@link costs}, and stops a request that needs too much. It counts records and bytes, never
@@ -46,7 +46,7 @@ export class Budget {
 
   /** Returns an entry for an operation, which pays for a large value only if it reads that value. */
   metered(entry: Entry): Entry {
-    const bytes = valueBytes(entry);
+    const bytes = valueLength(entry);
     if (bytes <= largeValueBytes) return entry;
     return new LazyEntry(entry, bytes, leadingNumber(entry), () => {
       this.charge(costs.lookup + costOfBytes(bytes));

@@ -3,7 +3,7 @@ import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { changeLogLimits } from "../config.ts";
 import type { Change } from "../wire.ts";
 import type { StoredCollection } from "./stored-collection.ts";
-import { type Entry, type Key, LazyEntry, valueBytes } from "./table.ts";
+import { type Entry, type Key, LazyEntry, valueLength } from "./table.ts";
 
 // A record:   kind u8 | length of the key u16 | key | the new entry, if any | what is kept u8 | the former entry
 // An entry:   length of the value u32 | value | version u64 | expiry u64
@@ -218,7 +218,7 @@ function readFormerEntry(reader: ByteReader): Entry | undefined {
 }
 
 function writeHeader(writer: ByteWriter, entry: Entry): void {
-  writer.position(entry.version).position(entry.expiresAt).u32(valueBytes(entry));
+  writer.position(entry.version).position(entry.expiresAt).u32(valueLength(entry));
 }
 
 function writeEntry(writer: ByteWriter, { value, version, expiresAt }: Entry): void {

@@ -1,7 +1,7 @@
 import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
 import { choreUnitBytes, costs, largeValueBytes, replacedBytesMax } from "../config.ts";
-import { Budget, costOfBytes } from "./budget.ts";
 import { Accounts, type Charge, chargeValueBytes } from "./accounts.ts";
+import { Budget, costOfBytes } from "./budget.ts";
 import { Catalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
@@ -27,7 +27,7 @@ import {
   prefixRange,
   type Range,
   readCounter,
-  valueBytes,
+  valueLength,
 } from "./table.ts";
 
 /** A change of the catalog that watchers do not see. `limit` and `ages` are what the collection had before. */
@@ -497,16 +497,16 @@ function garbageOf({ id, ages, entries }: StoredCollection): number[] {
 }
 
 function replacesLargeValue(logged: LoggedChange): logged is LoggedChange & { before: Entry } {
-  return logged.before !== undefined && valueBytes(logged.before) > largeValueBytes;
+  return logged.before !== undefined && valueLength(logged.before) > largeValueBytes;
 }
 
 function sizeOf(key: Key, entry: Entry | undefined): number {
-  return entry === undefined ? 0 : key.length + valueBytes(entry);
+  return entry === undefined ? 0 : key.length + valueLength(entry);
 }
 
 /** The units of work for reading or writing one record. */
 function workOf(entry: Entry | undefined): number {
-  return 1 + Math.floor((entry === undefined ? 0 : valueBytes(entry)) / choreUnitBytes);
+  return 1 + Math.floor((entry === undefined ? 0 : valueLength(entry)) / choreUnitBytes);
 }
 
 /** An entry that is larger than its whole cache would evict everything, and then itself. */

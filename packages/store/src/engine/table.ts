@@ -27,20 +27,20 @@ export interface Entry {
 export class LazyEntry implements Entry {
   readonly version: number;
   readonly expiresAt: number;
-  readonly valueBytes: number;
+  readonly valueLength: number;
   readonly leadingNumber: number;
   readonly #load: () => Uint8Array;
   #value: Uint8Array | undefined;
 
   constructor(
     { version, expiresAt }: Omit<Entry, "value">,
-    valueBytes: number,
+    valueLength: number,
     leadingNumber: number,
     load: () => Uint8Array,
   ) {
     this.version = version;
     this.expiresAt = expiresAt;
-    this.valueBytes = valueBytes;
+    this.valueLength = valueLength;
     this.leadingNumber = leadingNumber;
     this.#load = load;
   }
@@ -52,8 +52,8 @@ export class LazyEntry implements Entry {
 }
 
 /** The size of an entry's value, without loading it. */
-export function valueBytes(entry: Entry): number {
-  return entry instanceof LazyEntry ? entry.valueBytes : entry.value.length;
+export function valueLength(entry: Entry): number {
+  return entry instanceof LazyEntry ? entry.valueLength : entry.value.length;
 }
 
 /**

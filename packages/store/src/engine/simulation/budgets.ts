@@ -4,6 +4,7 @@ import type { Machine, Process, Simulation, Workload, WorkloadRun } from "@mosai
 import { defineList, isMosaikError } from "mosaik";
 import { z } from "zod";
 import { budgets } from "../../config.ts";
+import { plantedBudgetBugs } from "./planted-bugs.ts";
 
 /** What a seed does. */
 interface Plan {
@@ -28,12 +29,7 @@ export const smallBudgets: Workload<Plan> = {
       ...(isDurable ? (["kill-leader", "power-loss"] as const) : []),
     ],
   }),
-  plantedBugs: [
-    {
-      name: "overtakes-deferred",
-      bug: "a frame is applied before the deferred writes of its client",
-    },
-  ],
+  plantedBugs: plantedBudgetBugs,
   create: (sim, plan) => new BudgetRun(sim, plan),
 };
 

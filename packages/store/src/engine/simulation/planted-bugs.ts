@@ -10,3 +10,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   { name: "ticket-limits-one-write", bug: "the quota of a ticket ignores earlier writes" },
   { name: "garbage-stays-charged", bug: "clearing a collection gives its writers no room" },
 ];
+
+/** Bugs that the workload with small budgets must find. */
+export const plantedBudgetBugs: readonly PlantedBug[] = [
+  {
+    name: "overtakes-deferred",
+    bug: "a frame is applied before the deferred writes of its client",
+  },
+];
