@@ -9,7 +9,7 @@
 // For code that issues or checks tickets, and for tests that give a service a context of their own.
 export { NodeGate } from "./access/gate.ts";
 export { checkGrants } from "./access/grants.ts";
-export { checkLimits } from "./access/limits.ts";
+export { checkTicketLimits } from "./access/limits.ts";
 export { type Revocation, signRevocation, ticketId } from "./access/revocations.ts";
 export { endOf } from "./access/rules.ts";
 export { fromBase64Url } from "./base64url.ts";

@@ -9,7 +9,7 @@ import {
 } from "@mosaik/primitives";
 import { ed25519, systemClock } from "@mosaik/primitives/system";
 import type { Grant, TicketLimits } from "@mosaik/transport";
-import { checkGrants, checkLimits, ticketId } from "@mosaik/transport/advanced";
+import { checkGrants, checkTicketLimits, ticketId } from "@mosaik/transport/advanced";
 import { base64url, importJWK, type JSONWebKeySet, SignJWT } from "jose";
 
 /** The content of a ticket, and the key to sign it with. */
@@ -109,7 +109,7 @@ export async function issueTicket(content: TicketContent): Promise<IssuedTicket>
   const isName = typeof network === "string" && network !== "";
   checkType("network", "the name of the network that the ticket is for", network, isName);
   if (grants !== undefined) checkGrants("grants", grants);
-  checkLimits(limits);
+  checkTicketLimits(limits);
   if (content.peer === "any" && limits?.quotaBytes !== undefined) {
     throw new TypeError(
       'limits.quotaBytes counts for each peer id, and the holder of a ticket for "any" can make new ids; issue the ticket for one peer',

@@ -2,7 +2,7 @@ import { type Clock, type PeerId, TokenBucket } from "@mosaik/primitives";
 import { peerLimits } from "../config.ts";
 import { RequestRate } from "./request-rate.ts";
 import type { Standing } from "./turns.ts";
-import { WriteQueue } from "./write-queue.ts";
+import { PeerWriteQueue } from "./write-queue.ts";
 
 /** The resources that one peer uses on a data node, summed over all its links. `peerLimits` bounds them. */
 export class PeerLoad implements Standing {
@@ -15,7 +15,7 @@ export class PeerLoad implements Standing {
   servedCost = 0;
   busyUntilMs: number = Number.NEGATIVE_INFINITY;
   politeUntilMs: number = Number.NEGATIVE_INFINITY;
-  readonly writes: WriteQueue;
+  readonly writes: PeerWriteQueue;
   readonly readRate: RequestRate;
   /**
    * How many bytes of the log the peer may still use for frames that have no grant to change
@@ -29,7 +29,7 @@ export class PeerLoad implements Standing {
   readonly waiting: Set<() => void> = new Set();
 
   constructor(clock: Clock) {
-    this.writes = new WriteQueue(clock);
+    this.writes = new PeerWriteQueue(clock);
     this.readRate = new RequestRate(clock);
     this.idleBytes = new TokenBucket({ ...peerLimits.idleBytes, nowMs: clock.monotonic() });
   }

@@ -50,7 +50,7 @@ export interface Piece {
  * sessions take turns. A frame stays here until all its writes are answered, so the client sends it
  * only once, however often it is cut short.
  */
-export class WriteQueue {
+export class PeerWriteQueue {
   readonly rate: RequestRate;
   readonly #clock: Clock;
   readonly #renewals: TokenBucket;

@@ -9,7 +9,7 @@ import {
 } from "@mosaik/primitives";
 import { decidingMsMax, decisionsMax, ruleReports } from "../config.ts";
 import { GrantSet } from "./grants.ts";
-import { checkLimits, type TicketLimits } from "./limits.ts";
+import { checkTicketLimits, type TicketLimits } from "./limits.ts";
 import { endOf, type PeerDecision, type Rule, type TicketHolder } from "./rules.ts";
 
 /** What a rule is asked about: a peer's tickets, and the version of its catalog entry if the rule sees the entry. */
@@ -177,7 +177,7 @@ export class Answers<Peer extends Question> {
 function grantsOf(decision: PeerDecision): Answer["grants"] {
   if (typeof decision === "boolean" || decision.grants === undefined) return [];
   return decision.grants.map(({ ticket, until, grants, limits }) => {
-    checkLimits(limits);
+    checkTicketLimits(limits);
     return { ticket, until, set: new GrantSet(grants), limits };
   });
 }

@@ -32,7 +32,7 @@ const limitNames: OptionNames<TicketLimits> = {
  *
  * @throws `TypeError` if a limit is unknown, or `RangeError` if it is not a positive integer.
  */
-export function checkLimits(limits: unknown): asserts limits is TicketLimits | undefined {
+export function checkTicketLimits(limits: unknown): asserts limits is TicketLimits | undefined {
   checkOptions("limits", limits, limitNames);
   for (const [name, value] of Object.entries<number | undefined>({ ...(limits ?? {}) })) {
     if (value !== undefined) checkInteger(`limits.${name}`, value, 1);
