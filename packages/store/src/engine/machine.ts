@@ -242,7 +242,7 @@ export class KeyspaceMachine
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
-        collections: (query: CatalogQuery) => this.store.catalog.list(query),
+        collections: (query: CatalogQuery) => this.store.list(query, budget),
         has: (ref: CollectionRef) => this.store.has(ref),
       };
       const output = operation.run(table, input, context, collection);

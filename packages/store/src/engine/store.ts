@@ -6,7 +6,7 @@ import { Catalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
 import { indexMark, indexPrefixes } from "./indexes.ts";
-import type { CollectionLimit, CollectionRef } from "./operation.ts";
+import type { CatalogQuery, CollectionInfo, CollectionLimit, CollectionRef } from "./operation.ts";
 import {
   type AgeIndex,
   catalogFootprint,
@@ -133,6 +133,13 @@ export class Store {
     return stored?.kind === kind && stored.codec === codec;
   }
 
+  /** A page of the application's collections, for the request that has this budget. */
+  list(query: CatalogQuery, budget: Budget = this.budget): CollectionInfo[] {
+    const page = this.catalog.list(query);
+    budget.charge(costs.lookup + page.length * costs.collection);
+    return page;
+  }
+
   /**
    * The collection with a name, if it exists. A write may change it until the end of the current command.
    *
@@ -155,6 +162,7 @@ export class Store {
   }
 
   #add(ref: CollectionRef): StoredCollection {
+    this.budget.add(costs.collection);
     const collection = emptyCollection(ref, ++this.catalog.totals.lastId);
     this.catalog.add(collection);
     this.#changes.push({ kind: "created", collection });
@@ -163,6 +171,7 @@ export class Store {
 
   /** Removes a collection from the catalog. Its entries become garbage. */
   drop(collection: StoredCollection, version: number): void {
+    this.budget.add(costs.collection);
     this.catalog.remove(collection);
     for (const id of garbageOf(collection)) this.catalog.addGarbage(id);
     this.#changes.push({ collection, change: { kind: "cleared", version }, before: undefined });

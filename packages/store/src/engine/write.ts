@@ -60,7 +60,7 @@ export class Write implements WriteContext {
   }
 
   collections(query: CatalogQuery): readonly CollectionInfo[] {
-    return this.#target.store.catalog.list(query);
+    return this.#target.store.list(query);
   }
 
   has(ref: CollectionRef): boolean {
