@@ -2,7 +2,7 @@ import { layout } from "@mosaik/primitives/binary";
 import { costs } from "../config.ts";
 import type { Budget } from "./budget.ts";
 import type { Engine } from "./engine.ts";
-import { indexEntry, indexPrefixes } from "./indexes.ts";
+import { indexEntry, enginePrefixes } from "./indexes.ts";
 import type { Footprint } from "./stored-collection.ts";
 import type { Key } from "./table.ts";
 
@@ -41,7 +41,7 @@ export class Accounts {
 
   /** The sum of a peer's charges. */
   balanceOf(peer: string): Footprint {
-    const entry = this.#engine.get(indexPrefixes.balances + peer);
+    const entry = this.#engine.get(enginePrefixes.balances + peer);
     return entry ? layout.decode(balanceLayout, entry.value) : { records: 0, recordBytes: 0 };
   }
 
@@ -49,7 +49,7 @@ export class Accounts {
   set(engineKey: Key, charge: Charge | undefined): number {
     if (charge === undefined && this.isEmpty) return 0;
     this.#budget.add(costs.change);
-    const key = indexPrefixes.charges + engineKey;
+    const key = enginePrefixes.charges + engineKey;
     const former = charge
       ? this.#engine.set(key, indexEntry(layout.encode(chargeLayout, charge)))
       : this.#engine.delete(key);
@@ -64,7 +64,7 @@ export class Accounts {
     const balance = this.balanceOf(charge.peer);
     const records = balance.records + sign * charge.records;
     const recordBytes = balance.recordBytes + sign * charge.recordBytes;
-    const key = indexPrefixes.balances + charge.peer;
+    const key = enginePrefixes.balances + charge.peer;
     if (records === 0) this.#engine.delete(key);
     else this.#engine.set(key, indexEntry(layout.encode(balanceLayout, { records, recordBytes })));
   }

@@ -2,7 +2,7 @@ import { decodeUtf8, encodeUtf8, invariant } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import { cachedCollectionsMax, collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Engine } from "./engine.ts";
-import { indexEntry, indexMark, indexPrefixes, lastIndexId } from "./indexes.ts";
+import { indexEntry, indexMark, enginePrefixes, lastIndexId } from "./indexes.ts";
 import { type CatalogQuery, type CollectionInfo, keyLayout } from "./operation.ts";
 import { limitLayout } from "./requests.ts";
 import { emptyCollection, isOverLimit, type StoredCollection } from "./stored-collection.ts";
@@ -54,7 +54,7 @@ const recordLayout = layout.struct({
  * write {@link open}s the record and changes it in place, and the record returns to the engine when it leaves the cache
  * or the state is captured. The caches differ between data nodes, so no result may depend on them.
  */
-export class Catalog {
+export class CollectionCatalog {
   readonly totals: CatalogTotals = {
     lastId: lastIndexId,
     collections: 0,
@@ -84,7 +84,7 @@ export class Catalog {
     if (cached !== undefined) return cached;
     if (isOwn(name)) return this.#own.get(name);
     if (name.length > collectionNameMax) return undefined;
-    const entry = this.#engine.get(indexPrefixes.collections + nameKey(name));
+    const entry = this.#engine.get(enginePrefixes.collections + nameKey(name));
     if (entry === undefined) return undefined;
     const collection = decodeRecord(name, entry.value);
     if (this.#peeked.size >= cachedCollectionsMax) this.#peeked.clear();
@@ -105,14 +105,14 @@ export class Catalog {
 
   /** Like {@link open}. An id has no collection once that collection was cleared or dropped. */
   openById(id: number): StoredCollection | undefined {
-    const entry = this.#engine.get(indexPrefixes.names + counterKey(id));
+    const entry = this.#engine.get(enginePrefixes.names + counterKey(id));
     return entry && this.open(decodeUtf8(entry.value));
   }
 
   /** A page of the application's collections, sorted by name. */
   list({ start = "", limit, onlyQueues }: CatalogQuery): CollectionInfo[] {
     const page: CollectionInfo[] = [];
-    const prefix = onlyQueues ? indexPrefixes.queues : indexPrefixes.collections;
+    const prefix = onlyQueues ? enginePrefixes.queues : enginePrefixes.collections;
     for (const [key] of this.#engine.scan({ start: nameKey(start) }, prefix)) {
       const collection = this.peek(nameOf(key));
       invariant(collection !== undefined, "the catalog lists stored collections");
@@ -125,14 +125,14 @@ export class Catalog {
   add(collection: StoredCollection): void {
     const { name } = collection;
     this.#count(collection, 1);
-    this.#engine.set(indexPrefixes.names + collection.prefix, indexEntry(encodeUtf8(name)));
+    this.#engine.set(enginePrefixes.names + collection.prefix, indexEntry(encodeUtf8(name)));
     if (isOwn(name)) this.#own.set(name, collection);
     else {
       this.#opened.set(name, collection);
       this.#save(collection);
     }
     if (collection.kind === "queue")
-      this.#engine.set(indexPrefixes.queues + nameKey(name), indexMark);
+      this.#engine.set(enginePrefixes.queues + nameKey(name), indexMark);
     this.reviewCache(collection);
   }
 
@@ -143,9 +143,9 @@ export class Catalog {
     this.#setUntidy(collection, false);
     this.#own.delete(name);
     this.#opened.delete(name);
-    this.#engine.delete(indexPrefixes.names + collection.prefix);
-    this.#engine.delete(indexPrefixes.collections + nameKey(name));
-    if (collection.kind === "queue") this.#engine.delete(indexPrefixes.queues + nameKey(name));
+    this.#engine.delete(enginePrefixes.names + collection.prefix);
+    this.#engine.delete(enginePrefixes.collections + nameKey(name));
+    if (collection.kind === "queue") this.#engine.delete(enginePrefixes.queues + nameKey(name));
   }
 
   /** Whether a record that the current command has opened is still in the catalog. */
@@ -210,7 +210,7 @@ export class Catalog {
 
   #save(collection: StoredCollection): void {
     const record = indexEntry(layout.encode(recordLayout, collection));
-    this.#engine.set(indexPrefixes.collections + nameKey(collection.name), record);
+    this.#engine.set(enginePrefixes.collections + nameKey(collection.name), record);
   }
 
   #count(collection: StoredCollection, sign: 1 | -1): void {
@@ -226,14 +226,14 @@ export class Catalog {
   }
 
   #setListed(list: "garbage" | "untidyCaches", id: number, isListed: boolean): void {
-    const key = indexPrefixes[list] + counterKey(id);
+    const key = enginePrefixes[list] + counterKey(id);
     if (isListed) this.#engine.set(key, indexMark);
     else this.#engine.delete(key);
     this.totals[list] += isListed ? 1 : -1;
   }
 
   #firstId(list: "garbage" | "untidyCaches"): number {
-    const [first] = this.#engine.scan({}, indexPrefixes[list]);
+    const [first] = this.#engine.scan({}, enginePrefixes[list]);
     invariant(first !== undefined, "the totals count the ids in each list");
     return readCounter(first[0]);
   }

@@ -1,7 +1,7 @@
 import { counterKey, type Entry } from "./table.ts";
 
 /** Every key in the engine begins with an id. The lowest ids belong to these indexes, and the others to collections. */
-export const indexPrefixes = {
+export const enginePrefixes = {
   /** A time, followed by the engine key of an entry that expires then. */
   expiries: counterKey(0),
   /** The name of a collection, with its record as the value. */

@@ -2,10 +2,10 @@ import { formatBytes, invariant, MosaikError } from "@mosaik/primitives";
 import { choreUnitBytes, costs, largeValueBytes, replacedBytesMax } from "../config.ts";
 import { Accounts, type Charge, chargeValueBytes } from "./accounts.ts";
 import { Budget, costOfBytes } from "./budget.ts";
-import { Catalog } from "./catalog.ts";
+import { CollectionCatalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
-import { indexMark, indexPrefixes } from "./indexes.ts";
+import { indexMark, enginePrefixes } from "./indexes.ts";
 import type { CatalogQuery, CollectionInfo, CollectionLimit, CollectionRef } from "./operation.ts";
 import {
   type AgeIndex,
@@ -56,7 +56,7 @@ export interface DueEntry {
   readonly expiresAt: number;
 }
 
-const expiryPrefix = indexPrefixes.expiries;
+const expiryPrefix = enginePrefixes.expiries;
 
 /**
  * The collections of the key space in one engine, with their catalog and the index of expiries.
@@ -69,7 +69,7 @@ const expiryPrefix = indexPrefixes.expiries;
  */
 export class Store {
   readonly log: ChangeLog = new ChangeLog();
-  readonly catalog: Catalog;
+  readonly catalog: CollectionCatalog;
   /** The budget of writes and chores. Each read has its own. */
   readonly budget: Budget = new Budget();
   readonly accounts: Accounts;
@@ -81,7 +81,7 @@ export class Store {
   #nextExpiry: number | undefined;
 
   constructor(engine: Engine) {
-    this.catalog = new Catalog(engine);
+    this.catalog = new CollectionCatalog(engine);
     this.accounts = new Accounts(engine, this.catalog.totals, this.budget);
     this.#engine = engine;
   }
@@ -292,7 +292,7 @@ export class Store {
     const { prefix } = collection;
     const ownBytes = (key?.length ?? 0) + chargeValueBytes;
     const added = this.accounts.set(
-      key === undefined ? indexPrefixes.names + prefix : prefix + key,
+      key === undefined ? enginePrefixes.names + prefix : prefix + key,
       cost && { ...cost, records: cost.records + 1, recordBytes: cost.recordBytes + ownBytes },
     );
     if (this.catalog.holds(collection)) this.#count(collection, added, added * ownBytes);
