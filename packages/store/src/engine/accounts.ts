@@ -2,7 +2,7 @@ import { layout } from "@mosaik/primitives/binary";
 import { costs } from "../config.ts";
 import type { Budget } from "./budget.ts";
 import type { Engine } from "./engine.ts";
-import { indexEntry, enginePrefixes } from "./indexes.ts";
+import { enginePrefixes, indexEntry } from "./indexes.ts";
 import type { Footprint } from "./stored-collection.ts";
 import type { Key } from "./table.ts";
 

@@ -2,7 +2,7 @@ import { decodeUtf8, encodeUtf8, invariant } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import { cachedCollectionsMax, collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Engine } from "./engine.ts";
-import { indexEntry, indexMark, enginePrefixes, lastIndexId } from "./indexes.ts";
+import { enginePrefixes, indexEntry, indexMark, lastIndexId } from "./indexes.ts";
 import { type CatalogQuery, type CollectionInfo, keyLayout } from "./operation.ts";
 import { limitLayout } from "./requests.ts";
 import { emptyCollection, isOverLimit, type StoredCollection } from "./stored-collection.ts";

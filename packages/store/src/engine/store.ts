@@ -5,7 +5,7 @@ import { Budget, costOfBytes } from "./budget.ts";
 import { CollectionCatalog } from "./catalog.ts";
 import { ChangeLog, type LoggedChange } from "./change-log.ts";
 import type { Engine } from "./engine.ts";
-import { indexMark, enginePrefixes } from "./indexes.ts";
+import { enginePrefixes, indexMark } from "./indexes.ts";
 import type { CatalogQuery, CollectionInfo, CollectionLimit, CollectionRef } from "./operation.ts";
 import {
   type AgeIndex,

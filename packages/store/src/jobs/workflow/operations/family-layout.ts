@@ -5,7 +5,6 @@
  * |---|---|---|
  * | the parent's | `C` journal, order of the child | the {@link FamilyLink}, for as long as the parent waits to hear of the child's end |
  * | the child's | `P` order of the child | the {@link FamilyLink}, for as long as the child exists |
- * | both | `Q` name of the other queue | that queue, until one of the two is dropped |
  * | either | `U` number | a {@link Cascade} that one write could not finish |
  *
  * @module

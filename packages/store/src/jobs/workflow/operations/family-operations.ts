@@ -1,9 +1,8 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import { encodeKey } from "../../../encoding/key-format.ts";
+import { pageEntriesMax } from "../../../config.ts";
 import {
   type CollectionRef,
-  collectionLayout,
   defineWrite,
   keyLayout,
   type WriteContext,
@@ -12,6 +11,7 @@ import {
 import { need } from "../../../engine/rights.ts";
 import {
   type Key,
+  keyAfter,
   prefixRange,
   type ReadonlyTable,
   type Table,
@@ -87,10 +87,6 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
     }
     const parent = { queue: queueOf(collection), id, order: held.order };
     const childTable = context.table(queue);
-    if (queue.name !== collection.name && table.get(relativeKey(queue)) === undefined) {
-      table.put(relativeKey(queue), layout.encode(collectionLayout, queue));
-      childTable.put(relativeKey(collection), layout.encode(collectionLayout, collection));
-    }
     const linkTo = (childId: Key, { order }: JobRecord): FamilyLink => ({
       parent,
       child: { queue, id: childId, order },
@@ -166,22 +162,29 @@ function storedJob(queue: QueueWrite, id: Key): JobRecord {
 /** Lets the other queues know that a queue is being dropped, if it has parents or children. */
 export function tellRelatives(table: Table, context: WriteContext, dropped: CollectionRef): void {
   const { parent, children } = queueKeys;
-  const theirLinks = [
-    ...(hasEntries(table, parent) ? [children] : []),
-    ...(hasEntries(table, children) ? [parent] : []),
-  ];
-  for (const [, { value }] of [...table.scan(prefixRange(queueKeys.relative))]) {
-    const other = context.table(layout.decode(collectionLayout, value));
-    other.delete(relativeKey(dropped));
-    for (const prefix of theirLinks) {
-      if (hasEntries(other, prefix))
-        change(other, context, (queue) => queue.family.dropped(dropped.name, prefix));
+  for (const [own, theirs] of [
+    [parent, children],
+    [children, parent],
+  ] as const) {
+    if (!hasEntries(table, own)) continue;
+    for (const other of allQueues(context)) {
+      if (other.name === dropped.name) continue;
+      const otherTable = context.table(queueOf(other));
+      if (!hasEntries(otherTable, theirs)) continue;
+      change(otherTable, context, (queue) => queue.family.dropped(dropped.name, theirs));
     }
   }
 }
 
-function relativeKey({ name }: CollectionRef): Key {
-  return queueKeys.relative + encodeKey(name);
+/** Reads a page at a time, so that the budget of the write can stop it. */
+function* allQueues(context: WriteContext): Generator<CollectionRef> {
+  for (let start = ""; ; ) {
+    const page = context.collections({ start, limit: pageEntriesMax, onlyQueues: true });
+    const last = page.at(-1);
+    if (last === undefined) return;
+    yield* page;
+    start = keyAfter(last.name);
+  }
 }
 
 function hasEntries(table: ReadonlyTable, prefix: Key): boolean {

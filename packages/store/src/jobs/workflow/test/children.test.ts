@@ -380,8 +380,8 @@ it("parents and children leave no entries behind", () =>
     await parents.remove("root");
     for (const worker of workers) await worker.close();
     await cluster.sleep(1_000);
-    // What is left of each queue is its head, the name of the other queue and, at most, its timer.
-    for (const count of await entries()) expect(count).toBeLessThanOrEqual(3);
+    // What is left of each queue is its head and, at most, its timer.
+    for (const count of await entries()) expect(count).toBeLessThanOrEqual(2);
   }));
 
 it("a parent outlasts its worker and the leader while it waits", () =>
