@@ -65,9 +65,9 @@ export {
 } from "./framing.ts";
 export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
-// For a public rendezvous, whose records are derived from the secret.
 export { checkNetworkName } from "./node.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
+// For a public rendezvous, whose records are derived from the secret.
 export { checkSecrets } from "./secrets.ts";
 // For authors of transports: the port that they implement.
 export type {

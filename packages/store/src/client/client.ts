@@ -92,6 +92,8 @@ export class KeyspaceClient implements Executor {
   readonly #writes: WriteSession;
   readonly #leaseWrites: WriteSession;
   readonly #renewals: WriteSession;
+  /** All three sessions, the most urgent first. */
+  readonly #sessions: readonly WriteSession[];
   readonly #gatherer: Gatherer;
   readonly #reads: ReadQueue;
   readonly #discovery: Discovery;
@@ -128,19 +130,11 @@ export class KeyspaceClient implements Executor {
       metOther: (status) => this.#metOther(status),
       detached: () => {
         this.#leader = undefined;
-        for (const part of [
-          this.#renewals,
-          this.#leaseWrites,
-          this.#writes,
-          this.#reads,
-          this.#subscriptions,
-        ])
-          part.detached();
+        for (const part of [...this.#sessions, this.#reads, this.#subscriptions]) part.detached();
       },
       refused: (error) => this.#subscriptions.fail(error, () => true),
       cannotJoin: (error) => {
-        for (const queue of [this.#renewals, this.#leaseWrites, this.#writes, this.#reads])
-          queue.failAll(error);
+        for (const queue of [...this.#sessions, this.#reads]) queue.failAll(error);
       },
       status: (status) => this.#learn(status),
       message: (message) => this.#receive(message),
@@ -157,6 +151,7 @@ export class KeyspaceClient implements Executor {
     this.#writes = new WriteSession(host, () => ++lastId);
     this.#leaseWrites = new WriteSession(host, () => ++lastId);
     this.#renewals = new WriteSession(host, () => ++lastId);
+    this.#sessions = [this.#renewals, this.#leaseWrites, this.#writes];
     this.#gatherer = new Gatherer(context.clock, (gathered) => this.run(gathered));
     this.#reads = new ReadQueue(host);
     this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
@@ -333,8 +328,7 @@ export class KeyspaceClient implements Executor {
     this.#catalog[Symbol.dispose]();
     this.#reviews[Symbol.dispose]();
     this.#connection.close();
-    for (const queue of [this.#renewals, this.#leaseWrites, this.#writes, this.#reads])
-      queue.failAll(closed());
+    for (const queue of [...this.#sessions, this.#reads]) queue.failAll(closed());
     this.#subscriptions.fail(closed(), () => true);
     this.#endLoss();
     this.#epoch.close();
@@ -397,7 +391,7 @@ export class KeyspaceClient implements Executor {
   #wake(): void {
     if (this.#stopPinging !== undefined || this.#isClosed) return;
     const { clock } = this.context;
-    const queues = [this.#renewals, this.#leaseWrites, this.#writes, this.#reads];
+    const queues = [...this.#sessions, this.#reads];
     this.#stopPinging = every(clock, pingIntervalMs, () => {
       this.#waitedMs += pingIntervalMs;
       for (const queue of queues) queue.expire();
@@ -414,8 +408,7 @@ export class KeyspaceClient implements Executor {
     const { link } = this.#connection;
     if (link === undefined || this.#known === undefined) return;
     this.#subscriptions.send(link, this.#known.version);
-    for (const queue of [this.#renewals, this.#leaseWrites, this.#writes, this.#reads])
-      queue.resume();
+    for (const queue of [...this.#sessions, this.#reads]) queue.resume();
   }
 
   #accepts({ origin, epoch }: DataNodeStatus): boolean {
@@ -469,14 +462,7 @@ export class KeyspaceClient implements Executor {
     // The former data nodes are back, or a backup of their key space was restored.
     if (origin === this.#loss?.lostOrigin) this.#endLoss();
     if (before !== undefined && !isSameEpoch) {
-      for (const part of [
-        this.#renewals,
-        this.#leaseWrites,
-        this.#writes,
-        this.#subscriptions,
-        this.leases,
-      ])
-        part.epochChanged();
+      for (const part of [...this.#sessions, this.#subscriptions, this.leases]) part.epochChanged();
     } else if (areWatchesCurrent) this.#subscriptions.advance(version);
     this.#epoch.set(epoch);
     if (leader !== this.#leader) this.leases.proveAlive();
@@ -492,14 +478,12 @@ export class KeyspaceClient implements Executor {
   #receive(message: KeyspaceMessage): void {
     switch (message.kind) {
       case "written":
-        this.#writes.written(message.id, message.outcomes);
-        this.#renewals.written(message.id, message.outcomes);
-        return this.#leaseWrites.written(message.id, message.outcomes);
+        for (const session of this.#sessions) session.written(message.id, message.outcomes);
+        return;
       case "not-written":
         this.#sawVersion(message.version);
-        this.#writes.notWritten(message.id, message.failure);
-        this.#renewals.notWritten(message.id, message.failure);
-        return this.#leaseWrites.notWritten(message.id, message.failure);
+        for (const session of this.#sessions) session.notWritten(message.id, message.failure);
+        return;
       case "answers":
         return this.#reads.answered(message.answers);
       case "not-read":

@@ -14,6 +14,8 @@ import type { CallTarget } from "./requests.ts";
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
 export class Registry {
   readonly #kinds = new Map<string, { kind: Kind; operations: Map<string, AnyOperation> }>();
+  /** The last lookup. Most calls of a frame have the same target, which `readTarget` returns as the same object. */
+  #latest: { readonly target: CallTarget; readonly operation: AnyOperation } | undefined;
 
   constructor(kinds: readonly Kind[]) {
     for (const kind of kinds) {
@@ -45,10 +47,14 @@ export class Registry {
   }
 
   /** @throws the errors of `kindOf`, and `UNSUPPORTED` for an unknown operation. */
-  operationOf({ collection, operation: name }: CallTarget): AnyOperation {
+  operationOf(target: CallTarget): AnyOperation {
+    if (target === this.#latest?.target) return this.#latest.operation;
+    const { collection, operation: name } = target;
     const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
-    if (operation !== undefined) return operation;
-    throw unsupported(`the operation "${name}" of a ${collection.kind}`);
+    if (operation === undefined)
+      throw unsupported(`the operation "${name}" of a ${collection.kind}`);
+    this.#latest = { target, operation };
+    return operation;
   }
 
   /** Whether a call runs to its end once it has begun, even if its write then exceeds the budget. */
