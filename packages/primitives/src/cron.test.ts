@@ -54,6 +54,10 @@ it("an hour that the clocks skip or repeat is passed in one step", () => {
   expect(searches.mock.calls.length).toBeLessThan(6);
 });
 
+it("a time is found after the clocks have skipped a whole day", () => {
+  expect(times("0 0 * * 0", "Pacific/Apia", "2011-12-28T00:00Z", 1)).toEqual(["12-31T10:00"]);
+});
+
 it("the last time of a period is found, however many lie before it", () => {
   const untilMs = Date.parse("2027-06-01T12:00:07.500Z");
   expect(new CronTimes("*/5 * * * * *", "UTC").last(0, untilMs)).toBe(untilMs - 2_500);

@@ -77,7 +77,7 @@ export class CronTimes {
         offsetMs += change.byMs;
       } else if (atMs > fromMs + dayMs) {
         // Nothing matches in between, so only a change on the last day can still matter.
-        fromMs = Math.max(fromMs + dayMs, atMs - dayMs);
+        fromMs = Math.max(fromMs + dayMs, atMs - dayMs - 1);
         offsetMs = this.#offsetAt(fromMs);
       } else {
         const recent = this.#namesTimesOfDay ? this.#changeIn(atMs - dayMs, atMs) : undefined;
