@@ -66,6 +66,8 @@ interface KeyedCall {
   readonly timeoutMs: number;
   /** True if the function may run again when the outcome of a call is unknown. */
   readonly isIdempotent: boolean;
+  /** Whether this gateway's node may make the call. No handler checks that for a stored response. */
+  isAllowed(): Promise<boolean>;
   run(): Promise<HttpReply>;
 }
 
@@ -114,7 +116,10 @@ export class Idempotency {
     const owner = encodeHex(this.#init.random.bytes(16));
     try {
       const earlier = await this.#claim(keyed, owner, call);
-      if (earlier !== undefined) return earlier;
+      if (earlier !== undefined) {
+        if (await call.isAllowed()) return earlier;
+        throw new HttpProblem("NOT_ALLOWED");
+      }
     } catch (error) {
       if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
       // Only the claim is in doubt. The call was not made, so the key should be free for the retry.

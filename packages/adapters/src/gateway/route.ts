@@ -1,3 +1,4 @@
+import type { Discovery } from "@mosaik/discovery";
 import type { Functions } from "@mosaik/functions";
 import type { CollectionDefinition, KeyspaceServices } from "@mosaik/store";
 import type { Streams } from "@mosaik/streams";
@@ -8,6 +9,8 @@ import { type HttpReply, invalidRequest } from "./problem.ts";
 
 /** The parts of a node that a gateway uses. Every node from `createNode` has them. */
 export interface GatewayNode extends Pick<KeyspaceServices, "data" | "open" | "transaction"> {
+  /** Knows the node's own catalog entry, by which `allow` rules judge it. */
+  readonly discovery: Pick<Discovery, "catalog">;
   /** Calls the exposed functions. */
   readonly functions: Functions;
   /** Consumes the exposed streams. */

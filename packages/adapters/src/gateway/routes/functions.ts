@@ -52,6 +52,12 @@ export function functionRoutes(context: RouteContext, definition: AnyFunction): 
     throw error;
   };
 
+  const isAllowed = (): Promise<boolean> =>
+    node.data.client.context.gate.decide(
+      { ...node.discovery.catalog.value.me, rttMs: 0 },
+      { rule: definition.allow?.call },
+    );
+
   const unary: Route = {
     ...common,
     parameters: [timeout, idempotencyKey],
@@ -64,7 +70,12 @@ export function functionRoutes(context: RouteContext, definition: AnyFunction): 
       const run = async () =>
         jsonReply(200, await node.functions.call(definition, value, options).catch(rethrow));
       if (keyed === undefined) return run();
-      return idempotency.call(keyed, { timeoutMs, isIdempotent: definition.idempotent, run });
+      return idempotency.call(keyed, {
+        timeoutMs,
+        isIdempotent: definition.idempotent,
+        isAllowed,
+        run,
+      });
     },
   };
 

@@ -44,6 +44,21 @@ test("a key belongs to its token, also while tokens are rotated", async () => {
   expect(await ask(`${token}-stranger`)).toBe(2);
 });
 
+test("a gateway does not replay the response to a call that its node may not make", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1 });
+  const [inner, outer] = [await cluster.addNode(), await cluster.addNode()];
+  const Salary = defineFunction("salary", {
+    output: z.number(),
+    allow: { call: ({ peer }) => peer === inner.peer },
+  });
+  inner.functions.serve(Salary, () => 4_200);
+  const ask = (node: typeof inner) =>
+    connect(node, { functions: [Salary] }).send("POST /functions/salary", { headers });
+  expect((await ask(inner)).body).toBe(4_200);
+  expect((await ask(outer)).status).toBe(403);
+  expect((await ask(inner)).headers.get("idempotent-replayed")).toBe("true");
+});
+
 test("another user of the map can neither read a response nor pass one off for another key", async () => {
   await using node = await createTestNode();
   const Salary = defineFunction("salary", { output: z.string() });
