@@ -366,6 +366,8 @@ export const scheduleEveryMs = { min: 1_000, max: 31_622_400_000 } as const;
  * their jobs' values, or when the leader has evaluated their expressions for this long.
  */
 export const scheduleBatch = { count: 64, bytes: 262_144, ms: 10 } as const;
+/** How many lines the leader logs about single schedules. */
+export const scheduleLogLines = { burst: 20, perSecond: 0.1 } as const;
 /** The most schedules in one page of a listing. Those of the first page have metrics. */
 export const schedulesPerPage = 256;
 /** When the leader returns to a schedule whose times it could not work out, in milliseconds. */

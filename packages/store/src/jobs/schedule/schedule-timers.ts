@@ -1,9 +1,10 @@
-import { invariant } from "@mosaik/primitives";
+import { createLogger, invariant, type Logger, TokenBucket } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   clockRoundMs,
   scheduleBatch,
   scheduleLateMs,
+  scheduleLogLines,
   scheduleRetryMs,
   scheduleRewindMs,
 } from "../../config.ts";
@@ -49,6 +50,8 @@ const idOffset = scheduleKeys.next.length + counterKeyBytes;
  * batch at a time, and keeps nothing in memory for any of them.
  */
 export class ScheduleTimers {
+  /** The log for single schedules. It omits lines if there are many, and the next line says how many. */
+  readonly log: Logger;
   readonly #context: ServiceContext;
   #machine: KeyspaceMachine | undefined;
   /** No schedule is due before this agreed wall-clock time. It is 0 if it has to be looked up. */
@@ -59,6 +62,15 @@ export class ScheduleTimers {
 
   constructor(context: ServiceContext) {
     this.#context = context;
+    const { clock, log } = context;
+    const lines = new TokenBucket({ ...scheduleLogLines, nowMs: clock.monotonic() });
+    let omitted = 0;
+    this.log = createLogger((level, _name, message, facts) => {
+      if (lines.take(clock.monotonic())) {
+        log[level](message, omitted === 0 ? facts : { ...facts, omitted });
+        omitted = 0;
+      } else omitted++;
+    });
   }
 
   /** Starts again with the records of a machine. */
@@ -158,7 +170,7 @@ export class ScheduleTimers {
   }
 
   #stepOf(record: StoredSchedule, wallMs: number): ScheduleStep | undefined {
-    const { log } = this.#context;
+    const { log } = this;
     try {
       return new SchedulePlan(record, log).stepAt(wallMs);
     } catch (error) {
