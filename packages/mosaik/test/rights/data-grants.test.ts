@@ -315,7 +315,7 @@ describe("a lease", () => {
       const { lease } = await db.lock("invoice");
       const { data } = await client("*");
       const calls = [
-        call(leasesCollection, renewLeases, { holder: holderOf(lease.id), abandoned: [] }),
+        call(leasesCollection, renewLeases, { holder: holderOf(lease.id) }),
         call(leasesCollection, releaseLease, lease.id),
         call(leasesCollection, abandonLease, lease.id),
         lease.check,

@@ -14,6 +14,7 @@ import {
   abandonLease,
   checkLease,
   grantLease,
+  type HeardLosses,
   type LeaseRef,
   type LeaseTerms,
   leasePrefix,
@@ -121,11 +122,12 @@ export class Leases {
     const lease = new HeldLease(granted, this.#holder, this.#context.clock, this.#end);
     // It is listed before it is granted, so that closing the node or a restore also ends a grant that is under way.
     this.#add(lease);
+    // These go first, because one of them may free the very lock that is asked for.
+    this.#repeatReleases();
     try {
       const { version, outputs } = await this.#host.write(calls);
       lease.grantedAt = version;
       if (lease.isHeld) this.#wakeBy(lease.safeUntilMs);
-      this.#repeatReleases();
       return { lease, output: outputs.at(-1) as Output }; // the output of the last call
     } catch (error) {
       if (isMosaikError(error, "UNKNOWN_OUTCOME")) void lease.release();
@@ -230,11 +232,11 @@ export class Leases {
    * Renewals do not wait for each other. A renewal that was delayed by an election says little
    * about the time after the election.
    */
-  async #renew(abandoned: readonly string[] = []): Promise<void> {
+  async #renew(heard?: HeardLosses): Promise<void> {
     const holder = this.#holder;
     const sentMs = this.#context.clock.monotonic();
     this.#pacedFromMs = sentMs;
-    const renewal = call(leasesCollection, renewLeases, { holder: holder.id, abandoned });
+    const renewal = call(leasesCollection, renewLeases, { holder: holder.id, heard });
     // A failure does not show that a lease has ended, so each is lost only when its time runs out.
     const written = await this.#host.writeRenewal(renewal).catch(() => undefined);
     if (written === undefined) return;
@@ -247,7 +249,7 @@ export class Leases {
       return this.#review();
     }
     // The other leases cannot wait for the releases of these, which may be behind a burst of grants.
-    await this.#renew(lost.map(([id]) => id));
+    await this.#renew({ version: written.version, lastId: lost.at(-1)?.[0] ?? holder.id });
   }
 }
 

@@ -91,7 +91,8 @@ export class LeaderDuties {
         ...stamp,
         instance,
         after: machine.head.epoch,
-        predecessor,
+        // A lock of this state may have passed to another holder in the entries that were lost.
+        predecessor: leases.addLocksTo(predecessor),
         capacity: this.#member.capacity,
         overheadBytes: recordOverheadBytes[this.#member.isDurable ? "disk" : "memory"],
       });
@@ -101,15 +102,16 @@ export class LeaderDuties {
     const expiries = leases
       .overdue(frameWritesMax)
       .map((silence) => encodeWrite([call(leasesCollection, expireLeases, silence)]));
-    const writes = [...scheduled.map(({ write }) => write), ...expiries];
+    // A tick may be cut short. Expiries go first because they come to an end, while schedules can be due for ever.
+    const writes = [...expiries, ...scheduled.map(({ write }) => write)];
     const isDue =
       writes.length > 0 || machine.store.hasChores || machine.store.nextExpiry <= stamp.now;
     if (!isDue) return;
     const result = await group.propose({ kind: "tick", ...stamp, writes }, { startsEntry: true });
     if (typeof result === "string") return; // only the frames of clients fail as a whole
-    for (const [at, outcome] of splitParts(result.outcomes).entries()) {
+    for (const [at, outcome] of splitParts(result.outcomes).slice(expiries.length).entries()) {
       const [step, error] = [scheduled[at], decodeFailure(outcome)];
-      if (step && error) this.#context.log.warn(`${step.ifRefused}: ${error.message}`, { error });
+      if (step && error) schedules.log.warn(`${step.ifRefused}: ${error.message}`, { error });
     }
   }
 }

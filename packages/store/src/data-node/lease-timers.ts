@@ -15,7 +15,6 @@ import {
   readLease,
   sortPrefix,
 } from "../lock/lease-operations.ts";
-import { locksCollection } from "../lock/operations.ts";
 
 /** A holder, with the version of the renewal that was timed. */
 export type TimedHolder = Pick<Silence, "holder" | "renewedAt">;
@@ -61,7 +60,7 @@ export class LeaseTimers {
     return [...this.#timers.values()].reduce((ms, { longestMs }) => Math.max(ms, longestMs), 0);
   }
 
-  /** Adds the locks of the present state, which is about to be replaced, to those of the states before it. */
+  /** Adds the locks of the present state, whose epoch is about to end, to those of the states before it. */
   addLocksTo(earlier: ReplacedState): ReplacedState {
     const all = [...this.#longLocks.values(), ...earlier.longLocks];
     const byName = Map.groupBy(all, ({ collection, key }) => `${collection.name} ${key}`);
@@ -167,7 +166,7 @@ export class LeaseTimers {
     const { collection, key, leaseMs, isExclusive } = readLease(entry);
     const timer = this.#timers.get(holderOf(id));
     if (timer === undefined || !isExclusive || leaseMs <= leaseMsDefault) return false;
-    if (this.#longLocks.size < longLocksMax && collection.kind === locksCollection.kind) {
+    if (this.#longLocks.size < longLocksMax) {
       this.#longLocks.set(id, { collection, key, leaseMs });
       return true;
     }

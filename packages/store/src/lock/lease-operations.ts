@@ -252,6 +252,9 @@ export const grantLease: WriteOperation<
   run: (table, { id, seen, ...terms }, context) => {
     checkHolder(id, context);
     checkDuration(terms.leaseMs, context);
+    // Exclusive leases are ended many at a time, and delay locks after a restore.
+    if (terms.isExclusive && terms.collection.kind !== "lock")
+      throw new MosaikError("INVALID_VALUE", "only the lease of a lock can be exclusive");
     const holderId = holderOf(id);
     if (!/^\w+\/\w+\/\w+$/.test(id) || !id.startsWith(termsPrefix(holderId, terms)))
       throw new MosaikError("INVALID_VALUE", `the id ${id} does not match the terms of its lease`);
@@ -333,12 +336,20 @@ export interface Renewal {
   readonly isRenewed: boolean;
 }
 
+/** Stands for the leases that a {@link Renewal} has named as lost. Their ids would make a renewal too large to pass queues. */
+export interface HeardLosses {
+  /** The version of that renewal. */
+  readonly version: number;
+  /** The last lease that it has named. */
+  readonly lastId: string;
+}
+
 /**
- * Renews all leases of a holder, at a cost that does not depend on their number. It first gives back the leases in
- * `abandoned`, which the answer to an earlier renewal has named as lost.
+ * Renews all leases of a holder, at a cost that does not depend on their number. It first gives back the leases of
+ * whose loss the holder has `heard`.
  */
 export const renewLeases: WriteOperation<
-  { readonly holder: string; readonly abandoned: readonly string[] },
+  { readonly holder: string; readonly heard?: HeardLosses | undefined },
   Renewal
 > = defineWrite({
   name: "lease.renew",
@@ -346,26 +357,26 @@ export const renewLeases: WriteOperation<
   allowance: "always",
   input: layout.struct({
     holder: leaseIdLayout,
-    abandoned: layout.list(leaseIdLayout, leaseBatchMax),
+    heard: layout.optional(layout.struct({ version: layout.uint64, lastId: leaseIdLayout })),
   }),
   output: layout.struct({
     lostBefore: layout.uint64,
     lost: layout.list(layout.tuple(leaseIdLayout, noticeLayout)),
     isRenewed: layout.flag,
   }),
-  run: (table, { holder: id, abandoned }, context) => {
+  run: (table, { holder: id, heard }, context) => {
     checkHolder(id, context);
-    for (const lease of abandoned) {
-      checkHolder(lease, context);
-      // Renewals pass the queues of other clients, so they must not serve for ordinary releases.
-      if (context.table(noticesCollection).get(lease) === undefined || context.isBudgetLow()) break;
-      endLease(table, lease, "lost", context);
+    const notices = () => take(context.table(noticesCollection), prefixRange(id), leaseBatchMax);
+    if (heard !== undefined) {
+      for (const [lease, { version }] of notices()) {
+        if (lease > heard.lastId || context.isBudgetLow()) break;
+        if (version < heard.version) endLease(table, lease, "lost", context);
+      }
     }
     const holder = findHolder(id, context);
     if (holder === undefined || !isCurrent(holder, context))
       return { lostBefore: context.version, lost: [], isRenewed: true };
-    const notices = take(context.table(noticesCollection), prefixRange(id), leaseBatchMax);
-    const lost = notices.map(
+    const lost = notices().map(
       ([lease, { value }]) => [lease, layout.decode(noticeLayout, value)] as const,
     );
     // If the list is incomplete, the holder would take the leases that it omits for renewed.

@@ -3,6 +3,7 @@ import { type Client, inCluster, leaderOf } from "../../../test/cluster.ts";
 import { putEntry } from "../../engine/entry-operations.ts";
 import { type Change, call, countEntries, getEntry } from "../../index.ts";
 import { insertListItems, removeListItem } from "../../list/operations.ts";
+import { locksCollection } from "../../lock/operations.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };
 const put = (key: string, byte: number, ttlMs?: number) =>
@@ -119,7 +120,7 @@ describe("a client of the key space", () => {
     inCluster(async (cluster) => {
       const nodes = await cluster.dataNodes();
       const holder = await cluster.client();
-      const terms = { leaseMs: 4_000, collection: prices, key: "nail", isExclusive: true };
+      const terms = { leaseMs: 4_000, collection: locksCollection, key: "nail", isExclusive: true };
       const { lease } = await holder.data.client.leases.grant(terms, () => put("nail", 1));
       const leader = leaderOf(nodes);
       cluster.kill(leader);
@@ -134,7 +135,7 @@ describe("a client of the key space", () => {
     inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const { client } = (await cluster.client()).data;
-      const terms = { leaseMs: 4_000, collection: prices, key: "nail", isExclusive: true };
+      const terms = { leaseMs: 4_000, collection: locksCollection, key: "nail", isExclusive: true };
       const { lease } = await client.leases.grant(terms, () => put("nail", 1));
       cluster.memory.change({ bytesPerSecond: 1_000_000 });
       const write = call(prices, putEntry, { key: "large", value: new Uint8Array(400_000) });

@@ -3,10 +3,10 @@ import { downloadSnapshot, groups, uploadSnapshot } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { diagnostics } from "@mosaik/transport";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { type Client, type Cluster, inCluster } from "../../../test/cluster.ts";
-import { leaseBatchMax, longLocksMax } from "../../config.ts";
+import { budgets, leaseBatchMax, longLocksMax } from "../../config.ts";
 import { call, countEntries, dataNode, EndLeaseAction, keyspaceClient } from "../../index.ts";
 import { defineQueue } from "../../jobs/queue/define-queue.ts";
 import {
@@ -93,6 +93,42 @@ describe("the leases of a node", () => {
       await takeMany(await cluster.client({ secretKey }), 2 * leaseBatchMax, () => 4_000);
     }));
 
+  test("do not keep the node from a lock whose release has failed", () =>
+    inCluster(async (cluster) => {
+      const { node, cutOff } = await start(cluster);
+      const lock = await node.lock("invoice", { leaseMs: 600_000 });
+      const cut = cutOff();
+      await cluster.sleep(20_000);
+      await lock.release();
+      cut[Symbol.dispose]();
+      await node.lock("invoice", { waitMs: 0 });
+    }));
+
+  test("run out in time while schedules fill every entry of the log", () =>
+    inCluster(async (cluster) => {
+      const { entry } = budgets;
+      onTestFinished(() => void Object.assign(budgets, { entry }));
+      await cluster.dataNodes();
+      const [holder, waiter] = [await cluster.client(), await cluster.client()];
+      const queue = await waiter.open(defineQueue("polls", { schema: z.number() }));
+      for (let at = 0; at < 40; at++) await queue.schedule(`poll ${at}`, { everyMs: 1_000 }, at);
+      await holder.lock("invoice");
+      budgets.entry = 1;
+      cluster.memory.change({ latencyMs: [25, 25] });
+      cluster.kill(holder);
+      await waiter.lock("invoice", { waitMs: 5_000 });
+    }));
+
+  test("are exclusive only for locks", () =>
+    inCluster(async (cluster) => {
+      const { node } = await start(cluster);
+      const collection = { name: "emails", kind: "queue", codec: "" };
+      const terms = { collection, key: "", leaseMs: 600_000, isExclusive: true };
+      await expect(
+        node.data.client.leases.grant(terms, () => call(collection, countEntries, null)),
+      ).rejects.toThrow("only the lease of a lock");
+    }));
+
   test("are refused above ten minutes", () =>
     inCluster(async (cluster) => {
       const { node } = await start(cluster);
@@ -122,12 +158,28 @@ describe("a lease that an operator ends", () => {
       const { lease } = await node.lock("invoice");
       const renewal = call(leasesCollection, renewLeases, {
         holder: holderOf(lease.id),
-        abandoned: [],
       });
       await operator.act(EndLeaseAction, invoice);
       expect(await node.data.client.run(renewal)).toMatchObject({ isRenewed: false });
       cluster.kill(node);
       await cluster.within(4_100, server.lock("invoice"));
+    }));
+
+  test("is given back by a renewal only if an earlier answer has named it", () =>
+    inCluster(async (cluster) => {
+      const { node, operator } = await start(cluster);
+      const locks = await takeMany(node, 3, () => 600_000);
+      const [first, second = "", third] = locks.map(({ lease }) => lease.id);
+      const end = (at: number) =>
+        operator.act(EndLeaseAction, { kind: "lock", name: `user:${at}` });
+      const holder = holderOf(second);
+      const { client } = node.data;
+      await Promise.all([end(1), end(2)]);
+      const { version } = await client.write([call(leasesCollection, renewLeases, { holder })]);
+      await end(0);
+      const heard = { version, lastId: second };
+      const { lost } = await client.run(call(leasesCollection, renewLeases, { holder, heard }));
+      expect(lost.map(([id]) => id)).toEqual([first, third]);
     }));
 
   test.each([false, true])(
@@ -173,6 +225,22 @@ describe("after a restore", () => {
         server.lock(name).then(() => signal.aborted),
       );
       expect(await Promise.all(hasStopped)).toEqual([true, true]);
+    }));
+
+  test("a lock waits for its long lease in the backup, because it may have had later holders", () =>
+    inCluster(async (cluster) => {
+      const { server, node, backUp } = await start(cluster);
+      const lock = await node.lock("invoice", { leaseMs: 20_000 });
+      const restore = await backUp();
+      // The data node now knows as little about later holders as one that has lost its state.
+      await lock.release();
+      await restore();
+      await node.data.list();
+      await node.lock("other"); // ends the leases that this node has in the backup
+      await expect(server.lock("invoice", { waitMs: 10_000 })).rejects.toThrow(
+        "did not become free",
+      );
+      await server.lock("invoice", { waitMs: 10_000 });
     }));
 
   test("a lock waits for its holder even if there were too many long leases to remember its name", () =>

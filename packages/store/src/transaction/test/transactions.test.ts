@@ -448,7 +448,7 @@ describe("a transaction", () => {
 
   test.each(["writes", "only reads"])("that %s fails once its lock is lost", (what) =>
     withNode(async (node, accounts) => {
-      const terms = { leaseMs: 4_000, collection: Totals, key: "", isExclusive: true };
+      const terms = { leaseMs: 4_000, collection: Totals, key: "", isExclusive: false };
       const { lease } = await node.data.client.leases.grant(terms, () =>
         call(Totals, countEntries, null),
       );

@@ -100,6 +100,8 @@ describe("a schedule of a queue", () => {
       );
       expect(warnings).toEqual([warning, warning]);
       expect(await collect(node.schedule.list())).toMatchObject([{ last: undefined }]);
+      await cluster.sleep(35_000);
+      expect(warnings).toHaveLength(23); // the first twenty, and one for every ten seconds
     }));
 
   test("neither piles up nor overlaps, and tells the handler its time", () =>
