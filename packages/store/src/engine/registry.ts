@@ -59,7 +59,7 @@ export class Registry {
 
   /** Whether a call runs to its end once it has begun, even if its write then exceeds the budget. */
   boundsOwnWork({ collection, operation }: Call): boolean {
-    if (operation.access === "read") return false;
+    if (operation.access === "read" || commonOperations.includes(operation)) return false;
     return (
       operation.allowance === "always" ||
       this.#kinds.get(collection.kind)?.kind.boundsOwnWork === true

@@ -19,7 +19,7 @@
  * | `L` | the next key to which changed limits have to be applied |
  * | `g` second | the `AgeRecord` of the jobs that have been waiting since that second |
  * | `J` journal, … | the steps, waits and signals of a job; see step-layout.ts |
- * | `P`, `C` or `U`, … | the links between parents and children; see family-layout.ts |
+ * | `P`, `C`, `Q` or `U`, … | the links between parents and children; see family-layout.ts |
  * | `G` journal | nothing: a journal whose job is gone, and whose entries are still being deleted |
  * | `a` worker, … | what the queue has to tell a worker; see mailbox.ts |
  * | `k` worker | the `WorkerRecord` |
@@ -54,6 +54,7 @@ export const queueKeys = {
   discarded: "G",
   parent: "P",
   children: "C",
+  relative: "Q",
   cascade: "U",
 } as const;
 

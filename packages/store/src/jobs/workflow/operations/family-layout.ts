@@ -5,12 +5,14 @@
  * |---|---|---|
  * | the parent's | `C` journal, order of the child | the {@link FamilyLink}, for as long as the parent waits to hear of the child's end |
  * | the child's | `P` order of the child | the {@link FamilyLink}, for as long as the child exists |
+ * | either | `Q`, then `C` or `P`, another queue | the {@link Relative}, for as long as such links lead to that queue |
  * | either | `U` number | a {@link Cascade} that one write could not finish |
  *
  * @module
  */
 
 import { type Layout, layout } from "@mosaik/primitives/binary";
+import { encodeKey } from "../../../encoding/key-format.ts";
 import { type CollectionRef, collectionLayout, keyLayout } from "../../../engine/operation.ts";
 import { counterKey, type Key, type ReadonlyTable } from "../../../engine/table.ts";
 import { counterLayout } from "../../queue/operations/fields.ts";
@@ -31,6 +33,12 @@ export interface FamilyLink {
   /** The journal of the parent, and the name of the child's record in it. */
   readonly journal: number;
   readonly name: Key;
+}
+
+/** A queue that has to be told when this one is dropped, and the number of links that lead to it. */
+export interface Relative {
+  readonly queue: CollectionRef;
+  readonly links: number;
 }
 
 /** Why a child has no result for its parent. `too-large`: it has completed, but the parent's journal is full. */
@@ -79,6 +87,17 @@ export const cascadeLayout: Layout<Cascade> = layout.variant("kind", {
   cancel: { journal: counterLayout },
   dropped: { queue: layout.text(), before: counterLayout, prefix: keyLayout, start: keyLayout },
 });
+
+/** The layout of a {@link Relative}. */
+export const relativeLayout: Layout<Relative> = layout.struct({
+  queue: collectionLayout,
+  links: counterLayout,
+});
+
+/** The key of a {@link Relative}, for the links with a prefix. */
+export function relativeKey(prefix: Key, { name }: CollectionRef): Key {
+  return queueKeys.relative + prefix + encodeKey(name);
+}
 
 /** The prefix of the links to the children of a journal. */
 export function childrenPrefix(journal: number): Key {

@@ -1,6 +1,5 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import { pageEntriesMax } from "../../../config.ts";
 import {
   type CollectionRef,
   defineWrite,
@@ -9,14 +8,7 @@ import {
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import { need } from "../../../engine/rights.ts";
-import {
-  type Key,
-  keyAfter,
-  prefixRange,
-  type ReadonlyTable,
-  type Table,
-  take,
-} from "../../../engine/table.ts";
+import { type Key, prefixRange, type Table } from "../../../engine/table.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
 import { change } from "../../queue/operations/change.ts";
 import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
@@ -27,7 +19,13 @@ import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { heldJob } from "../../queue/operations/workers.ts";
 import { isCompensating } from "./compensation.ts";
-import { decodeChild, type FamilyLink, type JobRef, readLink } from "./family-layout.ts";
+import {
+  decodeChild,
+  type FamilyLink,
+  type JobRef,
+  readLink,
+  relativeLayout,
+} from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
 import { readStepRecord } from "./step-layout.ts";
 
@@ -166,27 +164,10 @@ export function tellRelatives(table: Table, context: WriteContext, dropped: Coll
     [parent, children],
     [children, parent],
   ] as const) {
-    if (!hasEntries(table, own)) continue;
-    for (const other of allQueues(context)) {
-      if (other.name === dropped.name) continue;
-      const otherTable = context.table(queueOf(other));
-      if (!hasEntries(otherTable, theirs)) continue;
-      change(otherTable, context, (queue) => queue.family.dropped(dropped.name, theirs));
+    for (const [, { value }] of [...table.scan(prefixRange(queueKeys.relative + own))]) {
+      const { queue } = layout.decode(relativeLayout, value);
+      if (!context.has(queue)) continue;
+      change(context.table(queue), context, ({ family }) => family.dropped(dropped.name, theirs));
     }
   }
-}
-
-/** Reads a page at a time, so that the budget of the write can stop it. */
-function* allQueues(context: WriteContext): Generator<CollectionRef> {
-  for (let start = ""; ; ) {
-    const page = context.collections({ start, limit: pageEntriesMax, onlyQueues: true });
-    const last = page.at(-1);
-    if (last === undefined) return;
-    yield* page;
-    start = keyAfter(last.name);
-  }
-}
-
-function hasEntries(table: ReadonlyTable, prefix: Key): boolean {
-  return take(table, prefixRange(prefix), 1).length > 0;
 }

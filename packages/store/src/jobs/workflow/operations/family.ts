@@ -24,6 +24,8 @@ import {
   type JobRef,
   parentKey,
   readLink,
+  relativeKey,
+  relativeLayout,
 } from "./family-layout.ts";
 import { flowOf, type JournalHost, type Journals } from "./journals.ts";
 
@@ -75,7 +77,7 @@ export class Family {
 
   /** Makes a job of this queue the child of a parent. */
   becomeChild(link: FamilyLink, job: JobRecord): void {
-    this.#table.put(parentKey(job.order), layout.encode(familyLinkLayout, link));
+    this.#link(parentKey(job.order), link);
     this.#host.change(link.child.id, { ...job, flow: { ...flowOf(job), hasParent: true } });
     if (hasEnded(job.state)) this.#tellParent(link, endOf(job));
   }
@@ -89,7 +91,7 @@ export class Family {
         "bytes in all; let each of several children start a part of the others";
       throw new MosaikError("TOO_LARGE", message, { data: { field: "steps" } });
     }
-    this.#table.put(childKey(link), layout.encode(familyLinkLayout, link));
+    this.#link(childKey(link), link);
   }
 
   /** Called when a job has reached an end state. */
@@ -101,7 +103,7 @@ export class Family {
   /** Called when a job has been removed or replaced. */
   gone(job: JobRecord, failure: "removed" | "replaced"): void {
     const link = readLink(this.#table, job);
-    if (link !== undefined) this.#table.delete(parentKey(job.order));
+    if (link !== undefined) this.#unlink(parentKey(job.order), link);
     if (hasEnded(job.state)) return;
     if (link !== undefined) this.#tellParent(link, { failure, error: `the child was ${failure}` });
     this.cancelChildren(job);
@@ -152,6 +154,31 @@ export class Family {
     if (found.length === queueLimits.batchJobs) this.#host.wakeBy(this.#context.now);
   }
 
+  #link(key: Key, link: FamilyLink): void {
+    if (this.#table.get(key) === undefined) this.#countLink(key, link, 1);
+    this.#table.put(key, layout.encode(familyLinkLayout, link));
+  }
+
+  /** Returns whether the link was stored. */
+  #unlink(key: Key, link: FamilyLink): boolean {
+    const wasStored = this.#table.delete(key);
+    if (wasStored) this.#countLink(key, link, -1);
+    return wasStored;
+  }
+
+  #countLink(linkKey: Key, { parent, child }: FamilyLink, added: 1 | -1): void {
+    if (parent.queue.name === child.queue.name) return;
+    const prefix = linkKey.charAt(0);
+    const { queue } = prefix === queueKeys.parent ? parent : child;
+    const key = relativeKey(prefix, queue);
+    const entry = this.#table.get(key);
+    const before = entry ? layout.decode(relativeLayout, entry.value) : { queue, links: 0 };
+    // An old link may lead to a dropped queue with the same name and another codec.
+    const after = { queue: added > 0 ? queue : before.queue, links: before.links + added };
+    if (after.links === 0) this.#table.delete(key);
+    else this.#table.put(key, layout.encode(relativeLayout, after));
+  }
+
   /** Returns whether the cascade is finished. */
   #advance(key: Key, cascade: Cascade): boolean {
     const range =
@@ -184,7 +211,7 @@ export class Family {
   /** Cancels a child, of whose end its parent then no longer hears. */
   #abandon(link: FamilyLink): void {
     const { parent, child, journal, name } = link;
-    this.#table.delete(childKey(link));
+    this.#unlink(childKey(link), link);
     const job = this.#host.job(parent.id);
     if (job?.flow?.journal === journal) this.#host.journals.abandonChild(job, name);
     this.#relay.notices.push({ queue: child.queue, deliver: (family) => family.#cancel(child) });
@@ -213,7 +240,7 @@ export class Family {
 
   /** Stores the end of a child in the journal of its parent, where the child's retention cannot reach it. */
   #hear(link: FamilyLink, reported: ChildEnd): void {
-    if (!this.#table.delete(childKey(link))) return;
+    if (!this.#unlink(childKey(link), link)) return;
     const { parent, child, journal, name } = link;
     const job = this.#host.job(parent.id);
     const flow = job?.flow;

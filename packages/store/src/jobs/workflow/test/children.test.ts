@@ -1,7 +1,8 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../../../test/cluster.ts";
+import { budgets } from "../../../config.ts";
 import { defineQueue, type JobRun, PermanentError, type Queue } from "../../index.ts";
 import { hang, type NumberOptions, numbers, withQueue } from "../../test/setup.ts";
 
@@ -350,6 +351,24 @@ it("a parent hears of more children in a dropped queue than one write visits", (
     await until(job.id, "sleeping");
     await node.data.drop("children");
     expect(await parents.waitFor(job)).toEqual(["NOT_FOUND"]);
+  }));
+
+it("dropping a queue has a budget, of which unrelated queues take nothing", () =>
+  withFamily({}, async ({ node, parents, Children, until }) => {
+    for (let at = 0; at < 50; at++)
+      await node.open(defineQueue(`other.${at}`, { schema: z.number() }));
+    parents.work(async (n, run) =>
+      outcomeOf(run.waitForChild(await run.startChild("only", Children, n))),
+    );
+    const job = await parents.add(1);
+    await until(job.id, "sleeping");
+    const { request } = budgets;
+    onTestFinished(() => void Object.assign(budgets, { request }));
+    budgets.request = 20;
+    expect(await outcomeOf(node.data.drop("children"))).toBe("TOO_LARGE");
+    budgets.request = 200;
+    await node.data.drop("children");
+    expect(await parents.waitFor(job)).toBe("NOT_FOUND");
   }));
 
 it("the child of a completed parent goes on, also after the parent is removed", () =>
