@@ -8,8 +8,10 @@ export interface TransactionExecutor extends Executor {
   /**
    * Adds a write whose output is not needed. It runs on the data nodes as a part of the commit, so it causes no
    * conflict, and later reads of the transaction do not see it. Adding a job works this way.
+   *
+   * @param itemsMax - if the input is a list, successive calls to one collection are joined up to this length.
    */
-  defer(call: Call): void;
+  defer(call: Call, itemsMax?: number): void;
 }
 
 /**

@@ -77,8 +77,14 @@ export class Attempt implements TransactionExecutor {
     return (await (signal === undefined ? output : abortable(output, signal))) as Output; // the output of that call
   }
 
-  defer(call: Call): void {
-    this.#deferred.push(this.#accept(call));
+  defer(call: Call, itemsMax = 0): void {
+    const next = this.#accept(call);
+    const { collection, operation, input } = next;
+    const last = this.#deferred.findLast((one) => one.collection.name === collection.name);
+    const items = last?.collection === collection && last.operation === operation && last.input;
+    if (Array.isArray(items) && Array.isArray(input) && items.length + input.length <= itemsMax)
+      items.push(...input);
+    else this.#deferred.push(next);
   }
 
   /**

@@ -204,7 +204,8 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
         const id = decodeJobId(added.id);
         const span = client.context.tracer?.start(format.spans.addInTransaction);
         span?.set(jobIdAttribute, id);
-        inSpan(span, () => transaction.defer(call(queue, addJobs, [tracedJob(added, span)])));
+        const adding = call(queue, addJobs, [tracedJob(added, span)]);
+        inSpan(span, () => transaction.defer(adding, queueLimits.batchJobs));
         return { id };
       },
     }),
