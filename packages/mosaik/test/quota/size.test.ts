@@ -45,6 +45,22 @@ describe("the quota", () => {
       ]);
     }));
 
+  test("cannot be outgrown by trading the room of a TTL for a larger value", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.dataNode({ founders: "this-node", quotaBytes: 64 * KiB });
+      const texts = await node.open(Texts);
+      const key = "k".repeat(900);
+      const grow = async () => {
+        for (const at of numbers(200)) {
+          await texts.set(key, "x".repeat(900 * at));
+          await texts.expire(key, 60_000);
+        }
+      };
+      await expect(grow()).rejects.toMatchObject({ code: "QUOTA_EXCEEDED", detail: "key-space" });
+      await texts.set(key, (await texts.get(key)) ?? "");
+      expect(await texts.expire(key, 60_000)).toBe(true);
+    }));
+
   test("is that of a small spare until the spare has left", () =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node", quotaBytes: MiB });

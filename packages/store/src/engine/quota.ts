@@ -61,6 +61,12 @@ export class Quota {
     return this.sizeOf(this.#store.footprint);
   }
 
+  /** The size of the entries and of the catalog, without indexes such as that of TTLs. */
+  get contentBytes(): number {
+    const { collections, entries, bytes } = this.#store.catalog.totals;
+    return bytes + (entries + collections) * this.#head.quota.overheadBytes;
+  }
+
   /** The size of leases and locks. */
   get coordinationBytes(): number {
     let bytes = 0;

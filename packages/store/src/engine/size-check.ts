@@ -10,6 +10,11 @@ type Size = Pick<StoredCollection, "entries" | "bytes">;
 
 /** Scheduled jobs get only a part of the reserve. The rest must stay free for running them, or no queue could drain. */
 const scheduledReserveShare = 0.5;
+/**
+ * Setting a TTL is never refused, so a client could trade its room for a larger value again and again. Beyond this share
+ * of the reserve, removing a TTL therefore makes no room for content.
+ */
+const tradedReserveShare = 0.25;
 
 /**
  * Decides whether one write fits into the quotas and into the limits of its collections, and evicts entries of caches to
@@ -25,6 +30,8 @@ export class SizeCheck {
   readonly #growth: Record<Allowance, number> = { quota: 0, reserve: 0, locks: 0, always: 0 };
   /** The part of that growth which the quota of a ticket may refuse. */
   #ticketGrowth = 0;
+  /** By how many bytes the calls with the allowance `quota` have grown the content. */
+  #contentGrowth = 0;
   /** The collections with a limit that the write has used, by name. */
   #limited: Map<string, { readonly call: Call; readonly before: Size }> | undefined;
   /** The collection that has grown last. */
@@ -55,9 +62,11 @@ export class SizeCheck {
       this.#limited.set(collection.name, { call, before });
     }
     const bytesBefore = this.#quota.storedBytes;
+    const contentBefore = this.#quota.contentBytes;
     const output = this.#context.call(call);
     const bytes = this.#quota.storedBytes - bytesBefore;
     this.#growth[allowance] += bytes;
+    if (allowance === "quota") this.#contentGrowth += this.#quota.contentBytes - contentBefore;
     if (this.payer !== undefined && !isRunningWork(allowance, collection))
       this.#ticketGrowth += bytes;
     if (bytes > 0) this.#grown = collection;
@@ -82,7 +91,8 @@ export class SizeCheck {
       quota.exceeds(0)
     )
       throw quota.refusal(growth.quota);
-    if (growth.quota > 0 && quota.exceeds(0)) throw quota.refusal(growth.quota);
+    if (this.#lacksRoom())
+      throw quota.refusal(growth.quota > 0 ? growth.quota : this.#contentGrowth);
     if (growth.reserve > 0 && quota.exceeds(scheduledReserveShare))
       throw quota.refusal(growth.reserve);
     if (growth.locks > 0 && quota.storedBytes > quota.limitBytes) {
@@ -91,6 +101,11 @@ export class SizeCheck {
         throw tooManyLeases(quota);
       if (quota.coordinationBytes > quota.reserveBytes) throw tooManyLeases(quota);
     }
+  }
+
+  #lacksRoom(): boolean {
+    if (this.#growth.quota > 0) return this.#quota.exceeds(0);
+    return this.#contentGrowth > 0 && this.#quota.exceeds(tradedReserveShare);
   }
 
   /** A peer has one reserve above its quota, so that it can still take a lock or start a worker in order to clean up. */
@@ -120,13 +135,15 @@ export class SizeCheck {
     const workMax = store.work + choreWorkPerWrite;
     while (store.work < workMax) {
       const isTooLarge = isOverLimit(cache);
-      if (!isTooLarge && !(this.#growth.quota > 0 && quota.exceeds(0))) return;
+      if (!isTooLarge && !this.#lacksRoom()) return;
       const bytesBefore = quota.storedBytes;
+      const contentBefore = quota.contentBytes;
       // In a full key space, a write that would have to evict itself is refused instead.
       if (!store.evictOldest(cache, { version, now, sparesOwn: !isTooLarge })) return;
       const freedBytes = bytesBefore - quota.storedBytes;
       this.#growth.quota -= freedBytes;
       this.#ticketGrowth -= freedBytes;
+      this.#contentGrowth -= contentBefore - quota.contentBytes;
     }
   }
 }
