@@ -52,3 +52,32 @@ test("a client cannot grow a value without end by trading the room of a TTL for 
     });
     await expect(growing).rejects.toMatchObject(refusal);
   }));
+
+test("the jobs of a schedule count against its author", () =>
+  withTenant(async (tenant, _db, scene) => {
+    const queue = await tenant.open(Emails);
+    await queue.schedule("news", { everyMs: 1_000 }, "x".repeat(60_000), { overlap: "allow" });
+    await scene.world.sleep(8_000);
+    // The quota and its reserve hold the schedule and three jobs.
+    expect((await queue.status()).counts.waiting).toBe(3);
+  }));
+
+test("a worker whose results have used up its quota leaves the jobs to others until it has room", () =>
+  withTenant(async (tenant, db, scene) => {
+    const queue = await db.open(Emails);
+    const ran: string[] = [];
+    (await tenant.open(Emails)).work((id) => {
+      ran.push(id);
+      return "x".repeat(100_000);
+    });
+    const add = (id: number) =>
+      queue.add(`${id}`, { id: `${id}` }).then(() => scene.world.sleep(300));
+    await repeat(5, add);
+    const other = queue.work(() => "done");
+    expect(await queue.waitFor("4")).toBe("done");
+    await other.close();
+    await add(5);
+    expect(ran).toEqual(["0", "1", "2"]);
+    await queue.remove("0");
+    expect(await queue.waitFor("5")).toHaveLength(100_000);
+  }));

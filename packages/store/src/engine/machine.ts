@@ -501,7 +501,7 @@ export class KeyspaceMachine
       budget.isEnforced = false;
     }
     outcomes.endBytes(mark);
-    this.#host.changed(this, this.store.commit(sizeCheck.payer));
+    this.#host.changed(this, this.store.commit(context.payer?.peer));
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
     return true;
   }

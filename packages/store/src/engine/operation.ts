@@ -48,6 +48,12 @@ export interface CollectionInfo extends CollectionRef {
 /** The limits in a client's tickets that the state machine enforces. */
 export type WriteLimits = Pick<TicketLimits, "quotaBytes" | "leaseMsMax">;
 
+/** A peer with a quota in its ticket. */
+export interface Payer {
+  readonly peer: string;
+  readonly quotaBytes: number;
+}
+
 /** Selects a page of the application's collections and queues. */
 export interface CatalogQuery {
   /** The lowest name, which is included. Default: the first name. */
@@ -92,6 +98,10 @@ export interface WriteContext extends ReadContext {
   readonly mayRead: boolean;
   /** The limits in the client's tickets, or `undefined` if they have none. */
   readonly limits: WriteLimits | undefined;
+  /** Whose quota the write counts against. A write that the data nodes make on behalf of a client sets it. */
+  payer: Payer | undefined;
+  /** Whether a peer has used up its quota and the reserve above it. */
+  isOverdrawn(payer: Payer): boolean;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
   /** Whether this write has done so much that it should leave all work that can wait to a later write. */

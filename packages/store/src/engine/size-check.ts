@@ -43,12 +43,6 @@ export class SizeCheck {
     this.#context = context;
   }
 
-  /** The peer that the write is charged to, if that peer has a quota. */
-  get payer(): string | undefined {
-    const { peer, limits } = this.#context;
-    return limits?.quotaBytes === undefined ? undefined : peer;
-  }
-
   /** Carries out a call of the write, and returns its output. */
   run(call: Call): unknown {
     const { collection, operation } = call;
@@ -67,7 +61,7 @@ export class SizeCheck {
     const bytes = this.#quota.storedBytes - bytesBefore;
     this.#growth[allowance] += bytes;
     if (allowance === "quota") this.#contentGrowth += this.#quota.contentBytes - contentBefore;
-    if (this.payer !== undefined && !isRunningWork(allowance, collection))
+    if (this.#context.payer !== undefined && !isRunningWork(allowance, collection))
       this.#ticketGrowth += bytes;
     if (bytes > 0) this.#grown = collection;
     return output;
@@ -110,9 +104,8 @@ export class SizeCheck {
 
   /** A peer has one reserve above its quota, so that it can still take a lock or start a worker in order to clean up. */
   #checkTicket(): void {
-    const { peer, limits } = this.#context;
-    const quotaBytes = limits?.quotaBytes;
-    if (quotaBytes === undefined) return;
+    if (this.#context.payer === undefined) return;
+    const { peer, quotaBytes } = this.#context.payer;
     const bytes = this.#ticketGrowth;
     if (bytes <= 0) return;
     const usedBytes = this.#quota.sizeOf(this.#store.accounts.balanceOf(peer));
@@ -120,8 +113,8 @@ export class SizeCheck {
     const reserveBytes = this.#growth.quota > 0 ? 0 : reserveAbove(quotaBytes);
     if (usedBytes + bytes <= quotaBytes + reserveBytes) return;
     const message =
-      `the quota in this node's ticket is used up, so nothing was written: the node has stored ${formatBytes(usedBytes)} ` +
-      `of ${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. Delete data that this node has ` +
+      `the quota in the writer's ticket is used up, so nothing was written: that node has stored ${formatBytes(usedBytes)} ` +
+      `of ${formatBytes(quotaBytes)}, and the write needs ${formatBytes(bytes)} more. Delete data that it has ` +
       "written, or give it a ticket with a higher limits.quotaBytes";
     const data = { usedBytes, quotaBytes };
     throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "ticket", data });

@@ -5,10 +5,11 @@ import type {
   CollectionInfo,
   CollectionRef,
   EndedLease,
+  Payer,
   WriteContext,
   WriteLimits,
 } from "./operation.ts";
-import type { Quota } from "./quota.ts";
+import { type Quota, reserveAbove } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import type { Store } from "./store.ts";
 import type { Table } from "./table.ts";
@@ -29,6 +30,7 @@ export class Write implements WriteContext {
   readonly peer: string;
   readonly mayRead: boolean;
   readonly limits: WriteLimits | undefined;
+  payer: Payer | undefined;
   readonly #target: WriteTarget;
 
   constructor(
@@ -45,6 +47,7 @@ export class Write implements WriteContext {
     this.peer = peer;
     this.mayRead = mayRead;
     this.limits = limits;
+    if (limits?.quotaBytes !== undefined) this.payer = { peer, quotaBytes: limits.quotaBytes };
   }
 
   get now(): number {
@@ -65,6 +68,11 @@ export class Write implements WriteContext {
 
   has(ref: CollectionRef): boolean {
     return this.#target.store.has(ref);
+  }
+
+  isOverdrawn({ peer, quotaBytes }: Payer): boolean {
+    const { store, quota } = this.#target;
+    return quota.sizeOf(store.accounts.balanceOf(peer)) > quotaBytes + reserveAbove(quotaBytes);
   }
 
   isReserveSpent(): boolean {

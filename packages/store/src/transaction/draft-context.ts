@@ -11,9 +11,11 @@ export class DraftContext implements WriteContext {
   /** The data nodes have checked the reads that fill the tables. */
   readonly mayRead = true;
   readonly limits = undefined;
+  readonly payer = undefined;
   readonly table: WriteContext["table"];
   readonly collections: () => never = unsupported;
   readonly has: () => never = unsupported;
+  readonly isOverdrawn: () => never = unsupported;
   readonly isReserveSpent: () => never = unsupported;
   readonly isBudgetLow: () => never = unsupported;
   readonly nextToken: () => never = unsupported;

@@ -57,6 +57,8 @@ export const fireSchedule: WriteOperation<ScheduleAdvance, void> = defineWrite({
       const message = `its previous job has not ended; check the workers, or pass overlap: "allow"`;
       throw new MosaikError("REJECTED", message);
     }
+    const { author, quotaBytes } = stored;
+    if (quotaBytes !== undefined) context.payer = { peer: author, quotaBytes };
     replaceSchedule(table, id, { ...stored, ...progress });
     const scheduledMs = progress.doneMs;
     // Clients are refused these ids, but one may have been taken before the schedule existed.

@@ -95,10 +95,11 @@ export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = def
     }
     const progress = continuedProgress(findSchedule(table, id), update, context.wallMs);
     const valueBytes = job?.value.length ?? 0;
+    const quotaBytes = context.limits?.quotaBytes;
     return save(
       table,
       id,
-      { ...terms, ...progress, queue, author: context.peer, valueBytes },
+      { ...terms, ...progress, queue, author: context.peer, quotaBytes, valueBytes },
       context,
     );
   },

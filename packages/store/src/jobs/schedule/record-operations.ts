@@ -70,6 +70,8 @@ export interface ScheduleRecord extends ScheduleTerms, ScheduleProgress {
   readonly queue: string;
   /** The peer that stored it last. */
   readonly author: string;
+  /** The quota that the author's ticket had then, against which the jobs count. */
+  readonly quotaBytes?: number | undefined;
   /** The size of its job's value, by which a batch is cut without reading the values. */
   readonly valueBytes: number;
 }
@@ -119,6 +121,7 @@ const recordFields = {
   ...progressFields,
   queue: layout.text(),
   author: layout.text(),
+  quotaBytes: layout.optional(layout.uint()),
   valueBytes: counterLayout,
 };
 const recordLayout: Layout<ScheduleRecord> = layout.struct(recordFields);

@@ -37,7 +37,7 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
   let start = indexPrefixes.waiting;
   let plainStart = start;
   while (head.counts.waiting > 0) {
-    const free = workers.nextFree();
+    const free = nextWorker(queue);
     if (free === undefined) return;
     const { slots, assigned, turnJobs } = workers.get(free);
     const limit = Math.min(turnJobs, slots - assigned);
@@ -64,6 +64,20 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
     }
     if (!hasFound) return;
   }
+}
+
+/** The free worker whose turn it is. A result is never refused, so a worker without room for one is passed over. */
+function nextWorker(queue: QueueWrite): number | undefined {
+  const { head, workers, context } = queue;
+  for (let left = Math.min(head.workers, queueLimits.batchJobs); left > 0; left--) {
+    const free = workers.nextFree();
+    if (free === undefined) break;
+    const { payer } = workers.get(free);
+    if (payer === undefined || !context.isOverdrawn(payer)) return free;
+    head.lastWorker = free;
+    queue.wakeBy(context.now + reserveRetryMs);
+  }
+  return undefined;
 }
 
 function handOut(handedOut: HandedOut, worker: number, assignment: JobAssignment): void {

@@ -100,7 +100,11 @@ export const reportRuns: WriteOperation<
       for (const report of reports)
         if (applyReport(queue, worker, report)) freed.push(report.token);
       queue.workers.freeSlots(worker, freed);
-      return { isRegistered: queue.workers.update(worker, state), now: context.now, receipts };
+      return {
+        isRegistered: queue.workers.update(worker, state, context.payer),
+        now: context.now,
+        receipts,
+      };
     }),
 });
 

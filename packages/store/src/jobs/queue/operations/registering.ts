@@ -42,7 +42,7 @@ export const registerWorker: WriteOperation<
       const { version: worker, peer, now } = context;
       setRules(queue, rules, isNew);
       queue.workers.add(worker, lease, peer);
-      queue.workers.update(worker, state);
+      queue.workers.update(worker, state, context.payer);
       return { worker, now };
     });
   },

@@ -1,6 +1,6 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
-import { keyLayout } from "../../../engine/operation.ts";
+import { keyLayout, type Payer } from "../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -39,6 +39,8 @@ export interface WorkerState {
 export interface WorkerRecord {
   /** Its node, as the prefix of the leases of that node. */
   readonly holder: Key;
+  /** Its node and the quota that it had at its last request, if it had one. */
+  payer?: Payer | undefined;
   /** The number of assignments that it wants at a time. */
   slots: number;
   /** The number of its assignments, including revoked ones. */
@@ -70,6 +72,7 @@ export const workerStateLayout: Layout<WorkerState> = layout.struct({
 
 const workerLayout: Layout<WorkerRecord> = layout.struct({
   holder: keyLayout,
+  payer: layout.optional(layout.struct({ peer: layout.text(), quotaBytes: layout.uint() })),
   slots: counterLayout,
   assigned: counterLayout,
   suspectToken: counterLayout,
@@ -141,12 +144,17 @@ export class QueueWorkers {
   }
 
   /** Stores what a worker says about itself, and returns false if it is not registered. */
-  update(number: number, { receivedToken, ...state }: WorkerState): boolean {
+  update(
+    number: number,
+    { receivedToken, ...state }: WorkerState,
+    payer: Payer | undefined,
+  ): boolean {
     if (this.find(number) === undefined) return false;
     this.#change(number, (worker) => {
       this.#head.stuck += state.stuck - worker.stuck;
       this.#head.longStuck += state.longStuck - worker.longStuck;
       Object.assign(worker, state);
+      worker.payer = payer;
       if (receivedToken > 0 && receivedToken === worker.awaitedToken) confirmAll(worker);
     });
     return true;
