@@ -19,7 +19,15 @@ import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limi
 import { cancelJobs, removeJobs } from "../../jobs/queue/operations/managing.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import { storeSchedule } from "../../jobs/schedule/operations.ts";
 import { insertListItems, swapListItems, truncateList } from "../../list/operations.ts";
+import {
+  grantLease,
+  leasePrefix,
+  leasesCollection,
+  termsPrefix,
+} from "../../lock/lease-operations.ts";
+import { claimLock, locksCollection } from "../../lock/operations.ts";
 import { addEntries, deleteEntries, setEntries } from "../../map/operations.ts";
 import {
   deleteRankedItems,
@@ -28,7 +36,7 @@ import {
   putRankedItems,
 } from "../../priority-queue/operations.ts";
 import { joinParts, splitParts } from "../commands.ts";
-import { commonOperations } from "../common-operations.ts";
+import { commonOperations, createCollection } from "../common-operations.ts";
 import { type Engine, memoryEngine } from "../engine.ts";
 import { putEntry } from "../entry-operations.ts";
 import { builtInKinds } from "../kinds.ts";
@@ -55,6 +63,12 @@ const keysOfPage = (page: number) =>
 const keys = keysOfPage(0);
 const ids = keys.slice(0, queueLimits.batchJobs);
 const of = (kind: string): CollectionRef => ({ name: "subject", kind, codec: "raw" });
+const holder = `${leasePrefix(peer)}run/`;
+/** All leases wait for one lock, which is named after their holder. */
+const leaseTerms = { collection: locksCollection, key: holder, leaseMs: 10_000, isExclusive: true };
+const nameOf = (key: Key) => key.replace(/\W/g, "_");
+const leaseOf = (key: Key) => termsPrefix(holder, leaseTerms) + nameOf(key);
+const leaseKinds = ["lease", "holder", "lock"];
 
 /** A machine with one collection of many entries, of which those with `keys` are as large as they can be. */
 class Subject {
@@ -80,10 +94,9 @@ class Subject {
       capacity,
       overheadBytes: 64,
     });
-    if (registry.kindOf(collection).ownCollections !== undefined) return;
     for (let page = 0; page < pages; page++)
       expect(this.write(encodeWrite(fill(collection, keysOfPage(page))))).toBe("ok");
-    this.enlarge(collection);
+    if (registry.kindOf(collection).ownCollections === undefined) this.enlarge(collection);
   }
 
   enlarge(collection: CollectionRef): void {
@@ -154,7 +167,26 @@ class Subject {
 }
 
 function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
+  if (leaseKinds.includes(collection.kind))
+    return page
+      .map(leaseOf)
+      .flatMap((id) => [
+        call(leasesCollection, grantLease, { ...leaseTerms, id, seen: 0 }),
+        call(locksCollection, claimLock, { name: holder, lease: id, mayWait: true }),
+      ]);
   switch (collection.kind) {
+    case "catalog":
+      return page.map((key) =>
+        call({ ...of("queue"), name: `subject${nameOf(key)}` }, createCollection, null),
+      );
+    case "schedule":
+      return page.map((key) =>
+        call(collection, storeSchedule, {
+          terms: { name: nameOf(key), times: 1_000, timeZone: "UTC", missed: "once" },
+          job: { queue: of("queue"), value: small, priority: 0, overlap: "skip" },
+          known: null,
+        }),
+      );
     case "list":
       return [
         call(collection, insertListItems, { index: null, values: page.map(() => small), lifetime }),
@@ -181,11 +213,13 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
 /** Makes up whatever a layout reads: full lists, the keys of the large entries, and indexes far from both ends. */
 class GreedyReader extends ByteReader {
   readonly #random: Random;
+  readonly #stored: readonly Key[];
   #keys = 0;
   #lists = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, stored: readonly Key[]) {
     super(small);
+    this.#stored = stored;
     this.#random = seededRandom(seed);
   }
 
@@ -199,17 +233,20 @@ class GreedyReader extends ByteReader {
   override f64 = () => this.oneOf([0, 1, listStepsMax / 2]);
   override raw = () => small;
   override utf8 = () => "subject";
-  override latin1 = () => keys[this.#keys++ % keys.length] ?? "";
+  override latin1 = () => this.#stored[this.#keys++ % this.#stored.length] ?? "";
   // Lists within lists would not fit into a request.
   override count = (_: number, max: number) =>
     ++this.#lists > 3 ? 0 : Math.min(max, pageEntriesMax);
 }
 
-function inputsOf(operation: AnyOperation): unknown[] {
+function inputsOf(operation: AnyOperation, kind: string): unknown[] {
+  const leases = [holder, ...keys.map(leaseOf)];
   const inputs: unknown[] = [];
   for (let seed = 1; seed < 2_000 && inputs.length < 4; seed++) {
+    // Some operations on leases begin with a holder, and others with a lease.
+    const stored = leaseKinds.includes(kind) ? leases.slice(inputs.length % 2) : keys;
     try {
-      inputs.push(checkInput(operation, operation.input.read(new GreedyReader(seed))));
+      inputs.push(checkInput(operation, operation.input.read(new GreedyReader(seed, stored))));
     } catch (error) {
       if (!(error instanceof LayoutError)) throw error;
     }
@@ -227,7 +264,7 @@ describe.each(builtInKinds)("on the largest $name", (kind) => {
   test.each([...commonOperations, ...kind.operations])(
     "$name keeps the budget, however often a request repeats it",
     (operation) => {
-      const trials = inputsOf(operation).map((input) => {
+      const trials = inputsOf(operation, kind.name).map((input) => {
         const one = { collection, operation, input };
         const { records, bytes } = subject.rehearse([one]);
         return { one, cost: records + bytes / costs.bytesPerUnit };
