@@ -1,7 +1,7 @@
 import { invariant, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { allocateBytes } from "@mosaik/primitives/binary";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
-import { bookkeepingBytes, type DiskLimits } from "../config.ts";
+import { bookkeepingBytes, type DiskLimits, largeValueBytes } from "../config.ts";
 import type { Engine, EngineSnapshot } from "../engine/engine.ts";
 import {
   afterAllKeys,
@@ -340,6 +340,9 @@ export class DiskEngine implements Engine {
     const unsaved = this.#newValues.byId.get(pointer.id) ?? this.#savingValues.byId.get(pointer.id);
     if (unsaved !== undefined && unsaved.length <= overwrittenBytesMax)
       return entryOf(block, at, copyOf(unsaved));
+    // A commit loads only the large values in advance, and must not fail after it has begun to tell the watchers.
+    if (pointer.bytes <= largeValueBytes)
+      return entryOf(block, at, this.#readValue(this.#rows, pointer));
     const generation = this.#generation;
     const header = { version: block.version(at), expiresAt: block.expiresAt(at) };
     return new RowEntry(header, pointer.bytes, block.leadingNumber(at), () => {

@@ -4,13 +4,26 @@ import { join } from "node:path";
 import { digest, type Random, randomInteger, seededRandom } from "@mosaik/primitives";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type DiskLimits, diskLimits, encodedKeyBytesMax, writeBytesMax } from "../../config.ts";
+import {
+  type DiskLimits,
+  diskLimits,
+  encodedKeyBytesMax,
+  largeValueBytes,
+  writeBytesMax,
+} from "../../config.ts";
 import { DiskEngine } from "../../disk/disk-engine.ts";
 import { ModelRows } from "../../disk/memory/model-rows.ts";
 import { SqliteRows } from "../../disk/node/sqlite-rows.ts";
 import type { RowStore } from "../../disk/row-store.ts";
 import { type Engine, memoryEngine } from "../engine.ts";
-import { counterKeyBytes, type Entry, isInRange, type Key, type Range } from "../table.ts";
+import {
+  counterKeyBytes,
+  type Entry,
+  isInRange,
+  type Key,
+  LazyEntry,
+  type Range,
+} from "../table.ts";
 
 /** An engine under test. For the memory engine, `save` and `reopen` do nothing. */
 interface Subject {
@@ -147,6 +160,13 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
       await saving;
       write();
     }
+  });
+
+  it("loads a value at once unless it is large", async () => {
+    const subject = await open();
+    subject.engine.set("key", entryOf(1, largeValueBytes));
+    await subject.save();
+    expect(subject.engine.delete("key")).not.toBeInstanceOf(LazyEntry);
   });
 
   it.each([3, 3_000])("copies a value of %i bytes out of a larger buffer", async (bytes) => {
