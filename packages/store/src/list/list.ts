@@ -239,6 +239,8 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Inserts a value before an index. If the index equals the size of the list, the value is added
    * at the end.
    *
+   * @throws `TOO_LARGE` if more than about 9 MB of values would have to move, which takes many
+   * insertions at the same place.
    * @throws `REJECTED` for any other index outside the list. `INVALID_VALUE` if the schema rejects
    * the input, `TOO_LARGE` if it exceeds the size limit, and `QUOTA_EXCEEDED` if there is no room
    * for it. `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
