@@ -3,10 +3,12 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, it } from "vitest";
 import { withSources } from "../plant.ts";
 
-/** Runs the command line with a planted bug. */
+/** Runs `pnpm sim raft` with a planted bug. */
 function withBug(name: string, ...options: readonly string[]): string {
-  const program = fileURLToPath(new URL("main.ts", import.meta.url));
-  const args = ["--conditions=mosaik-source", program, "--planted", name, ...options];
+  const program = fileURLToPath(
+    new URL("../../../../tooling/simulator/src/main.ts", import.meta.url),
+  );
+  const args = ["--conditions=mosaik-source", program, "raft", "--planted", name, ...options];
   return spawnSync(process.execPath, args, { encoding: "utf8", env: withSources() }).stdout;
 }
 
