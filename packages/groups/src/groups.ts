@@ -147,6 +147,7 @@ export interface GroupMember {
   readonly durable: boolean;
   /**
    * True if this node has a bond (an authenticated connection) with the member, or is that member.
+   * It is false for another member that has halted.
    */
   readonly bonded: boolean;
   /**

@@ -28,6 +28,8 @@ const Introduction = v.object({
 const Bonds = v.object({
   kind: v.literal("bonds"),
   peers: v.pipe(v.array(bytes32), v.maxLength(bondLimits.bondsMax)),
+  /** True while the sender is halted before an entry, and so takes no part in the group. */
+  isHalted: v.optional(v.boolean()),
 });
 
 const BondMessage = v.variant("kind", [Hello, Challenge, Proof, Introduction, Bonds]);

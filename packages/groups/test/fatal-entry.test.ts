@@ -110,6 +110,25 @@ test("a majority that survives an entry goes on without the halted member", () =
     expect(await at(leader, 0).notes("weak")).toEqual([]);
   }));
 
+test("the others count a halted voter as absent, and one of them can continue the log", () =>
+  inCluster(async (cluster) => {
+    const members = await startNotes(cluster, 3);
+    const [halted, lost, survivor] = [at(members, 0), at(members, 1), at(members, 2)];
+    await poison(cluster, [halted], 1, survivor);
+    const { status, id } = survivor.group;
+    const present = () => status.value.members.filter(({ bonded }) => bonded).length;
+    await cluster.until(() => status.value.bonds.length === 2 && present() === 2);
+    expect(status.value.settled).toBe(false);
+
+    await write(survivor, ["later"]);
+    halted.fatalNote = undefined;
+    lost.kill();
+    await cluster.until(() => status.value.leader === undefined);
+    await (await survivor.inspect()).act(RecoverAction, { group: id });
+    await whenSettled(cluster, [halted, survivor]);
+    expect(await halted.notes()).toEqual(["fatal", "later"]);
+  }));
+
 test("kills that hit another entry of each replay halt nothing", () =>
   inCluster(async (cluster) => {
     const member = at(await startNotes(cluster, 1), 0);

@@ -631,6 +631,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     if (this.#blockedBy === undefined) return;
     this.#blockedBy = undefined;
     this.#statusSource.setBlocked(undefined);
+    this.bonds.setHalted(false);
     this.#driver.post({ kind: "apply-blocked", isBlocked: false });
   }
 
@@ -645,6 +646,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#blockedBy = new MosaikError("HALTED", `${reason}; ${remedy}`, { data: { reason } });
     this.commands.abandon(this.#blockedBy);
     this.#statusSource.setBlocked(reason);
+    this.bonds.setHalted(true);
     this.#driver.post({ kind: "apply-blocked", isBlocked: true });
   }
 

@@ -349,7 +349,7 @@ export class GroupStatusSource {
     bonds: readonly PeerId[],
   ): readonly GroupMember[] {
     const before = this.watch.value.members;
-    const bonded = new Set<string>(bonds);
+    const bonded = new Set(bonds.filter((peer) => !links.isHalted(peer)));
     const members = configuration.members.map(({ id, kind, voting, isVolatile }, at) => {
       const peer = peerOf(id) as PeerId; // a member id starts with its peer id
       const isMe = id === this.#init.me;

@@ -92,6 +92,7 @@ export class PeerLinks {
   readonly #stopComparing: (() => void) | undefined;
   #timer: Timer | undefined;
   #announcement: Timer | undefined;
+  #isHalted = false;
   #closed = false;
 
   constructor(init: PeerLinksInit) {
@@ -130,6 +131,17 @@ export class PeerLinks {
   /** Peers that a peer has bonds with, as it last announced; none without a bond to it. */
   bondsOf(peer: PeerId): readonly PeerId[] {
     return this.#lists.of(peer);
+  }
+
+  /** True if a peer has announced that it is halted, although it keeps its bond. */
+  isHalted(peer: PeerId): boolean {
+    return this.#bonds.get(peer)?.isHalted === true;
+  }
+
+  /** Tells the other members, and those that bond later, whether this one is halted. */
+  setHalted(isHalted: boolean): void {
+    this.#isHalted = isHalted;
+    this.#announce();
   }
 
   /** The newest version of the protocol that this node speaks. */
@@ -381,9 +393,10 @@ export class PeerLinks {
     this.#init.listener.drained();
   }
 
-  /** Handles the peers that the other end has bonds with. */
-  announced(bond: PeerLink, peers: readonly Uint8Array[]): void {
+  /** Handles the peers that the other end has bonds with, and whether it is halted. */
+  announced(bond: PeerLink, { peers, isHalted }: Extract<BondMessage, { kind: "bonds" }>): void {
     if (bond.memberKind === "observer") return;
+    bond.isHalted = isHalted === true;
     this.#revision++;
     const announced = peers.map((peer) => decodeId<PeerId>(peer));
     if (this.#lists.set(bond.link.peer, announced)) this.review();
@@ -511,10 +524,6 @@ export class PeerLinks {
     return this.#peers.length < bondLimits.bondsMax;
   }
 
-  /**
-   * Announces the changed list of bonds to bonded peers, after a short delay that collects several
-   * changes.
-   */
   #changed({ memberKind, link }: PeerLink, by: 1 | -1): void {
     if (memberKind === "observer") {
       this.#observers += by;
@@ -523,10 +532,16 @@ export class PeerLinks {
     this.#revision++;
     const others = this.#peers.filter((peer) => peer !== link.peer);
     this.#peers = by > 0 ? [...others, link.peer].sort() : others;
+    this.#announce();
+  }
+
+  /** Announces the list of bonds to bonded peers, after a short delay that collects several changes. */
+  #announce(): void {
     if (this.#closed || this.#init.memberKind === "observer") return;
     this.#announcement ??= this.#init.context.clock.after(bondLimits.announceDelayMs, () => {
       this.#announcement = undefined;
-      const message: BondMessage = { kind: "bonds", peers: this.#peers.map(encodeId) };
+      const peers = this.#peers.map(encodeId);
+      const message: BondMessage = { kind: "bonds", peers, isHalted: this.#isHalted };
       for (const peer of this.#peers) this.#bonds.get(peer)?.link.send(message);
     });
   }
@@ -570,6 +585,8 @@ export class PeerLink {
   readonly link: GroupLink;
   /** The last known catalog entry of the peer at the other end. */
   info: PeerInfo | undefined;
+  /** Whether the other end has announced that it is halted. */
+  isHalted = false;
   #member: MemberId | undefined;
   #memberKind: MemberKind = "data";
   readonly #session: PeerHandshake;
@@ -599,7 +616,7 @@ export class PeerLink {
   readonly listener = {
     message: (message: BondMessage) => {
       this.#perform(this.#session.receive(message));
-      if (message.kind === "bonds" && !this.link.closed) this.#owner.announced(this, message.peers);
+      if (message.kind === "bonds" && !this.link.closed) this.#owner.announced(this, message);
     },
     data: (frames: Uint8Array, count: number) => this.#data(frames, count),
     drained: () => this.#owner.drained(),
