@@ -37,7 +37,7 @@ export async function recoverGroup(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const halted = [...group.reports.values()].find(({ haltedBy }) => haltedBy === "entry");
+    const halted = haltedAtEnd([...group.reports.values()]);
     if (halted) return discardUnapplied(environment, options, session, group, halted);
     const view = longestLogOf(group);
     const { peer } = view;
@@ -71,6 +71,17 @@ export async function recoverGroup(
       [{ text: "start new members, so that the group can survive another failure" }],
     ]);
   });
+}
+
+/**
+ * Finds a member that has halted before an entry, unless the group has gone on without it. That entry
+ * is then not what stops the group, and the end of a survivor's log may hold confirmed writes.
+ */
+export function haltedAtEnd<
+  Report extends Pick<GroupMembership, "haltedBy" | "applied" | "lastIndex">,
+>(reports: readonly Report[]): Report | undefined {
+  const latest = Math.max(...reports.map(({ applied }) => applied));
+  return reports.find(({ haltedBy, lastIndex }) => haltedBy === "entry" && lastIndex >= latest);
 }
 
 /**
