@@ -14,8 +14,8 @@ function withBug(name: string, ...options: readonly string[]): string {
 
 describe("the simulation of a deployment", () => {
   it("finds a planted bug, and shrinks the run", () => {
-    // Earlier seeds show it before their first fault, which leaves nothing to shrink.
-    const { seed, violation } = JSON.parse(withBug("7", "--from", "14", "--seeds", "20"));
+    // Many seeds show it before their first fault, which leaves nothing to shrink.
+    const { seed, violation } = JSON.parse(withBug("7", "--from", "11", "--seeds", "20"));
     expect(violation).toContain("a committed entry is never cut");
     const report = withBug("7", "--seed", `${seed}`, "--shrink");
     const [, plan = ""] = /for regressions.ts: (.*),/.exec(report) ?? [];
