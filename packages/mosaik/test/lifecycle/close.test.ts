@@ -156,7 +156,7 @@ test.each([
     // The job was given back, so it runs again at once and has no error.
     const attempt = Promise.withResolvers<number>();
     jobs.work((_, run) => attempt.resolve(run.attempt));
-    expect(await world.within(200, attempt.promise)).toBe(2);
+    expect(await world.within(200, attempt.promise)).toBe(1);
     expect(await jobs.errors(job.id)).toEqual([]);
   };
   await world.settle(story(), { withinMs: 300_000 });

@@ -21,7 +21,7 @@ export interface JobStatus<Result = unknown> {
   readonly compensating: boolean;
   /** Jobs with a higher priority start first. */
   readonly priority: number;
-  /** How many times the job has been given to a worker. It is 0 before the first run. */
+  /** The number of its latest attempt. It is 0 until the job is given to a worker. */
   readonly attempt: number;
   /** The number of runs that have failed since the job was added or retried. */
   readonly failures: number;

@@ -13,7 +13,7 @@ export interface JobRun extends JobSteps {
   readonly scheduledAt: Date | undefined;
   /**
    * The number of this attempt, starting at 1. A workflow that resumes after a wait continues the
-   * same attempt.
+   * same attempt, and so does a job that a closing worker has given back.
    */
   readonly attempt: number;
   /**

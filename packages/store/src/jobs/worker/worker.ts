@@ -105,6 +105,8 @@ export class Worker<Value> implements JobWorker {
   /** Makes a closing node wait for this worker. */
   readonly #work: Disposable;
   #registration: Registration | undefined;
+  /** The latest attempt to register. */
+  #joining: Promise<void> | undefined;
   /** What the queue is known to have stored about this worker; `undefined` if that has to be confirmed. */
   #confirmed: WorkerState | undefined;
   /** The average duration of recent handlers. A new worker assumes that its handlers are slow. */
@@ -202,7 +204,8 @@ export class Worker<Value> implements JobWorker {
         { queue, jobs },
       );
     }
-    const releasing = this.#registration?.lease.release();
+    // A registration that is under way may be given jobs. It releases its lease when it finds the worker closed.
+    const releasing = this.#registration?.lease.release() ?? this.#joining?.catch(() => {});
     this.#end();
     if (releasing !== undefined) await waitAtMost(clock, closeReleaseMs, releasing);
   }
@@ -262,8 +265,10 @@ export class Worker<Value> implements JobWorker {
     const [first = firstStep] = this.#reports.values();
     let request: Promise<void>;
     if (first !== undefined) request = this.#report(first.worker);
-    else if (registration === undefined && this.#state === "working") request = this.#join();
-    else if (registration !== undefined && this.#hasNews())
+    else if (registration === undefined && this.#state === "working") {
+      request = this.#join();
+      this.#joining = request;
+    } else if (registration !== undefined && this.#hasNews())
       request = this.#report(registration.number);
     else return;
     this.#isBusy = true;

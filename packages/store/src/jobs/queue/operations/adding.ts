@@ -181,6 +181,7 @@ export function enqueue(queue: QueueWrite, job: NewJob): boolean {
     addedIn: unfinished?.addedIn ?? context.version,
     atMs: due.atMs,
     attempt: 0,
+    isResuming: false,
     failures: 0,
     losses: 0,
     worker: 0,

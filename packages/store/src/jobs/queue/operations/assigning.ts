@@ -115,11 +115,20 @@ function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
 
 function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): JobAssignment {
   const token = queue.context.nextToken();
-  const attempt = job.flow?.isResuming ? job.attempt : job.attempt + 1;
-  const flow = job.flow && { ...job.flow, isResuming: false };
+  const attempt = job.isResuming ? job.attempt : job.attempt + 1;
+  const { flow } = job;
   const atMs = queue.context.now;
   const holdsKey = job.key !== null;
-  queue.move(id, job, { ...job, state: "running", atMs, attempt, worker, token, holdsKey, flow });
+  queue.move(id, job, {
+    ...job,
+    state: "running",
+    atMs,
+    attempt,
+    isResuming: false,
+    worker,
+    token,
+    holdsKey,
+  });
   const startBy = atMs + queue.workers.get(worker).startWithinMs;
   const hasKeyRate = queue.keys.takeTurn(job, token, startBy);
   const hasQueueRate = countStart(queue, token, startBy);

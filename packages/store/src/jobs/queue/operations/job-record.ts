@@ -76,6 +76,8 @@ export interface JobRecord {
   /** When it entered its state; for a delayed job, when it is due. */
   readonly atMs: number;
   readonly attempt: number;
+  /** Whether its next run continues the same attempt, for example because its last run was suspended or given back. */
+  readonly isResuming: boolean;
   readonly failures: number;
   readonly losses: number;
   /** The worker and the token of its latest run; 0 if there was none, or if that run has reported its end. */
@@ -112,8 +114,6 @@ export interface Flow {
   readonly signals: number;
   /** While the job is sleeping, the time at which it wakes; 0 if only an event can wake it. */
   readonly wakeAt: number;
-  /** Whether its last run was suspended, so that the next run continues the same attempt. */
-  readonly isResuming: boolean;
   /** Whether it is the child of another job, and whether it has started children. */
   readonly hasParent: boolean;
   readonly hasChildren: boolean;
@@ -147,7 +147,6 @@ const flowLayout: Layout<Flow> = layout.struct({
   sequence: counterLayout,
   signals: counterLayout,
   wakeAt: counterLayout,
-  isResuming: layout.flag,
   hasParent: layout.flag,
   hasChildren: layout.flag,
   compensations: counterLayout,
@@ -163,6 +162,7 @@ export const jobLayout: Layout<JobRecord> = layout.struct({
   addedIn: layout.uint64,
   atMs: layout.uint64,
   attempt: counterLayout,
+  isResuming: layout.flag,
   failures: counterLayout,
   losses: counterLayout,
   worker: counterLayout,

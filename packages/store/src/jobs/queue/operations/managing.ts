@@ -101,6 +101,7 @@ export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefine
     ...job,
     ...withoutRun,
     ...queue.dueIn(0),
+    isResuming: false,
     failures: 0,
     losses: 0,
     holdsKey: false,

@@ -22,7 +22,9 @@ export function rescueJobs(queue: QueueWrite, lease: string, isLost: boolean): v
 /** A job that waits again keeps the token of its run, so that a result which is on its way still counts. */
 function giveBack(queue: QueueWrite, id: Key, job: JobRecord, isLost: boolean): void {
   const returned = { ...job, ...queue.dueIn(0), output: null };
-  if (!isLost) return queue.move(id, job, returned);
+  PLANTED: if (globalThis.plantedBug === "closing-counts" && !isLost)
+    return queue.move(id, job, returned);
+  if (!isLost) return queue.move(id, job, { ...returned, isResuming: true });
   const losses = job.losses + 1;
   if (losses < queueLimits.losses) {
     const error =

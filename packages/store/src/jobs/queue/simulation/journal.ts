@@ -87,7 +87,7 @@ export class Journal {
   /** The writes of `run.transaction` that were committed. */
   readonly writes: {
     readonly serial: number;
-    readonly attempt: number;
+    readonly token: number;
     readonly version: number;
   }[] = [];
   /** What was wrong at once, without a look at the history. */
@@ -117,9 +117,11 @@ export class Journal {
     return this.steps.filter((step) => step.serial === serial);
   }
 
-  /** One run of a job, if its handler was called. */
-  runOf(serial: number, attempt: number): RunFacts | undefined {
-    return this.runs.find((run) => run.serial === serial && run.attempt === attempt);
+  /** The latest run of an attempt that was assigned before a version. Tokens and versions come from one counter. */
+  runOf(serial: number, attempt: number, version: number): RunFacts | undefined {
+    return this.runs.findLast(
+      (run) => run.serial === serial && run.attempt === attempt && run.token < version,
+    );
   }
 
   /** Whether the application had asked for a change of a job by the time at which a step was seen. */

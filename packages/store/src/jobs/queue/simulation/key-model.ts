@@ -47,7 +47,7 @@ export function* checkKeys(journal: Journal, plan: KeyPlan): Generator<string> {
 }
 
 /** One write can end a run and begin the next run of the same job. */
-function isStart({ before, after }: Step): boolean {
+export function isStart({ before, after }: Step): boolean {
   if (after?.state !== "running") return false;
   return (
     before?.state !== "running" || before.attempt !== after.attempt || before.atMs !== after.atMs

@@ -1,7 +1,7 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
 import type { JobState } from "../../index.ts";
 import { type Journal, type RunFacts, reasonOf, type Step } from "./journal.ts";
-import { checkKeys } from "./key-model.ts";
+import { checkKeys, isStart } from "./key-model.ts";
 import { type Plan, settings } from "./plan.ts";
 
 /** The limits that the README states. */
@@ -71,7 +71,7 @@ function problemOf(step: Step, journal: Journal): string | undefined {
     return "it was not due";
   }
   if (before === undefined) return undefined;
-  const run = journal.runOf(serial, before.attempt);
+  const run = journal.runOf(serial, before.attempt, step.version);
   if (after.state === "completed") {
     const isOwn = run?.outcome === "returned" && after.result?.token === run.token;
     return isOwn ? undefined : "its result is not that of its latest run";
@@ -96,13 +96,18 @@ function problemOf(step: Step, journal: Journal): string | undefined {
     : `this was failure ${after.failures} of a job that is ${added.behaviour}`;
 }
 
-/** The step that ends a run in the queue. A run may be assigned several times before a worker starts it. */
+/** The step that ends a run in the queue. An attempt may have several runs. */
 function lastStepOf(run: RunFacts, journal: Journal): Step | undefined {
-  return journal
+  const last = journal
     .stepsOf(run.serial)
-    .findLast(
-      ({ before, after }) => isRunning(before, run.attempt) && !isRunning(after, run.attempt),
-    );
+    .find((step) => step.version > run.token && (step.after?.state !== "running" || isStart(step)));
+  return isRunning(last?.before, run.attempt) ? last : undefined;
+}
+
+/** Whether a step is a failure, a loss or a retry, which are the only reasons for another attempt. */
+function allowsAttempt({ before, after }: Step): boolean {
+  if (before === undefined || after === undefined) return false;
+  return isEnded(before.state) || after.failures + after.losses > before.failures + before.losses;
 }
 
 function isRunning(job: Step["after"], attempt: number): boolean {
@@ -115,9 +120,13 @@ function* checkRuns(journal: Journal): Generator<string> {
   for (const run of journal.runs) {
     if (tokens.has(run.token)) yield `the token of ${nameOf(run)} was used before`;
     tokens.add(run.token);
-    if (journal.runOf(run.serial, run.attempt) !== run) yield `${nameOf(run)} started twice`;
-    if ((journal.runOf(run.serial, run.attempt - 1)?.token ?? 0) >= run.token)
-      yield `the token of ${nameOf(run)} has not risen`;
+    const earlier = journal.runOf(run.serial, run.attempt, run.token);
+    if (earlier !== undefined && !earlier.worker.isClosing) yield `${nameOf(run)} started twice`;
+    if (journal.runOf(run.serial, run.attempt + 1, run.token) !== undefined)
+      yield `the token has not risen after ${nameOf(run)}`;
+    const past = journal.stepsOf(run.serial).filter(({ version }) => version < run.token);
+    if (run.attempt > 1 + past.filter(allowsAttempt).length)
+      yield `${nameOf(run)} follows an attempt that should not have counted`;
     const lastStep = lastStepOf(run, journal);
     if (lastStep === undefined) {
       yield `${nameOf(run)} was not assigned, or has never ended`;
@@ -274,9 +283,10 @@ function* checkOrder(journal: Journal): Generator<string> {
 
 /** `run.transaction` commits only while its run holds the job. */
 function* checkWrites(journal: Journal): Generator<string> {
-  for (const { serial, attempt, version } of journal.writes) {
-    const step = journal.stepsOf(serial).findLast((step) => step.version < version);
-    if (!isRunning(step?.after, attempt))
-      yield `attempt ${attempt} of job ${serial} wrote after it had lost its job`;
+  for (const { serial, token, version } of journal.writes) {
+    const run = journal.runs.find((run) => run.token === token);
+    const lastStep = run && lastStepOf(run, journal);
+    if (lastStep === undefined || lastStep.version < version)
+      yield `a run of job ${serial} wrote after it had lost its job`;
   }
 }

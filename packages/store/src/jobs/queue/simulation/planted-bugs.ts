@@ -20,6 +20,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
       behaviours.includes("kills") && faults.every((fault) => fault === "kill-client"),
   },
   {
+    name: "closing-counts",
+    bug: "a run that a closing worker gives back counts as an attempt",
+    needs: ({ behaviours }, { faults }) =>
+      behaviours.includes("hangs") && faults.includes("restart-client"),
+  },
+  {
     name: "no-capacity",
     bug: "delayed jobs do not count against the capacity",
     needs: ({ capacity }) => capacity !== undefined,

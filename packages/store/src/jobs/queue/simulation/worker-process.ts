@@ -48,7 +48,7 @@ const strictOutcomeSchema = outcomeSchema.extend({ isReadable: z.literal(true) }
 
 /** A queue without workers, in which `run.transaction` leaves its traces. */
 export const Ledger = defineQueue("ledger", {
-  schema: z.object({ serial: z.number(), attempt: z.number() }),
+  schema: z.object({ serial: z.number(), token: z.number() }),
 });
 
 /** What the processes of a seed share. */
@@ -204,7 +204,7 @@ export class WorkerProcess implements Program {
       case "writes":
         for (let left = 4; left > 0; left--) {
           await run
-            .transaction((tx) => tx.open(Ledger).add({ serial, attempt: run.attempt }))
+            .transaction((tx) => tx.open(Ledger).add({ serial, token: run.token }))
             .catch(() => {});
           await sleep(clock, 400);
         }

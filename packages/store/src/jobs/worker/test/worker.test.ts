@@ -4,6 +4,7 @@ import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import { inCluster, leaderOf } from "../../../../test/cluster.ts";
 import type { ChangeListener } from "../../../client/subscriptions.ts";
+import { pageBytesMax } from "../../../config.ts";
 import { queueMetrics } from "../../../diagnostics/metrics.ts";
 import { describeFailure } from "../../failure.ts";
 import {
@@ -425,6 +426,20 @@ it("a worker that is closed gives back the jobs that do not finish in time", () 
     expect(await queue.get("quick")).toMatchObject({ state: "completed" });
     expect(await queue.get("slow")).toMatchObject({ state: "waiting", failures: 0, losses: 0 });
     expect(await queue.status()).toMatchObject({ workers: 0, stuck: 0 });
+    queue.work((_ms, { attempt }) => attempt);
+    expect(await queue.waitFor("slow")).toBe(1);
+  }));
+
+it("a worker that is closed while it registers holds no jobs afterwards, and has used no attempt", () =>
+  withQueue({}, async (queue, cluster) => {
+    const job = await queue.add(1);
+    cluster.memory.change({ latencyMs: [50, 50] });
+    const worker = queue.work(hang);
+    await cluster.sleep(25);
+    await worker.close();
+    expect(await queue.status()).toMatchObject({ workers: 0, counts: { running: 0 } });
+    queue.work((_value, { attempt }) => attempt);
+    expect(await queue.waitFor(job)).toBe(1);
   }));
 
 it("a closed worker finishes its runs first, and a closed node gives them back at its deadline", () =>
@@ -512,6 +527,22 @@ it("a worker that has missed changes reads its assignments, and runs each of the
       ["missed", false],
       ["next", false],
     ]);
+  }));
+
+it("a worker that reads its mailbox does not start a job that is revoked on a later page", () =>
+  withQueue({}, async (_, cluster) => {
+    const node = await cluster.client();
+    const outbox = await node.open(Outbox);
+    const subscribe = vi.spyOn(node.data.client, "subscribe");
+    subscribe.mockReturnValueOnce({ [Symbol.dispose]: () => {} });
+    const started: string[] = [];
+    outbox.work((_value, { id }) => started.push(id), { concurrency: 2 });
+    await cluster.until(() => subscribe.mock.calls.length === 1);
+    for (const id of ["cancelled", "kept"]) await outbox.add("x".repeat(pageBytesMax), { id });
+    await outbox.cancel("cancelled");
+    subscribe.mock.calls[0]?.[2].resync(0);
+    await outbox.waitFor("kept");
+    expect(started).toEqual(["kept"]);
   }));
 
 it("a worker aborts its runs when its queue is dropped, and goes on with the new queue", () =>

@@ -75,7 +75,7 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
     table.put(sectionPrefix(flow.journal, "cause"), layout.encode(causeLayout, cause));
     // The job has used up its attempts or its losses, and the compensations need their own.
     const fresh = { state: "waiting", atMs: now, failures: 0, losses: 0 } as const;
-    return { ...job, ...fresh, flow: { ...flow, ending: state, isResuming: true } };
+    return { ...job, ...fresh, isResuming: true, flow: { ...flow, ending: state } };
   }
   // A compensation has failed. The dead letter keeps its `ending`, so that a retry goes on compensating.
   if (state !== "completed") return job;

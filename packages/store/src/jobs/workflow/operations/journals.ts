@@ -184,7 +184,8 @@ export class Journals {
       worker: 0,
       token: 0,
       output: null,
-      flow: { ...flow, wakeAt, isResuming: true },
+      isResuming: true,
+      flow: { ...flow, wakeAt },
     });
   }
 
@@ -247,7 +248,7 @@ export class Journals {
       const reset = { ...step, state: "waiting", sequence: 0, endedAt: 0, attempts: 0 } as const;
       bytes += this.#store(journal, name, step, { ...reset, dueAt: this.#context.now });
     }
-    return { ...job.flow, bytes, compensations, isResuming: false };
+    return { ...job.flow, bytes, compensations };
   }
 
   /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */
@@ -508,7 +509,6 @@ const emptyFlow: Flow = {
   sequence: 0,
   signals: 0,
   wakeAt: 0,
-  isResuming: false,
   hasParent: false,
   hasChildren: false,
   compensations: 0,
