@@ -18,7 +18,7 @@ import { jobLayout, readJobRecord } from "../../jobs/queue/operations/job-record
 import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { cancelJobs, removeJobs } from "../../jobs/queue/operations/managing.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
-import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import { outputKey, queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import { storeSchedule } from "../../jobs/schedule/operations.ts";
 import { insertListItems, swapListItems, truncateList } from "../../list/operations.ts";
 import {
@@ -62,6 +62,9 @@ const keysOfPage = (page: number) =>
   Array.from({ length: pageEntriesMax }, (_, at) => encodeKey(`${page}/${at}`));
 const keys = keysOfPage(0);
 const ids = keys.slice(0, queueLimits.batchJobs);
+/** The record of a job is as large as it can be with the longest error, of three bytes for each character. */
+const error = "€".repeat(queueLimits.errorLength);
+const batchOfRecordsBytes = ids.length * (3 * error.length + largeValueBytes);
 const of = (kind: string): CollectionRef => ({ name: "subject", kind, codec: "raw" });
 const holder = `${leasePrefix(peer)}run/`;
 /** All leases wait for one lock, which is named after their holder. */
@@ -132,9 +135,13 @@ class Subject {
       case "priority-queue":
         return keys.map((key) => [itemPrefix + key, largest]);
       case "queue":
-        return ids.map((id) => {
+        return ids.flatMap((id): [Key, Uint8Array][] => {
           const job = readJobRecord(table, id) ?? expect.unreachable();
-          return [queueKeys.job + id, layout.encode(jobLayout, { ...job, output })];
+          const record = layout.encode(jobLayout, { ...job, error, output: "separate" });
+          return [
+            [queueKeys.job + id, record],
+            [outputKey(id), output],
+          ];
         });
       default:
         return keys.map((key) => [key, largest]);
@@ -271,8 +278,8 @@ describe.each(builtInKinds)("on the largest $name", (kind) => {
       });
       const { one } =
         trials.sort((a, b) => b.cost - a.cost)[0] ?? expect.unreachable("no input fits");
-      // The last call of a queue runs to its end, and may read each job of its batch three times.
-      const lastCallBytes = kind.boundsOwnWork ? 3 * ids.length * queueLimits.outputBytes : 0;
+      // The last call of a queue runs to its end, and may read the record of each job in its batch twice.
+      const lastCallBytes = kind.boundsOwnWork ? 2 * batchOfRecordsBytes : 0;
       const expectWithinBudget = () => {
         expect(subject.used.records).toBeLessThan(budgets.request + pageEntriesMax);
         expect(subject.used.bytes).toBeLessThan(
@@ -323,6 +330,7 @@ test("the largest transaction of plain writes fits", () => {
 });
 
 test.each<Call>([
+  call(of("queue"), cancelJobs, { ids }),
   call(of("queue"), removeJobs, { ids }),
   call(of("queue"), reportRuns, {
     worker: 1,
@@ -338,10 +346,10 @@ test.each<Call>([
     started: [],
     steps: [],
   }),
-])("$operation.name is not refused for a batch of the largest jobs", (batch) => {
+])("$operation.name handles a batch of the largest jobs, and loads only a few outputs", (batch) => {
   const subject = new Subject(of("queue"));
   expect(subject.write(encodeWrite([batch]))).toBe("ok");
-  expect(subject.used.bytes).toBeGreaterThan(budgets.request * costs.bytesPerUnit);
+  expect(subject.used.bytes).toBeLessThan(batchOfRecordsBytes + replacedBytesMax + writeBytesMax);
 });
 
 test("the timer of a queue removes large jobs a few at a time, until all are gone", () => {

@@ -26,7 +26,7 @@ import {
   retryJobs,
   setQueueMode,
 } from "./operations/managing.ts";
-import { noValue, queueKeys } from "./operations/queue-keys.ts";
+import { isOutputKey, noValue, queueKeys } from "./operations/queue-keys.ts";
 import { type JobPage, readJob, readJobPage, type StoredJob } from "./operations/reading.ts";
 
 /** A job has a shortened value and an error of up to 4,096 characters each, so this many always fit into a message. */
@@ -68,7 +68,11 @@ function searchJobs(table: ReadonlyTable, prefix: string, start: string, limit: 
     ...prefixRange(queueKeys.job + first),
     start: queueKeys.job + (start > first ? start : first),
   };
-  const ids = take(table, range, limit + 1).map(([key]) => key.slice(queueKeys.job.length));
+  // Each record may be followed by a large output.
+  const ids = take(table, range, 2 * (limit + 1))
+    .filter(([key]) => !isOutputKey(key))
+    .slice(0, limit + 1)
+    .map(([key]) => key.slice(queueKeys.job.length));
   const jobs = ids.slice(0, limit).flatMap((id) => readJob(table, id) ?? []);
   const next = ids[limit];
   return { jobs, ...(next !== undefined && { next }) };

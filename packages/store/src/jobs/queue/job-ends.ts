@@ -2,11 +2,11 @@ import { abortable, type MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import { decodeJob, hasEnded, type JobRecord } from "./operations/job-record.ts";
-import { queueKeys } from "./operations/queue-keys.ts";
+import { decodeWatchedJob, hasEnded, type JobWithOutput } from "./operations/job-record.ts";
+import { isOutputKey, queueKeys } from "./operations/queue-keys.ts";
 
 /** The record with which a job has ended, or `gone` if it was removed. */
-export type End = JobRecord | "gone";
+export type End = JobWithOutput | "gone";
 
 /** Follows one id of a queue until it is disposed of, and notes how the jobs with that id end. */
 export class JobEnds implements Disposable {
@@ -29,8 +29,14 @@ export class JobEnds implements Disposable {
       {
         changes: (changes, reached) => {
           if (this.#hasMissedChanges) return;
-          for (const change of changes) {
-            const end = change.kind === "put" ? decodeJob(change.entry.value) : "gone";
+          for (const [at, change] of changes.entries()) {
+            if (change.kind !== "cleared" && isOutputKey(change.key)) continue;
+            const end =
+              change.kind === "put"
+                ? decodeWatchedJob(change.entry.value, changes[at - 1])
+                : "gone";
+            // The write that completes a job always has its result.
+            if (end === undefined) continue;
             if (end === "gone" || hasEnded(end.state))
               this.#ends.push({ version: change.version, end });
           }

@@ -5,9 +5,9 @@ import type { Change } from "../../wire.ts";
 import { queueWatchBytesMax, watchedChangeBytes } from "../config.ts";
 import type { JobStatus } from "./job.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
-import { decodeJob } from "./operations/job-record.ts";
+import { decodeWatchedJob } from "./operations/job-record.ts";
 import { decodeMode, type QueueMode } from "./operations/queue-head.ts";
-import { queueKeys } from "./operations/queue-keys.ts";
+import { isOutputKey, queueKeys } from "./operations/queue-keys.ts";
 
 /** One change in a {@link QueueEvent}. */
 export type QueueChange<Result = unknown> =
@@ -101,7 +101,13 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
     const { version } = next;
     if (next.changes.length === 0) return { done: false, value: { kind: "resync", version } };
     for (const change of next.changes) this.#bytes -= bytesOf(change);
-    const changes = next.changes.map((change) => this.#decode(change));
+    const changes: QueueChange<Result>[] = [];
+    for (const [at, change] of next.changes.entries()) {
+      if (change.kind !== "cleared" && isOutputKey(change.key)) continue;
+      const decoded = this.#decode(change, next.changes[at - 1]);
+      if (decoded === undefined) return { done: false, value: { kind: "resync", version } };
+      changes.push(decoded);
+    }
     return { done: false, value: { kind: "changed", version, changes } };
   }
 
@@ -141,14 +147,16 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
     this.#arrival = undefined;
   }
 
-  #decode(change: Change): QueueChange<Result> {
+  /** Returns `undefined` for a job whose large progress did not fit into the write. */
+  #decode(change: Change, previous: Change | undefined): QueueChange<Result> | undefined {
     if (change.kind === "cleared") return { kind: "cleared" };
     const { key, version } = change;
     const record = change.kind === "put" ? change.entry.value : undefined;
     if (key === queueKeys.mode) return { kind: "mode", mode: decodeMode(record) };
     const id = key.slice(queueKeys.job.length);
     if (record === undefined) return { kind: "removed", id: decodeJobId(id) };
-    return { kind: "set", job: this.#format.status({ id, record: decodeJob(record), version }) };
+    const job = decodeWatchedJob(record, previous);
+    return job && { kind: "set", job: this.#format.status({ id, record: job, version }) };
   }
 }
 

@@ -23,6 +23,7 @@ import {
   stepNameLayout,
 } from "./fields.ts";
 import { storeError } from "./job-errors.ts";
+import { deleteOutput } from "./job-output.ts";
 import { type JobRecord, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
@@ -148,6 +149,7 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
   const atMs = queue.context.now;
   switch (report.kind) {
     case "progress":
+      deleteOutput(queue.table, id, job);
       return queue.change(id, { ...job, output: report.output });
     case "completed": {
       const { output } = report;

@@ -1,10 +1,11 @@
 import { invariant } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { keyLayout } from "../../../engine/operation.ts";
-import type { Key, ReadonlyTable } from "../../../engine/table.ts";
+import type { Entry, Key, ReadonlyTable } from "../../../engine/table.ts";
+import type { Change } from "../../../wire.ts";
 import { counterLayout, durationLayout, errorTextLayout, priorityLayout } from "./fields.ts";
 import { queueLimits } from "./limits.ts";
-import { queueKeys } from "./queue-keys.ts";
+import { isOutputKey, queueKeys } from "./queue-keys.ts";
 
 /**
  * The state of a job.
@@ -87,8 +88,8 @@ export interface JobRecord {
   readonly error: string;
   readonly errors: number;
   readonly settings: JobSettings | null;
-  /** The result of a completed job, or the progress of a running one. */
-  readonly output: Uint8Array | null;
+  /** The result of a completed job, or the progress of a running one; `separate` if it has an entry of its own. */
+  readonly output: Uint8Array | "separate" | null;
   /** The trace context of the code that added it. */
   readonly trace: Uint8Array | null;
   /** Its key, encoded like an id. */
@@ -99,6 +100,11 @@ export interface JobRecord {
   readonly flow: Flow | null;
   /** Its value; `null` if that is large, and has an entry of its own. */
   readonly value: Uint8Array | null;
+}
+
+/** The record of a job with its output, however large that is. */
+export interface JobWithOutput extends JobRecord {
+  readonly output: Uint8Array | null;
 }
 
 /** What a job with steps knows about its journal. */
@@ -154,8 +160,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   hasUndone: layout.flag,
 });
 
-/** The layout of a {@link JobRecord}. */
-export const jobLayout: Layout<JobRecord> = layout.struct({
+const jobFields = {
   state: jobStateLayout,
   priority: priorityLayout,
   order: layout.uint64,
@@ -176,6 +181,17 @@ export const jobLayout: Layout<JobRecord> = layout.struct({
   holdsKey: layout.flag,
   flow: layout.nullable(flowLayout),
   value: layout.nullable(layout.bytes()),
+};
+
+/** The layout of a {@link JobWithOutput}. */
+export const jobWithOutputLayout: Layout<JobWithOutput> = layout.struct(jobFields);
+
+/** The layout of a {@link JobRecord}. */
+export const jobLayout: Layout<JobRecord> = layout.struct({
+  ...jobFields,
+  output: layout.nullable(
+    layout.either(layout.oneOf(["separate"]), layout.bytes(), (output) => output === "separate"),
+  ),
 });
 
 /** Decodes the record of a job. */
@@ -183,9 +199,26 @@ export function decodeJob(bytes: Uint8Array): JobRecord {
   return layout.decode(jobLayout, bytes);
 }
 
+/** Decodes a record that a watcher has seen after the change `previous`. Returns `undefined` if its output is missing. */
+export function decodeWatchedJob(
+  bytes: Uint8Array,
+  previous: Change | undefined,
+): JobWithOutput | undefined {
+  const job = decodeJob(bytes);
+  if (job.output !== "separate") return { ...job, output: job.output };
+  if (previous?.kind !== "put" || !isOutputKey(previous.key)) return undefined;
+  return { ...job, output: previous.entry.value };
+}
+
+/** Finds the entry with the record of a job. */
+export function findJob(table: ReadonlyTable, id: Key): Entry | undefined {
+  // With a malformed id, a worker could pass off its output as a record.
+  return isOutputKey(id) ? undefined : table.get(queueKeys.job + id);
+}
+
 /** Reads the record of a job, if there is such a job. */
 export function readJobRecord(table: ReadonlyTable, id: Key): JobRecord | undefined {
-  const entry = table.get(queueKeys.job + id);
+  const entry = findJob(table, id);
   return entry && decodeJob(entry.value);
 }
 

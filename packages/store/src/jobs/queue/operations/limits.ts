@@ -14,6 +14,8 @@ export const queueLimits: {
   readonly inlineValueBytes: number;
   /** The largest encoded result or progress, in bytes. */
   readonly outputBytes: number;
+  /** A result or a progress of up to this many bytes lies in the record of its job. */
+  readonly inlineOutputBytes: number;
   /** The longest stored error, in characters. */
   readonly errorLength: number;
   /** The number of failed or lost runs whose errors a job keeps. Older errors make room. */
@@ -65,6 +67,7 @@ export const queueLimits: {
   valueBytes: 500 * KiB,
   inlineValueBytes: 384,
   outputBytes: 256 * KiB,
+  inlineOutputBytes: KiB,
   errorLength: 4_096,
   errorsKept: 20,
   priority: 1e15,

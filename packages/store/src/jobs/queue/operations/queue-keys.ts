@@ -9,6 +9,7 @@
  * | `h` | the `QueueHead` |
  * | `sm` | the mode, unless it is `running` |
  * | `sj` id | the `JobRecord`; watchers follow the prefix `s` |
+ * | `sj` id `o` | a result or a progress that is too large for the record; see job-output.ts |
  * | `v` id | a value that is too large for the record of its job |
  * | `e` order, number | a `JobError` of the job with that order |
  * | `w`, `d`, `b`, `Z`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
@@ -30,6 +31,8 @@
  *
  * @module
  */
+
+import type { Key } from "../../../engine/table.ts";
 
 /** The keys and key prefixes of a queue. */
 export const queueKeys = {
@@ -57,6 +60,16 @@ export const queueKeys = {
   relative: "Q",
   cascade: "U",
 } as const;
+
+/** The key of a large output. It continues the key of the job, so that one subscription follows both. */
+export function outputKey(id: Key): Key {
+  return `${queueKeys.job}${id}o`;
+}
+
+/** Whether a watched key is that of a large output. The key of a record ends like its id, with a zero byte. */
+export function isOutputKey(key: Key): boolean {
+  return key.endsWith("o");
+}
 
 /** The value of the entries that consist of their key alone. */
 export const noValue: Uint8Array = new Uint8Array(0);

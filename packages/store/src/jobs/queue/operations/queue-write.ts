@@ -15,11 +15,11 @@ import { Journals } from "../../workflow/operations/journals.ts";
 import { Backlog } from "./backlog.ts";
 import { deleteErrors } from "./job-errors.ts";
 import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs } from "./job-index.ts";
+import { deleteOutput, storeJob } from "./job-output.ts";
 import {
   type EndState,
   hasEnded,
   type JobRecord,
-  jobLayout,
   readJobRecord,
   withoutRun,
 } from "./job-record.ts";
@@ -217,7 +217,7 @@ export class QueueWrite {
   }
 
   #storeJob(id: Key, job: JobRecord): void {
-    this.table.put(queueKeys.job + id, layout.encode(jobLayout, job));
+    storeJob(this.table, id, job, this.context);
   }
 
   #enter(id: Key, job: JobRecord): void {
@@ -235,6 +235,8 @@ export class QueueWrite {
   #leave(id: Key, job: JobRecord): void {
     const { state, key } = job;
     this.head.counts[state]--;
+    // A progress or a result belongs to the state that the job is leaving.
+    deleteOutput(this.table, id, job);
     if (key !== null) this.keys.leave(key, id, job);
     if (state !== "waiting") this.index.remove(indexKey(id, job));
     else if (key === null) this.backlog.remove(id, job);

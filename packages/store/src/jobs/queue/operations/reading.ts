@@ -12,25 +12,26 @@ import {
 import { counterLayout, jobValueLayout } from "./fields.ts";
 import { type JobError, jobErrorLayout, readErrors } from "./job-errors.ts";
 import { idInIndex, indexPrefixes, readIndex } from "./job-index.ts";
+import { readOutput } from "./job-output.ts";
 import {
   decodeJob,
-  type JobRecord,
+  findJob,
   type JobState,
-  jobLayout,
+  type JobWithOutput,
   jobStateLayout,
+  jobWithOutputLayout,
   readJobRecord,
   readJobValue,
 } from "./job-record.ts";
 import { plainWaitingEnd } from "./key-record.ts";
 import { queueLimits } from "./limits.ts";
 import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
-import { queueKeys } from "./queue-keys.ts";
 
 /** A job as it travels to a client. */
 export interface StoredJob {
   readonly id: Key;
   /** Its record without the value, and the version at which that last changed. */
-  readonly record: JobRecord;
+  readonly record: JobWithOutput;
   readonly version: number;
   readonly value: Uint8Array;
 }
@@ -38,7 +39,7 @@ export interface StoredJob {
 /** The layout of a {@link StoredJob}. */
 export const storedJobLayout: Layout<StoredJob> = layout.struct({
   id: keyLayout,
-  record: jobLayout,
+  record: jobWithOutputLayout,
   version: counterLayout,
   value: jobValueLayout,
 });
@@ -101,7 +102,8 @@ export const readJobPage: ReadOperation<
       const job = readJob(table, idInIndex(key));
       invariant(job !== undefined, "the indexes of a queue list only jobs that it has");
       jobs.push(job);
-      bytes += key.length + layout.encode(jobLayout, job.record).length + job.value.length;
+      bytes +=
+        key.length + layout.encode(jobWithOutputLayout, job.record).length + job.value.length;
       if (jobs.length === jobsMax || bytes >= pageBytesMax) {
         return { jobs, next: keyAfter(key.slice(prefix.length)) };
       }
@@ -120,11 +122,12 @@ function listIndex(table: ReadonlyTable, state: JobState, start: Key, limit: num
   return [...plain, ...take(table, lines, limit - plain.length).map(([key]) => key)];
 }
 
-/** Reads a job with its value. */
+/** Reads a job with its value and its output. */
 export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
-  const entry = table.get(queueKeys.job + id);
+  const entry = findJob(table, id);
   if (entry === undefined) return undefined;
   const job = decodeJob(entry.value);
   const value = readJobValue(table, id, job);
-  return { id, record: { ...job, value: null }, version: entry.version, value };
+  const record = { ...job, output: readOutput(table, id, job), value: null };
+  return { id, record, version: entry.version, value };
 }

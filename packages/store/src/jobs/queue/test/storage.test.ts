@@ -8,7 +8,9 @@ import { defineQueue, defineSignal, queueLimits } from "../../index.ts";
 import { collect, numbers, withQueue } from "../../test/setup.ts";
 import { reportRuns } from "../operations/completing.ts";
 import { decodeMail } from "../operations/mailbox.ts";
-import { queueKeys } from "../operations/queue-keys.ts";
+import { encodeJobId } from "../job-format.ts";
+import { removeJobs } from "../operations/managing.ts";
+import { outputKey, queueKeys } from "../operations/queue-keys.ts";
 
 async function entriesOf({ data }: Client, name: string): Promise<number | undefined> {
   return (await data.list()).find((collection) => collection.name === name)?.entries;
@@ -55,6 +57,56 @@ it("small and large values replace each other, and leave nothing behind", () =>
     await texts.add(large, { id: "b" });
     await texts.removeMany(["a", "b"]);
     expect(await entriesOf(node, "texts")).toBe(1); // the head
+  }));
+
+const largeOutput = "x".repeat(queueLimits.inlineOutputBytes);
+
+it("large outputs reach watchers and waiters, even if the job is removed at once, and leave nothing behind", () =>
+  withQueue({ retain: { jobs: 0 } }, async (queue, cluster) => {
+    const watch = queue.watch();
+    const job = await queue.add(1);
+    const worker = queue.work(async (_, run) => {
+      for (const progress of [largeOutput, "small"]) {
+        run.progress(progress);
+        await run.step(`${progress.length}`, () => cluster.sleep(100));
+        expect(await queue.get(job.id)).toMatchObject({ progress });
+      }
+      return largeOutput;
+    });
+    expect(await queue.waitFor(job)).toBe(largeOutput);
+    const outputs = [undefined, undefined, largeOutput, largeOutput, "small", "small"];
+    for (const progress of outputs)
+      expect((await watch.next()).value.changes).toMatchObject([{ job: { progress } }]);
+    expect((await watch.next()).value.changes).toMatchObject([{ job: { result: largeOutput } }, { kind: "removed" }]);
+    await worker.close();
+    expect(await entriesOf(await cluster.client(), "jobs")).toBe(2); // the head and the timer
+  }));
+
+it("a watch is told to read again if one write changes many jobs with a large progress", () =>
+  withQueue({}, async (queue, cluster) => {
+    const progress = "x".repeat(250_000);
+    const go = Promise.withResolvers<void>();
+    await queue.addMany(Array.from({ length: 8 }, (_, value) => ({ id: `${value}`, value })));
+    queue.work(async (_, run) => {
+      run.progress(progress);
+      await run.step("together", () => go.promise);
+      await cluster.sleep(1_000);
+    }, { concurrency: 8 });
+    await cluster.sleep(1_000);
+    const watch = queue.watch();
+    go.resolve();
+    expect((await watch.next()).value).toMatchObject({ kind: "resync" });
+    expect(await queue.get("7")).toMatchObject({ progress });
+  }));
+
+it("a large output cannot be addressed as if it were a job", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work(() => largeOutput);
+    await queue.waitFor(await queue.add(1, { id: "a" }));
+    const ids = [outputKey(encodeJobId("a")).slice(queueKeys.job.length)];
+    const { client } = (await cluster.client()).data;
+    expect(await client.run(call(numbers(), removeJobs, { ids }))).toBe(0);
+    expect(await queue.waitFor("a")).toBe(largeOutput);
   }));
 
 it("a listing continues within a page of the index, and within the jobs with keys", () =>

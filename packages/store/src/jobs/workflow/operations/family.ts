@@ -9,6 +9,7 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
+import { readOutput } from "../../queue/operations/job-output.ts";
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
@@ -79,7 +80,7 @@ export class Family {
   becomeChild(link: FamilyLink, job: JobRecord): void {
     this.#link(parentKey(job.order), link);
     this.#host.change(link.child.id, { ...job, flow: { ...flowOf(job), hasParent: true } });
-    if (hasEnded(job.state)) this.#tellParent(link, endOf(job));
+    if (hasEnded(job.state)) this.#tellParent(link, endOf(this.#table, link.child.id, job));
   }
 
   /** Makes a job of this queue wait for the end of a child. @throws `TOO_LARGE` if its journal is full. */
@@ -97,7 +98,7 @@ export class Family {
   /** Called when a job has reached an end state. */
   ended(job: JobRecord): void {
     const link = readLink(this.#table, job);
-    if (link !== undefined) this.#tellParent(link, endOf(job));
+    if (link !== undefined) this.#tellParent(link, endOf(this.#table, link.child.id, job));
   }
 
   /** Called when a job has been removed or replaced. */
@@ -284,8 +285,9 @@ function isBeingCut(table: Table, { parent, child }: FamilyLink): boolean {
   );
 }
 
-function endOf({ state, output, error }: JobRecord): ChildEnd {
-  if (state === "completed") return { output };
+function endOf(table: Table, id: Key, job: JobRecord): ChildEnd {
+  const { state, error } = job;
+  if (state === "completed") return { output: readOutput(table, id, job) };
   if (state === "failed") return { failure: "failed", error };
   return { failure: "cancelled", error: "the child was cancelled" };
 }
