@@ -30,7 +30,7 @@ import {
   workerEventsMax,
 } from "../config.ts";
 import { oneWrite } from "../queue/batches.ts";
-import { type Report, reportRuns } from "../queue/operations/completing.ts";
+import { deferredRuns, type Report, reportRuns } from "../queue/operations/completing.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobAssignment, JobDelivery } from "../queue/operations/mailbox.ts";
 import type { QueueRules } from "../queue/operations/queue-head.ts";
@@ -383,11 +383,13 @@ export class Worker<Value> implements JobWorker {
     answered(now);
     for (const [at, receipt] of receipts.entries()) {
       const pending = stepBatch[at];
-      if (pending !== undefined && this.#steps.delete(pending)) pending.confirmed(receipt);
+      if (receipt !== null && pending !== undefined && this.#steps.delete(pending))
+        pending.confirmed(receipt);
     }
+    const deferred = deferredRuns(steps, receipts);
     for (const pending of batch) {
       const { token } = pending.report;
-      if (this.#reports.get(token) === pending) this.#reports.delete(token);
+      if (this.#reports.get(token) === pending && !deferred.has(token)) this.#reports.delete(token);
     }
     if (this.#registration?.number !== worker) return;
     if (isRegistered) this.#confirmed = state;

@@ -62,7 +62,10 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
   declined: { ...runFields, startBy: counterLayout },
 });
 
-/** Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step. */
+/**
+ * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
+ * A step with the receipt `null` did not fit into the budget. The worker sends it again, with the report of its run.
+ */
 export const reportRuns: WriteOperation<
   {
     readonly worker: number;
@@ -74,7 +77,7 @@ export const reportRuns: WriteOperation<
   {
     readonly isRegistered: boolean;
     readonly now: number;
-    readonly receipts: readonly StepReceipt[];
+    readonly receipts: readonly (StepReceipt | null)[];
   }
 > = defineWrite({
   name: "queue.report",
@@ -90,16 +93,18 @@ export const reportRuns: WriteOperation<
   output: layout.struct({
     isRegistered: layout.flag,
     now: counterLayout,
-    receipts: batchOf(stepReceiptLayout),
+    receipts: batchOf(layout.nullable(stepReceiptLayout)),
   }),
   run: (table, { worker, state, started, reports, steps }, context) =>
     change(table, context, (queue) => {
       checkWorker(table, worker, context.peer);
       for (const run of started) confirmStart(queue, run);
       const receipts = queue.journals.report(worker, steps);
+      const deferred = deferredRuns(steps, receipts);
       const freed: number[] = [];
       for (const report of reports)
-        if (applyReport(queue, worker, report)) freed.push(report.token);
+        if (!deferred.has(report.token) && applyReport(queue, worker, report))
+          freed.push(report.token);
       queue.workers.freeSlots(worker, freed);
       return {
         isRegistered: queue.workers.update(worker, state, context.payer),
@@ -108,6 +113,14 @@ export const reportRuns: WriteOperation<
       };
     }),
 });
+
+/** The tokens of the runs whose steps were not applied. Those runs must not end yet, or the steps would be lost. */
+export function deferredRuns(
+  steps: readonly StepReport[],
+  receipts: readonly (StepReceipt | null)[],
+): Set<number> {
+  return new Set(steps.filter((_, at) => receipts[at] === null).map(({ token }) => token));
+}
 
 /** Fails with `LEASE_LOST` unless a run still holds its job. As a part of a write, it fences the whole write. */
 export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number }, void> =

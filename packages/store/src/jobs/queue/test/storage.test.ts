@@ -6,9 +6,9 @@ import { call } from "../../../engine/operation.ts";
 import { prefixRange } from "../../../engine/table.ts";
 import { defineQueue, defineSignal, queueLimits } from "../../index.ts";
 import { collect, numbers, withQueue } from "../../test/setup.ts";
+import { encodeJobId } from "../job-format.ts";
 import { reportRuns } from "../operations/completing.ts";
 import { decodeMail } from "../operations/mailbox.ts";
-import { encodeJobId } from "../job-format.ts";
 import { removeJobs } from "../operations/managing.ts";
 import { outputKey, queueKeys } from "../operations/queue-keys.ts";
 
@@ -77,7 +77,10 @@ it("large outputs reach watchers and waiters, even if the job is removed at once
     const outputs = [undefined, undefined, largeOutput, largeOutput, "small", "small"];
     for (const progress of outputs)
       expect((await watch.next()).value.changes).toMatchObject([{ job: { progress } }]);
-    expect((await watch.next()).value.changes).toMatchObject([{ job: { result: largeOutput } }, { kind: "removed" }]);
+    expect((await watch.next()).value.changes).toMatchObject([
+      { job: { result: largeOutput } },
+      { kind: "removed" },
+    ]);
     await worker.close();
     expect(await entriesOf(await cluster.client(), "jobs")).toBe(2); // the head and the timer
   }));
@@ -87,16 +90,32 @@ it("a watch is told to read again if one write changes many jobs with a large pr
     const progress = "x".repeat(250_000);
     const go = Promise.withResolvers<void>();
     await queue.addMany(Array.from({ length: 8 }, (_, value) => ({ id: `${value}`, value })));
-    queue.work(async (_, run) => {
-      run.progress(progress);
-      await run.step("together", () => go.promise);
-      await cluster.sleep(1_000);
-    }, { concurrency: 8 });
+    queue.work(
+      async (_, run) => {
+        run.progress(progress);
+        await run.step("together", () => go.promise);
+        await cluster.sleep(1_000);
+      },
+      { concurrency: 8 },
+    );
     await cluster.sleep(1_000);
     const watch = queue.watch();
     go.resolve();
     expect((await watch.next()).value).toMatchObject({ kind: "resync" });
     expect(await queue.get("7")).toMatchObject({ progress });
+  }));
+
+it("waits that are reported together take their large signals in several writes", () =>
+  withQueue({}, async (queue) => {
+    const Text = defineSignal("text", { schema: z.string() });
+    const jobs = await Promise.all(Array.from({ length: 8 }, (_, value) => queue.add(value)));
+    for (const { id } of jobs) await queue.signal(id, Text, "x".repeat(250_000));
+    const watch = queue.watch();
+    queue.work(async (_, run) => (await run.waitForSignal(Text)).value?.length, { concurrency: 8 });
+    const [assigned, signalled] = [await watch.next(), await watch.next()];
+    expect(assigned.value.changes).toHaveLength(8);
+    expect(signalled.value.changes.length).toBeLessThan(8);
+    for (const job of jobs) expect(await queue.waitFor(job)).toBe(250_000);
   }));
 
 it("a large output cannot be addressed as if it were a job", () =>

@@ -66,16 +66,24 @@ export class Journals {
     return readStepRecord(this.#table, job, name);
   }
 
-  /** Applies the reports of a worker. Repeating them has no further effect. */
-  report(worker: number, reports: readonly StepReport[]): StepReceipt[] {
-    const receipts = reports.map((report) => this.#report(worker, report));
-    for (const id of this.#opened.keys()) this.#takeEarlySignals(id);
-    // The receipt for a wait has to tell the run about the early signals that have been taken since.
-    return receipts.map((receipt, at) => {
-      const report = reports[at];
-      if (receipt.length === 1 || report?.change?.kind !== "signal") return receipt;
-      return [receipt[0], this.#flow(report.id).sequence];
-    });
+  /**
+   * Applies the reports of a worker, job by job, until the budget is low. The receipts of the remaining jobs are `null`.
+   * Repeating a report has no further effect.
+   */
+  report(worker: number, reports: readonly StepReport[]): (StepReceipt | null)[] {
+    const receipts = reports.map((): StepReceipt | null => null);
+    for (const [id, ofJob] of Map.groupBy(reports.entries(), ([, report]) => report.id)) {
+      for (const [at, report] of ofJob) receipts[at] = this.#report(worker, report);
+      this.#takeEarlySignals(id);
+      // The receipt for a wait has to tell the run about the early signals that have been taken since.
+      for (const [at, { change }] of ofJob) {
+        const receipt = receipts[at];
+        if (receipt?.length === 2 && change?.kind === "signal")
+          receipts[at] = [receipt[0], this.#flow(id).sequence];
+      }
+      if (this.#context.isBudgetLow()) break;
+    }
+    return receipts;
   }
 
   #report(worker: number, { id, token, change }: StepReport): StepReceipt {
