@@ -81,3 +81,19 @@ test("a worker whose results have used up its quota leaves the jobs to others un
     await queue.remove("0");
     expect(await queue.waitFor("5")).toHaveLength(100_000);
   }));
+
+test("the steps of a running job wait while its worker has no room, and none runs twice", () =>
+  withTenant(async (tenant, db, scene) => {
+    const queue = await db.open(Emails);
+    let steps = 0;
+    (await tenant.open(Emails)).work(async (_, run) => {
+      await repeat(2, (at) => run.step(`${at}`, () => `${++steps}`.repeat(100_000)));
+    });
+    await queue.waitFor(await queue.add("", { id: "first" }));
+    await queue.add("", { id: "second" });
+    await scene.world.sleep(5_000);
+    expect(await queue.get("second")).toMatchObject({ state: "running" });
+    await queue.remove("first");
+    await queue.waitFor("second");
+    expect(steps).toBe(4);
+  }));
