@@ -114,8 +114,7 @@ export const revokeLease: WriteOperation<
 
 /** Ends a lease and leaves a notice, because its holder may go on renewing its other leases. */
 function takeAway(leases: Table, id: string, reason: string, context: WriteContext): void {
-  endLease(leases, id, "lost", context);
-  context.table(noticesCollection).put(id, layout.encode(noticeLayout, reason));
+  endLease(leases, id, "lost", context, reason);
 }
 
 /** The kind of the records about holders. Only the operations on leases change them. */

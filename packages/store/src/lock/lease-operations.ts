@@ -424,14 +424,17 @@ export const checkLease: ReadOperation<LeaseRef, void> = defineRead({
   },
 });
 
-/** Ends a lease, removes its notice, and tells the kind that owns it. */
+/** Ends a lease, removes its notice or replaces it with the given one, and tells the kind that owns the lease. */
 export function endLease(
   leases: Table,
   id: string,
   reason: EndedLease["reason"],
   context: WriteContext,
+  notice?: string,
 ): void {
-  const hadNotice = context.table(noticesCollection).delete(id);
+  const notices = context.table(noticesCollection);
+  const hadNotice = notices.delete(id);
+  if (notice !== undefined) notices.put(id, layout.encode(noticeLayout, notice));
   const entry = leases.get(id);
   if (entry === undefined) return;
   const { collection, key, isExclusive } = readLease(entry);

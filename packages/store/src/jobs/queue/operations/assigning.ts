@@ -6,7 +6,7 @@ import { queueLimits } from "./limits.ts";
 import { type JobAssignment, postDelivery } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { countStart, forgetStarts, rateLimitedUntil } from "./rate-limit.ts";
-import { workerForSuspect } from "./rescuing.ts";
+import { mayGetJobs, workerForSuspect } from "./rescuing.ts";
 
 /** What one write has given to the workers so far. */
 interface HandedOut {
@@ -66,14 +66,13 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
   }
 }
 
-/** The free worker whose turn it is. A result is never refused, so a worker without room for one is passed over. */
+/** The free worker whose turn it is. Those that may get no jobs for now are passed over. */
 function nextWorker(queue: QueueWrite): number | undefined {
   const { head, workers, context } = queue;
   for (let left = Math.min(head.workers, queueLimits.batchJobs); left > 0; left--) {
     const free = workers.nextFree();
     if (free === undefined) break;
-    const { payer } = workers.get(free);
-    if (payer === undefined || !context.isOverdrawn(payer)) return free;
+    if (mayGetJobs(queue, free)) return free;
     head.lastWorker = free;
     queue.wakeBy(context.now + reserveRetryMs);
   }

@@ -39,9 +39,9 @@ export const registerWorker: WriteOperation<
       throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
     }
     return change(table, context, (queue) => {
-      const { version: worker, peer, now } = context;
+      const { version: worker, now } = context;
       setRules(queue, rules, isNew);
-      queue.workers.add(worker, lease, peer);
+      queue.workers.add(worker, lease);
       queue.workers.update(worker, state, context.payer);
       return { worker, now };
     });

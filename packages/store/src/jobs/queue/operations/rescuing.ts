@@ -1,5 +1,10 @@
 import { type Key, prefixRange, take } from "../../../engine/table.ts";
-import { leasesCollection, readLease } from "../../../lock/lease-operations.ts";
+import {
+  leasesCollection,
+  noticesCollection,
+  readLease,
+  sortPrefix,
+} from "../../../lock/lease-operations.ts";
 import { isCompensating } from "../../workflow/operations/compensation.ts";
 import { storeError } from "./job-errors.ts";
 import { idInIndex, rankOf, ranks, runningPrefix } from "./job-index.ts";
@@ -46,16 +51,25 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, isLost: boolean): 
 }
 
 /**
+ * False if a worker has no room for a result, or if its process has lost another worker and has not answered since.
+ * The workers of a dead process end one by one, and its jobs would otherwise be lost again with each of them.
+ */
+export function mayGetJobs({ workers, context }: QueueWrite, number: number): boolean {
+  const { payer, holder } = workers.get(number);
+  if (payer !== undefined && context.isOverdrawn(payer)) return false;
+  const [notice] = context.table(noticesCollection).scan(prefixRange(sortPrefix(holder, false)));
+  return notice === undefined;
+}
+
+/**
  * The worker for a job that may be killing its workers. Suspects run on different nodes. Before a loss would make it a
  * dead letter, a job gets an idle node, so that it is not blamed for a neighbour that nobody suspects yet.
  */
 export function workerForSuspect(queue: QueueWrite, job: JobRecord): number | undefined {
   const { now } = queue.context;
-  const free = queue.workers.listFree(queueLimits.batchJobs);
   // The workers of a busy queue are never idle, and the job must still end.
   const isPatient = rankOf(job) === ranks.lastRun && now < job.atMs + queueLimits.idleWorkerWaitMs;
-  const first = (suits: (worker: WorkerRecord) => boolean) =>
-    free.find((number) => workersOnNodeOf(queue, number).every(suits));
+  const first = (suits: (worker: WorkerRecord) => boolean) => freeWorkerAmong(queue, suits);
   const idle = rankOf(job) === ranks.lastRun ? first(({ assigned }) => assigned === 0) : undefined;
   const found = idle ?? (isPatient ? undefined : first(({ suspectToken }) => suspectToken === 0));
   // This queue is not told when a job of another queue ends.
@@ -63,12 +77,28 @@ export function workerForSuspect(queue: QueueWrite, job: JobRecord): number | un
   return found;
 }
 
+/** A free worker in a process all of whose workers suit. It looks at each process once, while the budget lasts. */
+function freeWorkerAmong(
+  queue: QueueWrite,
+  suits: (worker: WorkerRecord) => boolean,
+): number | undefined {
+  const seen = new Set<Key>();
+  for (const number of queue.workers.listFree(queueLimits.batchJobs)) {
+    const { holder } = queue.workers.get(number);
+    if (seen.has(holder)) continue;
+    seen.add(holder);
+    if (mayGetJobs(queue, number) && workersOnNodeOf(queue, number).every(suits)) return number;
+    if (queue.context.isBudgetLow()) break;
+  }
+  return undefined;
+}
+
 /** A free worker, and all others in its process, which die together with it. They are found by their leases. */
 function workersOnNodeOf(queue: QueueWrite, number: number): WorkerRecord[] {
   const { context } = queue;
   const own = queue.workers.get(number);
   const workers = [own];
-  const range = prefixRange(own.holder);
+  const range = prefixRange(sortPrefix(own.holder, false));
   for (const [lease, entry] of take(
     context.table(leasesCollection),
     range,

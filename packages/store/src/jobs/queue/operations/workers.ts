@@ -10,7 +10,7 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import { leasePrefix } from "../../../lock/lease-operations.ts";
+import { holderOf, leasePrefix } from "../../../lock/lease-operations.ts";
 import { counterLayout, durationLayout } from "./fields.ts";
 import { ranks } from "./job-index.ts";
 import { type JobRecord, readJobRecord } from "./job-record.ts";
@@ -37,7 +37,7 @@ export interface WorkerState {
 
 /** A worker. Its number is the version of the write in which it joined. */
 export interface WorkerRecord {
-  /** Its node, as the prefix of the leases of that node. */
+  /** Its process, as the id of the holder of its lease. */
   readonly holder: Key;
   /** Its node and the quota that it had at its last request, if it had one. */
   payer?: Payer | undefined;
@@ -108,15 +108,15 @@ export class QueueWorkers {
     return worker;
   }
 
-  /** Registers the worker of a peer under its lease. It has no slots until {@link update} is called. */
-  add(number: number, lease: string, peer: string): void {
+  /** Registers a worker under its lease. It has no slots until {@link update} is called. */
+  add(number: number, lease: string): void {
     if (workerOfLease(this.#table, lease) !== undefined || this.find(number) !== undefined) {
       throw new MosaikError("ALREADY_EXISTS", "a lease or a write can register only one worker");
     }
     this.#table.put(queueKeys.lease + lease, layout.encode(counterLayout, number));
     openMailbox(this.#table, number);
     this.#changed.set(number, {
-      holder: leasePrefix(peer),
+      holder: holderOf(lease),
       slots: 0,
       assigned: 0,
       suspectToken: 0,
@@ -227,7 +227,7 @@ export function workerOfLease(table: ReadonlyTable, lease: string): number | und
 /** @throws `NOT_ALLOWED` if a worker is registered, and runs on another node than `peer`. */
 export function checkWorker(table: ReadonlyTable, number: number, peer: string): void {
   const worker = readWorker(table, number);
-  if (worker === undefined || worker.holder === leasePrefix(peer)) return;
+  if (worker === undefined || worker.holder.startsWith(leasePrefix(peer))) return;
   throw new MosaikError("NOT_ALLOWED", `the worker ${number} belongs to another node`);
 }
 
