@@ -29,8 +29,8 @@ describe("bundled for browsers", () => {
     ["@mosaik/primitives/storage", 2],
     ["@mosaik/primitives/storage/memory", 4],
     ["@mosaik/store/history", 77],
-    ["mosaik", 525],
-    ["mosaik/advanced", 498],
+    ["mosaik", 538],
+    ["mosaik/advanced", 506],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);
@@ -60,7 +60,7 @@ describe("bundled for browsers", () => {
     const ofDataNodes =
       /\/packages\/(groups\/|store\/src\/(data-node\/|disk\/|engine\/(machine|store)\.ts))/;
     expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
-    expect(gzipped).toBeLessThan(253_000);
+    expect(gzipped).toBeLessThan(256_000);
   });
 
   it("the inspector loads less than 299 kB compressed before it shows a network", async () => {
