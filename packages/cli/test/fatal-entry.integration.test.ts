@@ -1,4 +1,5 @@
 // Follows docs/operations/fatal-entry.md with three data nodes in processes of their own.
+
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { createNode, defineMap, type Node } from "mosaik";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { z } from "zod";
+import { withSources } from "../../groups/test/plant.ts";
 import { asAuthority, invoke } from "./invoke.ts";
 
 const Notes = defineMap("notes", { schema: z.string() });
@@ -22,7 +24,7 @@ let client: Node;
 
 function start(name: string): void {
   const args = [network, client.addresses[0] ?? "", join(folder, name)];
-  const options = { execArgv: ["--conditions=mosaik-source"], silent: true };
+  const options = { execArgv: ["--conditions=mosaik-source"], silent: true, env: withSources() };
   const child = fork(new URL("./fragile-data-node.ts", import.meta.url), args, options);
   running.set(name, child);
   logs.set(name, "");

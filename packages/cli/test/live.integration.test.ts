@@ -121,6 +121,13 @@ describe("data", () => {
       ["lock", "stocktaking", "--wait", "0", "--", "true"],
       ["lock", "nightly"],
     ));
+  test("end-lease", () =>
+    golden(
+      "data-end-lease",
+      ["data", "end-lease", "cleanup", "--kind", "schedule", "--yes", ...writing],
+      ["data", "end-lease", "none", "--yes", ...writing],
+      ["data", "end-lease", "stocktaking", "--force", "--yes", ...writing, "--json"],
+    ));
 });
 
 describe("collections", () => {

@@ -37,11 +37,11 @@ test.each([
 test("a node with a folder has the same key after a restart", async () => {
   const cwd = mkdtempSync(join(tmpdir(), "mosaik-cli-"));
   const peers = [];
-  for (const name of ["first", "second"]) {
+  for (let start = 0; start < 2; start++) {
     const args = [
       "node",
       "--network",
-      name,
+      "restarted",
       "--listen",
       "127.0.0.1:0",
       "--dir",
