@@ -82,18 +82,27 @@ class BudgetRun implements WorkloadRun {
     return [];
   }
 
+  /** Appends until the storm is over or the process has died. A later process would have an order of its own. */
   async #append(machine: Machine, outcomes: Outcome[]): Promise<void> {
-    const { dice } = processOf(machine);
-    const list = await listOf(machine);
-    let next = 0;
-    while (this.#sim.isStormy) {
-      const pushes: Promise<Outcome>[] = [];
+    const process = processOf(machine);
+    const { dice } = process;
+    const isAlive = (): boolean => machine.process === process;
+    const opening = listOf(machine);
+    let pending = 0;
+    const push = async (): Promise<void> => {
+      const number = outcomes.push("unknown") - 1;
+      pending++;
+      outcomes[number] = await opening
+        .then((list) => list.push(number))
+        .then((): Outcome => "applied", outcomeOf);
+      pending--;
+    };
+    while (this.#sim.isStormy && isAlive()) {
       for (let frames = dice.between(1, 4); frames > 0; frames--) {
-        for (let writes = dice.between(3, 12); writes > 0; writes--)
-          pushes.push(list.push(next++).then(() => "applied", outcomeOf));
+        for (let writes = dice.between(3, 12); writes > 0; writes--) void push();
         await this.#sim.sleep(dice.between(1, 5));
       }
-      outcomes.push(...(await Promise.all(pushes)));
+      while (pending > 0 && isAlive()) await this.#sim.sleep(10);
     }
   }
 }
