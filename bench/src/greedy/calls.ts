@@ -2,7 +2,7 @@ import type { Access } from "../data/calls.ts";
 import type { FloodName } from "./floods.ts";
 
 /** The latencies of the polite client in one period, in microseconds. */
-export interface Latencies {
+interface Latencies {
   readonly writesUs: readonly number[];
   readonly readsUs: readonly number[];
 }

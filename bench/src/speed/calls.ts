@@ -6,7 +6,7 @@ export interface Mail {
 }
 
 /** What the jobs of a case use. Only mosaik is measured with these features. */
-export type JobFeature = "keys" | "priorities" | "delays" | "steps";
+type JobFeature = "keys" | "priorities" | "delays" | "steps";
 
 /** How a node of mosaik joins its network. */
 export interface NodePlace {

@@ -8,7 +8,7 @@ import { connectMany, type System } from "./systems.ts";
 export type Samples = Readonly<Record<string, readonly number[]>>;
 
 /** A workload whose clients are connected, and whose data is stored. */
-export interface Prepared {
+interface Prepared {
   /** Runs before each round, and is not timed. */
   refill?(): Promise<void>;
   round(ms: number, isWarmUp: boolean): Promise<Round>;

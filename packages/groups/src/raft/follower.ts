@@ -252,7 +252,7 @@ interface FetchedRange extends CheckpointRange {
  * 4. The log changes only once all ranges are complete.
  * 5. If no provider is left, the leader is told at once.
  */
-export class LogFetch implements Fetching {
+class LogFetch implements Fetching {
   readonly #leader: MemberId;
   readonly #fromIndex: number;
   readonly #ranges: readonly FetchedRange[];

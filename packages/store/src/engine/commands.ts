@@ -174,7 +174,7 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
 });
 
 /** What a command has done. */
-export interface AppliedCommand {
+interface AppliedCommand {
   /** The joined outcomes of its first writes. The other writes did not fit into its entry. */
   readonly outcomes: Uint8Array;
   /** The work that those writes have caused, in the units of budgets. */

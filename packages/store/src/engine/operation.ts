@@ -157,7 +157,7 @@ export interface NeedScope {
  * The rights that an operation needs: either one action on its collection, or a function that lists
  * all its requirements.
  */
-export type Needs<Input> =
+type Needs<Input> =
   | CollectionAction
   // A method is checked bivariantly, so that an operation with a specific input is an operation with any input.
   | { of(input: Input, scope: NeedScope): readonly Requirement[] }["of"];

@@ -28,7 +28,7 @@ export const Ticks = defineQueue("ticks", { schema: z.string(), retain: { jobs: 
 export const tickEveryMs = 1_000;
 /** The queue of a schedule with the default `overlap`, whose jobs often outlast its interval. */
 export const Syncs = defineQueue("syncs", { schema: z.string(), retain: { jobs: 0 } });
-export const syncEveryMs = 1_500;
+const syncEveryMs = 1_500;
 
 export const accounts = ["account-a", "account-b", "account-c"] as const;
 /** What an account holds before its first transfer. */
