@@ -82,18 +82,28 @@ test("a worker whose results have used up its quota leaves the jobs to others un
     expect(await queue.waitFor("5")).toHaveLength(100_000);
   }));
 
-test("the steps of a running job wait while its worker has no room, and none runs twice", () =>
-  withTenant(async (tenant, db, scene) => {
-    const queue = await db.open(Emails);
-    let steps = 0;
-    (await tenant.open(Emails)).work(async (_, run) => {
-      await repeat(2, (at) => run.step(`${at}`, () => `${++steps}`.repeat(100_000)));
-    });
-    await queue.waitFor(await queue.add("", { id: "first" }));
-    await queue.add("", { id: "second" });
-    await scene.world.sleep(5_000);
-    expect(await queue.get("second")).toMatchObject({ state: "running" });
-    await queue.remove("first");
-    await queue.waitFor("second");
-    expect(steps).toBe(4);
-  }));
+test.each(["plain", "transactional"])(
+  "a job whose %s steps exceed the quota of its worker continues on another worker",
+  (kind) =>
+    withTenant(async (tenant, db, scene) => {
+      const ran: string[] = [];
+      const work = async (node: SceneNode, name: string) =>
+        (await node.open(Emails)).work((_, run) =>
+          repeat(5, (at) =>
+            run.step(`${at}`, (step) => {
+              ran.push(name + at);
+              const output = "x".repeat(100_000);
+              return kind === "plain" ? output : step.transaction(() => output);
+            }),
+          ),
+        );
+      await work(tenant, "tenant ");
+      const queue = await db.open(Emails);
+      const job = await queue.add("");
+      await scene.world.sleep(5_000);
+      expect(await queue.get(job.id)).toMatchObject({ state: "waiting", losses: 1 });
+      await work(db, "db ");
+      await queue.waitFor(job);
+      expect(ran).toEqual(["tenant 0", "tenant 1", "tenant 2", "tenant 3", "db 3", "db 4"]);
+    }),
+);

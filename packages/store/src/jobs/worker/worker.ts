@@ -286,6 +286,12 @@ export class Worker<Value> implements JobWorker {
     if (this.#state === "closed" || isMosaikError(error, "CLOSED")) return this.#end();
     const { clock, log, random } = this.#init.client.context;
     const facts = { queue: this.#init.queue.name, error };
+    if (isMosaikError(error, "QUOTA_EXCEEDED", "ticket")) {
+      // Room may never come, so the jobs go to workers that can store their outcomes.
+      this.#registration?.lease.lose(error.message, error);
+      this.#reports.clear();
+      this.#steps.clear();
+    }
     if (this.#failures++ === 0) log.warn("a worker cannot use its queue, and keeps trying", facts);
     this.#pause = clock.after(backoffMs(workerBackoff, this.#failures, random), () => {
       this.#pause = undefined;

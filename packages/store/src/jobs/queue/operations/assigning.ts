@@ -104,7 +104,7 @@ function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
     queue.wakeBy(now);
     return false;
   }
-  // The result of a run is never refused. So this is what keeps results from growing a full key space without end.
+  // A full key space refuses no result. So this is what keeps results from growing it without end.
   if (queue.context.isReserveSpent()) {
     queue.wakeBy(now + reserveRetryMs);
     return false;

@@ -1,10 +1,8 @@
-import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import {
   defineRead,
   defineWrite,
   type ReadOperation,
-  type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
@@ -31,7 +29,13 @@ import { queueLimits } from "./limits.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { confirmStart, type StartedRun, withdrawStart } from "./rate-limit.ts";
-import { checkWorker, heldJob, type WorkerState, workerStateLayout } from "./workers.ts";
+import {
+  checkWorker,
+  checkWorkerQuota,
+  heldJob,
+  type WorkerState,
+  workerStateLayout,
+} from "./workers.ts";
 
 /** What a worker says about one of its runs. Every kind but `progress` ends the run and frees its slot. */
 export type Report = { readonly id: Key; readonly token: number } & (
@@ -100,7 +104,7 @@ export const reportRuns: WriteOperation<
   run: (table, { worker, state, started, reports, steps }, context) =>
     change(table, context, (queue) => {
       checkWorker(table, worker, context.peer);
-      checkRoomFor(reports, steps, context);
+      if (storesData(reports, steps)) checkWorkerQuota(context);
       for (const run of started) confirmStart(queue, run);
       const receipts = queue.journals.report(worker, steps);
       const deferred = deferredRuns(steps, receipts);
@@ -117,25 +121,11 @@ export const reportRuns: WriteOperation<
     }),
 });
 
-/** @throws `QUOTA_EXCEEDED` if a worker has more to store after its ticket is used up. It keeps its reports, and tries again. */
-function checkRoomFor(
-  reports: readonly Report[],
-  steps: readonly StepReport[],
-  context: WriteContext,
-): void {
-  const { payer } = context;
-  if (payer === undefined || !context.isOverdrawn(payer)) return;
-  const storesData =
+function storesData(reports: readonly Report[], steps: readonly StepReport[]): boolean {
+  return (
     steps.some(({ change }) => change !== undefined) ||
-    reports.some((report) => "output" in report && report.output !== null);
-  if (!storesData) return;
-  const message =
-    "the quota in this worker's ticket is used up, so its results and steps wait until there is room. " +
-    "Delete data that it has written, or give it a ticket with a higher limits.quotaBytes";
-  throw new MosaikError("QUOTA_EXCEEDED", message, {
-    detail: "ticket",
-    data: { quotaBytes: payer.quotaBytes },
-  });
+    reports.some((report) => "output" in report && report.output !== null)
+  );
 }
 
 /** The tokens of the runs whose steps were not applied. Those runs must not end yet, or the steps would be lost. */

@@ -85,9 +85,9 @@ function freeWorkerAmong(
   const seen = new Set<Key>();
   for (const number of queue.workers.listFree(queueLimits.batchJobs)) {
     const { holder } = queue.workers.get(number);
-    if (seen.has(holder)) continue;
+    if (seen.has(holder) || !mayGetJobs(queue, number)) continue;
     seen.add(holder);
-    if (mayGetJobs(queue, number) && workersOnNodeOf(queue, number).every(suits)) return number;
+    if (workersOnNodeOf(queue, number).every(suits)) return number;
     if (queue.context.isBudgetLow()) break;
   }
   return undefined;

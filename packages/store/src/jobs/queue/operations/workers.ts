@@ -1,6 +1,6 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
-import { keyLayout, type Payer } from "../../../engine/operation.ts";
+import { keyLayout, type Payer, type WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -229,6 +229,17 @@ export function checkWorker(table: ReadonlyTable, number: number, peer: string):
   const worker = readWorker(table, number);
   if (worker === undefined || worker.holder.startsWith(leasePrefix(peer))) return;
   throw new MosaikError("NOT_ALLOWED", `the worker ${number} belongs to another node`);
+}
+
+/** @throws `QUOTA_EXCEEDED` if a worker has used up the quota in its ticket and the reserve above it. */
+export function checkWorkerQuota(context: WriteContext): void {
+  const { payer } = context;
+  if (payer === undefined || !context.isOverdrawn(payer)) return;
+  const message =
+    "the quota in this worker's ticket is used up, so its results and steps were not stored. " +
+    "Delete data that it has written, or give it a ticket with a higher limits.quotaBytes";
+  const data = { quotaBytes: payer.quotaBytes };
+  throw new MosaikError("QUOTA_EXCEEDED", message, { detail: "ticket", data });
 }
 
 /** The job that a run holds. @throws `LEASE_LOST` if it no longer does, and `NOT_ALLOWED` for the run of another node. */

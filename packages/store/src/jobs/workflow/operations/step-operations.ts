@@ -13,7 +13,7 @@ import { change } from "../../queue/operations/change.ts";
 import { counterLayout, outputLayout, runFields } from "../../queue/operations/fields.ts";
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
-import { heldJob } from "../../queue/operations/workers.ts";
+import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";
 import { readStepRecords, type StepRecord, stepLayout } from "./step-layout.ts";
 import {
@@ -62,6 +62,7 @@ export const commitStep: WriteOperation<
   output: stepReceiptLayout,
   run: (table, input, context) => {
     heldJob(table, input, context.peer);
+    checkWorkerQuota(context);
     const receipt = change(table, context, (queue) =>
       queue.journals.record(input.id, input.change),
     );
