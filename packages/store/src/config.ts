@@ -139,8 +139,10 @@ export const peerLimits = {
 /** How the clients of a data node take turns. Costs are in the units of {@link costs}, and times in milliseconds. */
 export const turnLimits = {
   /** A peer that asks for more than this at a time is busy, and stays so for `busyMs`. */
-  politeCost: 2_000,
+  politeCost: 4_000,
   busyMs: 500,
+  /** Busy peers rest only for a polite peer whose latest requests have cost at most this much. */
+  smallCost: 250,
   /** For how long after a polite request the data node expects another. */
   politeMs: 2_000,
   /** How much all busy peers together may have in the log. Two entries let the disks work while one is applied. */

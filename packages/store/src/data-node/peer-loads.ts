@@ -15,6 +15,7 @@ export class PeerLoad implements Standing {
   servedCost = 0;
   busyUntilMs: number = Number.NEGATIVE_INFINITY;
   politeUntilMs: number = Number.NEGATIVE_INFINITY;
+  asksLittle = true;
   readonly writes: PeerWriteQueue;
   readonly readRate: RequestRate;
   /**

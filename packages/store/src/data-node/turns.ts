@@ -5,6 +5,8 @@ import { turnLimits } from "../config.ts";
 export interface Standing {
   busyUntilMs: number;
   politeUntilMs: number;
+  /** Whether its latest requests were small. */
+  asksLittle: boolean;
 }
 
 /**
@@ -14,7 +16,8 @@ export interface Standing {
  * otherwise. Serving polite peers first is not enough, because a request cannot be interrupted:
  * they would always arrive in the middle of a costly one. So while a polite peer is active, the busy
  * peers rest for as long as their work has taken, and most polite requests find the data node idle.
- * Without polite peers, nobody rests.
+ * Nobody rests for a polite peer that sends batches. It loses little by waiting for one short turn,
+ * and it may be the producer whose jobs the busy peer has to keep up with.
  */
 export class Turns {
   readonly #clock: Pick<Clock, "monotonic" | "after">;
@@ -47,11 +50,13 @@ export class Turns {
     const nowMs = this.#clock.monotonic();
     if (nowMs < peer.busyUntilMs) return;
     peer.politeUntilMs = nowMs + turnLimits.politeMs;
+    peer.asksLittle = true;
     this.#polite.add(peer);
   }
 
   /** Notes the cost of all that a peer has asked for at one time. */
   demanded(peer: Standing, cost: number): void {
+    if (cost > turnLimits.smallCost) peer.asksLittle = false;
     if (cost <= turnLimits.politeCost) return;
     PLANTED: if (globalThis.plantedBug === "no-turns") return;
     peer.busyUntilMs = this.#clock.monotonic() + turnLimits.busyMs;
@@ -71,7 +76,7 @@ export class Turns {
 
   /** Notes how long some work for busy peers has taken. */
   worked(ms: number): void {
-    if (!this.hasPolitePeers) return;
+    if (!this.#expectsSmallRequests()) return;
     this.#owedMs += ms;
     if (this.#rest !== undefined || this.#owedMs < turnLimits.restMsMin) return;
     const restMs = Math.min(Math.ceil(this.#owedMs), turnLimits.restMsMax);
@@ -82,6 +87,12 @@ export class Turns {
   [Symbol.dispose](): void {
     this.#rest?.cancel();
     this.#polite.clear();
+  }
+
+  #expectsSmallRequests(): boolean {
+    const nowMs = this.#clock.monotonic();
+    for (const peer of this.#polite) if (peer.asksLittle && nowMs < peer.politeUntilMs) return true;
+    return false;
   }
 
   #resume(): void {

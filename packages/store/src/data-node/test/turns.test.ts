@@ -3,6 +3,8 @@ import { z } from "zod";
 import { type Client, inCluster } from "../../../test/cluster.ts";
 import { turnLimits } from "../../config.ts";
 import { defineMap } from "../../map/map.ts";
+import { PeerLoad } from "../peer-loads.ts";
+import { Turns } from "../turns.ts";
 
 const Rows = defineMap("rows", { schema: z.number() });
 
@@ -43,3 +45,19 @@ test("a busy client is held back only while a polite client is active", () =>
     await cluster.world.sleep(turnLimits.politeMs);
     expect(await timeImport()).toBeLessThan(besideMs / 2);
   }));
+
+test.each([
+  { cost: 6, rests: true },
+  { cost: 1_000, rests: false },
+])("beside a polite request that costs $cost, busy peers rest: $rests", ({ cost, rests }) =>
+  inCluster(async (cluster) => {
+    const clock = cluster.world.clock();
+    using turns = new Turns(clock);
+    const polite = new PeerLoad(clock);
+    turns.arrived(polite);
+    turns.demanded(polite, cost);
+    turns.worked(10);
+    expect(turns.hasPolitePeers).toBe(true);
+    expect(turns.admit(() => {})).toBe(!rests);
+  }),
+);
