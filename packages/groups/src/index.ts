@@ -54,7 +54,13 @@ export { writerOf } from "./peers/frames.ts";
 export type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";
 export type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "./raft/log.ts";
-export type { Configuration, Member, MemberId, MemberKind } from "./raft/membership.ts";
+export {
+  type Configuration,
+  type Member,
+  type MemberId,
+  type MemberKind,
+  peerOf,
+} from "./raft/membership.ts";
 export type { RoleName, StoredState } from "./raft/node.ts";
 export { type GroupsOptions, groups } from "./service.ts";
 export {

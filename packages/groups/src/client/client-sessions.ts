@@ -121,7 +121,7 @@ export class ClientSession<Result> implements Sender<Result> {
     const pending = this.#inflight.add({
       commands,
       bytes: commandFrameSize(commands),
-      givenAt: position(),
+      sentAfterPosition: position(),
       deadlineMs: clock.monotonic() + timeoutMs,
       callbacks,
     });
@@ -202,11 +202,11 @@ export class ClientSession<Result> implements Sender<Result> {
       const pending = this.#inflight.take(submitBytesMax);
       const session = this.#key;
       const entries = encodeCommandFrames(
-        pending.map(({ sequence, givenAt, commands }) => ({
+        pending.map(({ sequence, sentAfterPosition, commands }) => ({
           session,
           sequence,
           settled,
-          givenAt,
+          sentAfterPosition,
           commands,
         })),
       );
@@ -424,7 +424,7 @@ export interface InflightCommand<Callbacks> {
   /** Number of calls that gave the commands. */
   calls: number;
   /** A position that was applied here when the frame was created. */
-  readonly givenAt: number;
+  readonly sentAfterPosition: number;
   readonly deadlineMs: number;
   /** Callbacks for its result. */
   readonly callbacks: Callbacks;
@@ -467,18 +467,18 @@ export class InflightCommands<Callbacks> {
   add(
     given: Pick<
       InflightCommand<Callbacks>,
-      "commands" | "bytes" | "givenAt" | "deadlineMs" | "callbacks"
+      "commands" | "bytes" | "sentAfterPosition" | "deadlineMs" | "callbacks"
     >,
   ) {
     if (!this.#hasRoom(given.bytes) && this.size > 0) return undefined;
-    const { commands, bytes, givenAt, deadlineMs, callbacks } = given;
+    const { commands, bytes, sentAfterPosition, deadlineMs, callbacks } = given;
     const sequence = this.#next++;
     const pending: InflightCommand<Callbacks> = {
       sequence,
       commands,
       bytes,
       calls: 1,
-      givenAt,
+      sentAfterPosition,
       deadlineMs,
       callbacks,
       wasSent: false,

@@ -5,7 +5,13 @@ import { InflightCommands } from "./client-sessions.ts";
 function filled(count: number): InflightCommands<string> {
   const outbox = new InflightCommands<string>();
   for (let index = 1; index <= count; index++) {
-    outbox.add({ commands: [], bytes: 10, givenAt: 0, deadlineMs: index, callbacks: `t${index}` });
+    outbox.add({
+      commands: [],
+      bytes: 10,
+      sentAfterPosition: 0,
+      deadlineMs: index,
+      callbacks: `t${index}`,
+    });
   }
   return outbox;
 }
@@ -38,14 +44,20 @@ describe("in-flight commands", () => {
     outbox.take(150);
     expect(sequences(outbox.settle(200)).length).toBe(200);
     expect(outbox.settled).toBe(200);
-    const next = outbox.add({ commands: [], bytes: 1, givenAt: 0, deadlineMs: 1, callbacks: "n" });
+    const next = outbox.add({
+      commands: [],
+      bytes: 1,
+      sentAfterPosition: 0,
+      deadlineMs: 1,
+      callbacks: "n",
+    });
     expect(next?.sequence).toBe(201);
     expect(sequences(outbox.take(100))).toEqual([201]);
   });
 
   it("share a frame until it is sent or full, and count one by one", () => {
     const outbox = new InflightCommands<string>();
-    const given = { commands: [new Uint8Array(4)], bytes: 60, givenAt: 0, deadlineMs: 1 };
+    const given = { commands: [new Uint8Array(4)], bytes: 60, sentAfterPosition: 0, deadlineMs: 1 };
     const frame = outbox.add({ ...given, callbacks: "a" });
     if (frame === undefined) throw new Error("it is full");
     expect(outbox.extend(frame, new Uint8Array(4), 67)).toBe(false);
@@ -64,7 +76,7 @@ describe("in-flight commands", () => {
 
   it("are refused beyond the limits", () => {
     const outbox = filled(commandsMax);
-    const more = { commands: [], bytes: 1, givenAt: 0, deadlineMs: 1, callbacks: "n" };
+    const more = { commands: [], bytes: 1, sentAfterPosition: 0, deadlineMs: 1, callbacks: "n" };
     expect(outbox.add(more)).toBeUndefined();
   });
 });

@@ -149,7 +149,7 @@ export class Proposer<Result> implements Sender<Result> {
   #submit(): void {
     const { clock, timeoutMs, position, submit } = this.#init;
     const session = this.#key;
-    const givenAt = position();
+    const sentAfterPosition = position();
     const frames: CommandFrame[] = [];
     let bytes = 0;
     for (const proposal of this.#unsent) {
@@ -161,7 +161,7 @@ export class Proposer<Result> implements Sender<Result> {
         session,
         sequence,
         settled: sequence - 1,
-        givenAt,
+        sentAfterPosition,
         commands,
         isSentOnce: true,
       });

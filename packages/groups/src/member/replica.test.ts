@@ -55,7 +55,7 @@ function restore(into: ReturnType<typeof replica>, chunks: Chunks, position = 0)
 
 function entry(index: number, sequence: number, ...values: readonly unknown[]): RaftEntry {
   const commands = values.map((value) => Register.command.codec.encode(value as number));
-  const frame = { session: "12345678", sequence, settled: 0, givenAt: 0, commands };
+  const frame = { session: "12345678", sequence, settled: 0, sentAfterPosition: 0, commands };
   const [data = new Uint8Array()] = encodeCommandFrames([frame]);
   return { index, term: 1, kind: "command", data, configuration: undefined };
 }

@@ -4,8 +4,19 @@ import { allAnswersBytesMax, answerBytesMax, sessionsMax, stateChunkBytesMax } f
 import type { CommandFrame } from "../peers/frames.ts";
 import { Sessions, type SessionsCapture } from "./sessions.ts";
 
-function frame(session: string, sequence: number, settled = 0, givenAt = 0): CommandFrame {
-  return { session: session.padEnd(8), sequence, settled, givenAt, commands: [new Uint8Array(1)] };
+function frame(
+  session: string,
+  sequence: number,
+  settled = 0,
+  sentAfterPosition = 0,
+): CommandFrame {
+  return {
+    session: session.padEnd(8),
+    sequence,
+    settled,
+    sentAfterPosition,
+    commands: [new Uint8Array(1)],
+  };
 }
 
 function restored({ horizon, records }: SessionsCapture): Sessions {

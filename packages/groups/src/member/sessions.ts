@@ -65,11 +65,11 @@ export class Sessions {
    * on.
    */
   admit(frame: Omit<CommandFrame, "commands">, position: number): Verdict {
-    const { session: key, sequence, settled, givenAt } = frame;
+    const { session: key, sequence, settled, sentAfterPosition } = frame;
     const known = this.#sessions.get(key);
     let session = known;
     if (session === undefined) {
-      if (givenAt < this.#horizon) return "stale";
+      if (sentAfterPosition < this.#horizon) return "stale";
       session = { last: 0, usedAt: position, answers: [], answerBytes: 0, isShared: false };
     } else session = owned(session);
     session.usedAt = position;

@@ -14,7 +14,7 @@ const frames = fc.record({
     .uint8Array({ minLength: 16, maxLength: 16 })
     .map((bytes) => readSession(new ByteReader(bytes))),
   settled: position,
-  givenAt: position,
+  sentAfterPosition: position,
   isSentOnce: fc.constantFrom(true, undefined),
   commands: fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 5 }),
 });

@@ -347,7 +347,7 @@ export interface CommandFrame {
   /** The client needs no results up to this sequence. */
   readonly settled: number;
   /** A position that was applied at the client when the frame was created. */
-  readonly givenAt: number;
+  readonly sentAfterPosition: number;
   /** One or several commands as opaque bytes. */
   readonly commands: readonly Uint8Array[];
   /** True if the frame is never sent again, so that its results need not be remembered. */
@@ -420,7 +420,7 @@ export function encodeCommandFrames(frames: readonly CommandFrame[]): Uint8Array
 function writeFrame(writer: ByteWriter, frame: CommandFrame): number {
   writer.u8(frame.isSentOnce ? commandFormats.sentOnce : commandFormats.inSession);
   writeSession(writer, frame.session);
-  writer.position(frame.sequence).position(frame.settled).position(frame.givenAt);
+  writer.position(frame.sequence).position(frame.settled).position(frame.sentAfterPosition);
   writer.u16(frame.commands.length);
   for (const command of frame.commands) writer.bytes(command);
   return writer.length;
@@ -435,11 +435,11 @@ export function decodeCommandFrame(bytes: Uint8Array): CommandFrame | undefined 
     const session = readSession(reader);
     const sequence = reader.position();
     const settled = reader.position();
-    const givenAt = reader.position();
+    const sentAfterPosition = reader.position();
     const count = reader.count(reader.u16(), batchCommandsMax, 4);
     if (count === 0 || settled >= sequence) return undefined;
     const commands = [reader.bytes()];
     for (let index = 1; index < count; index++) commands.push(reader.bytes());
-    return { session, sequence, settled, givenAt, commands, isSentOnce };
+    return { session, sequence, settled, sentAfterPosition, commands, isSentOnce };
   });
 }

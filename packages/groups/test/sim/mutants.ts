@@ -208,8 +208,8 @@ export const mutants: readonly Mutant[] = [
       },
       { from: "sequence > session.last + 1 || sequence - settled", to: "sequence - settled" },
       {
-        from: "pending.map(({ sequence, givenAt, commands }) => ({",
-        to: "pending.toReversed().map(({ sequence, givenAt, commands }) => ({",
+        from: "pending.map(({ sequence, sentAfterPosition, commands }) => ({",
+        to: "pending.toReversed().map(({ sequence, sentAfterPosition, commands }) => ({",
       },
     ],
     swarm: withFaults("isolate-leader"),

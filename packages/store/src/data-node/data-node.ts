@@ -9,6 +9,7 @@ import {
   type JoinOptions,
   type LogStorage,
   type MachineDefinition,
+  peerOf,
 } from "@mosaik/groups";
 import {
   checkInteger,
@@ -387,10 +388,11 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
 
   status(): Omit<DataNodeStatus, "areWatchesCurrent"> {
     const { origin, epoch, version, now } = this.machine.head;
+    const { leader } = this.group.overview.value;
     return {
       problem: this.#problem(),
       hasFailed: whyFailed(this.group.overview.value, this.context.peer) !== undefined,
-      leader: this.group.overview.value.leader?.split("#")[0],
+      leader: leader === undefined ? undefined : peerOf(leader),
       isDurable: this.isDurable,
       origin,
       epoch,

@@ -413,11 +413,14 @@ export class KeyspaceMachine
     peer: string,
     { frame, refused, withoutOutput, limits }: CheckedFrame,
   ): Uint8Array | FrameFailure {
-    const { sequence, settled, sentAfterVersion: givenAt } = frame;
+    const { sequence, settled, sentAfterVersion: sentAfterPosition } = frame;
     if (frame.epoch !== this.#head.epoch) return "refused";
     const session = sessionKey(peer, frame.session);
     const position = ++this.#head.version;
-    const verdict = this.#sessions.admit({ session, sequence, settled, givenAt }, position);
+    const verdict = this.#sessions.admit(
+      { session, sequence, settled, sentAfterPosition },
+      position,
+    );
     PLANTED: if (globalThis.plantedBug === "overtakes-deferred" && verdict === "gap")
       return this.#applyOwnWrites(splitParts(frame.writes));
     if (verdict === "gap") return "refused";
