@@ -61,7 +61,8 @@ export const benchCases: readonly BenchCase[] = [
   compare("transactions", inRounds(calls("swap", 16)), single),
   compare("first-writes", firstWrites, replicated),
   compare("idle", idle, replicated, withEtcd),
-  compare("workers-20", inRounds(jobs(64, { workers: 20 })), single, {
+  // Each of twenty workers sees a twentieth of the jobs, so V8 needs far longer to optimise them all.
+  compare("workers-20", inRounds(jobs(64, { workers: 20 }), { fullWarmUpMs: 55_000 }), single, {
     name: "twoWorkers",
     start: single,
     workload: jobs(64, { workers: 2 }),

@@ -17,9 +17,11 @@ export interface Side {
 export type Measure = (sides: readonly Side[], quick: boolean) => Promise<Samples[]>;
 
 /** Warms all sides up at the same time, and then lets them take turns. */
-export function inRounds(workload: Workload): Measure {
+export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Measure {
   return async (sides, quick) => {
-    const [warmUpMs, rounds, ms, scale] = quick ? [1_000, 3, 300, 0.1] : [4_000, 5, 1_000, 1];
+    const [warmUpMs, rounds, ms, scale] = quick
+      ? [1_000, 3, 300, 0.1]
+      : [fullWarmUpMs, 5, 1_000, 1];
     await using sites = new AsyncDisposableStack();
     const ready = await Promise.all(
       (await startAll(sides, sites)).map(async ({ side, site, system }) => ({
