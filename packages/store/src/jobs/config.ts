@@ -1,5 +1,8 @@
-/** The defaults of `retry`. Five attempts span about 15 seconds, which outlasts the restart of a service. */
-export const retryDefaults = { attempts: 5, backoffMs: 1_000, backoffMaxMs: 3_600_000 } as const;
+/**
+ * The defaults of `retry`. The attempts span 61 to 76 minutes, depending on the jitter, so they outlast an outage of an
+ * hour. The longest backoff is short, because it is how long work may lie idle after the outage has ended.
+ */
+export const retryDefaults = { attempts: 45, backoffMs: 1_000, backoffMaxMs: 120_000 } as const;
 /** The largest fraction that is taken off a retry delay, so that jobs that failed together do not return together. */
 export const retryJitter = 0.2;
 

@@ -36,20 +36,37 @@ export interface RetryLaterOptions extends ErrorOptions {
   readonly delayMs?: number | undefined;
   /** When the job may run again, by the clocks of the data nodes. */
   readonly at?: Date | undefined;
+  /**
+   * If true, no job of the queue starts until then, on any worker. Jobs that workers already have
+   * continue. `queue.resume()` ends the pause early. Default: false.
+   */
+  readonly pauseQueue?: boolean | undefined;
 }
 
-const retryLaterOptions: OptionNames<RetryLaterOptions> = { delayMs: true, at: true, cause: true };
+const retryLaterOptions: OptionNames<RetryLaterOptions> = {
+  delayMs: true,
+  at: true,
+  pauseQueue: "boolean",
+  cause: true,
+};
 
 /**
- * Throw this error from a handler or a step to choose the time of the next attempt instead of using
- * the backoff, for example after an HTTP 429. It counts as a failed attempt, so a job that is
+ * How many times a job or a step may be postponed for free. After that, a {@link RetryLaterError} costs an attempt, so
+ * that the job still ends. A job that is told to wait for a minute each time reaches the limit after 16 hours.
+ */
+export const postponementsMax = 1_000;
+
+/**
+ * Throw this error from a handler or a step that was told to wait, for example by an HTTP 429. It
+ * runs again at the time that you name. This costs no attempt, and the job keeps its place in the
+ * queue. After 1,000 postponements, each further one counts as a failed attempt, so a job that is
  * postponed again and again still ends.
  *
  * @throws `TypeError` or `RangeError` from the constructor, unless it gets either a valid `delayMs`
  * or a valid `at`.
  * @example
  * ```ts
- * const hooks = await node.open(defineQueue("hooks", { schema: z.url(), retry: { attempts: 20 } }));
+ * const hooks = await node.open(defineQueue("hooks", { schema: z.url() }));
  * hooks.work(async (url, { signal }) => {
  *   const response = await fetch(url, { method: "POST", signal });
  *   if (response.status !== 429) return response.status;
@@ -64,6 +81,8 @@ export class RetryLaterError extends Error {
   readonly delayMs: number | undefined;
   /** The requested time, or `undefined` if `delayMs` was given. */
   readonly at: Date | undefined;
+  /** Whether the whole queue waits. */
+  readonly pauseQueue: boolean;
 
   constructor(message: string, options: RetryLaterOptions) {
     super(message, options);
@@ -74,21 +93,33 @@ export class RetryLaterError extends Error {
     checkDueTime(options);
     this.delayMs = options.delayMs;
     this.at = options.at;
+    this.pauseQueue = options.pauseQueue ?? false;
   }
 }
 
+/** What a {@link RetryLaterError} asks for. */
+export interface Postponement {
+  /** How long to wait from now, in whole milliseconds. */
+  readonly delayMs: number;
+  readonly pausesQueue: boolean;
+}
+
 /**
- * The pause that a thrown {@link RetryLaterError} asks for, in milliseconds; `undefined` for anything else. The error may
- * come from another copy of this package.
+ * What a thrown {@link RetryLaterError} asks for; `undefined` for anything else. The error may come from another copy of
+ * this package.
  */
-export function requestedDelayMs(thrown: unknown, wallMs: number): number | undefined {
+export function requestedPostponement(thrown: unknown, wallMs: number): Postponement | undefined {
   try {
     const isRetryLater =
       thrown instanceof RetryLaterError || (isError(thrown) && thrown.name === "RetryLaterError");
     if (!isRetryLater) return undefined;
-    const { delayMs, at } = thrown as RetryLaterError; // only its name says so, and so the result is checked
+    const { delayMs, at, pauseQueue } = thrown as RetryLaterError; // only its name says so, and so the result is checked
     const ms = Math.ceil(delayMs ?? Number(at) - wallMs);
-    return Number.isNaN(ms) ? undefined : Math.min(Math.max(0, ms), queueLimits.durationMs);
+    if (Number.isNaN(ms)) return undefined;
+    return {
+      delayMs: Math.min(Math.max(0, ms), queueLimits.durationMs),
+      pausesQueue: pauseQueue === true,
+    };
   } catch {
     return undefined; // a proxy or a getter that throws
   }

@@ -64,8 +64,8 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
   /** The codec for values and results. All nodes must use the same codec. Default: superjson. */
   readonly codec?: Codec | undefined;
   /**
-   * How often and when a failed job runs again. Default: 5 attempts, with an exponential backoff
-   * that starts at 1 second.
+   * How often and when a failed job runs again. Default: 45 attempts in a little over an hour, with
+   * a backoff that grows from 1 second to 2 minutes.
    */
   readonly retry?: JobRetry | undefined;
   /**

@@ -31,6 +31,11 @@ export interface JobStatus<Result = unknown> {
    */
   readonly losses: number;
   /**
+   * The number of times that its handler has postponed it with a `RetryLaterError`, at no cost, since
+   * the job was added or retried.
+   */
+  readonly postponements: number;
+  /**
    * The last error, with its stack and its causes, cut to 4,096 characters. {@link Queue.errors}
    * returns earlier errors.
    */
@@ -75,7 +80,8 @@ export interface AddedJob<Value, Result = unknown> extends Job<Value, Result> {
 export interface JobRetry {
   /**
    * The total number of attempts, including the first. If the last attempt fails, the job becomes a
-   * dead letter. It may be `Infinity`. Default: 5.
+   * dead letter. It may be `Infinity`. Default: 45, which outlasts an outage of an hour with the
+   * default backoff.
    */
   readonly attempts?: number | undefined;
   /**
@@ -83,7 +89,7 @@ export interface JobRetry {
    * random jitter shortens it by up to 20%. Default: 1,000.
    */
   readonly backoffMs?: number | undefined;
-  /** The longest delay, in milliseconds. Default: one hour, or `backoffMs` if that is longer. */
+  /** The longest delay, in milliseconds. Default: 2 minutes, or `backoffMs` if that is longer. */
   readonly backoffMaxMs?: number | undefined;
 }
 

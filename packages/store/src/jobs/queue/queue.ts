@@ -651,7 +651,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Returns the queue to normal operation after {@link pause} or {@link drain}.
+   * Returns the queue to normal operation after {@link pause} or {@link drain}. It also ends a
+   * pause that a `RetryLaterError` has asked for.
    *
    * @returns False if the queue was neither paused nor draining.
    * @example

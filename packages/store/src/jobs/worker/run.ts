@@ -13,7 +13,13 @@ import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { runTransaction } from "../../transaction/transaction.ts";
 import { retryDefaults, stepsGraceMs } from "../config.ts";
-import { describeFailure, isPermanent, requestedDelayMs } from "../failure.ts";
+import {
+  describeFailure,
+  isPermanent,
+  type Postponement,
+  postponementsMax,
+  requestedPostponement,
+} from "../failure.ts";
 import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
 import { checkRun, type Report } from "../queue/operations/completing.ts";
 import type { JobSettings } from "../queue/operations/job-record.ts";
@@ -325,16 +331,16 @@ export class Run<Value> {
     if (!this.#end({ error: thrown })) return;
     const { client, queue } = this.#init;
     const { log, meter, random } = client.context;
-    const { attempt, failures } = this.#assignment;
+    const { attempt, failures, postponements } = this.#assignment;
+    const later = isFinal ? undefined : requestedPostponement(thrown, client.time().wallMs);
+    if (later !== undefined && postponements < postponementsMax)
+      return this.#postpone(thrown, later);
     // Even a job with a single attempt gets several tries to compensate, so that one timeout does
     // not leave its steps in effect.
     const attempts = Math.max(this.#settings.attempts ?? 0, retryDefaults.attempts);
     const settings = this.#isCompensating ? { ...this.#settings, attempts } : this.#settings;
     const backoffMs = isFinal ? undefined : retryDelayMs(settings, failures + 1, random);
-    const retryInMs =
-      backoffMs === undefined
-        ? undefined
-        : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
+    const retryInMs = backoffMs === undefined ? undefined : (later?.delayMs ?? backoffMs);
     // Compensations that have run to their end report their failures themselves.
     const isCutShort =
       this.#isCompensating &&
@@ -349,6 +355,7 @@ export class Run<Value> {
       token: this.#token,
       error,
       retryInMs: retryInMs ?? null,
+      pauseMs: later?.pausesQueue ? later.delayMs : undefined,
       ...(blamed !== undefined && { blamed }),
     });
     this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
@@ -365,6 +372,29 @@ export class Run<Value> {
       log.warn("a job has failed for good, and will undo its steps", facts);
     else if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
     else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
+  }
+
+  #postpone(thrown: unknown, later: Postponement): void {
+    const { client, queue } = this.#init;
+    const { attempt } = this.#assignment;
+    const id = this.#id;
+    const error = describeFailure(thrown);
+    this.#listener.report({
+      kind: "postponed",
+      id: this.#key,
+      token: this.#token,
+      error,
+      ...later,
+    });
+    this.#listener.emit({
+      kind: "postponed",
+      id,
+      attempt,
+      error: thrown,
+      retryInMs: later.delayMs,
+    });
+    const facts = { queue: queue.name, id, ...later, error: inspectable(thrown) };
+    client.context.log.info("a job was postponed", facts);
   }
 
   #hasStepsToUndo(): boolean {

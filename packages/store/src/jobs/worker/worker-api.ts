@@ -13,7 +13,7 @@ export interface JobRun extends JobSteps {
   readonly scheduledAt: Date | undefined;
   /**
    * The number of this attempt, starting at 1. A workflow that resumes after a wait continues the
-   * same attempt, and so does a job that a closing worker has given back.
+   * same attempt, and so does a job that was postponed, or that a closing worker has given back.
    */
   readonly attempt: number;
   /**
@@ -98,7 +98,7 @@ export interface CloseWorkerOptions {
 
 /**
  * An event from {@link JobWorker.events}. Every `started` event is followed by exactly one
- * `completed`, `suspended`, `failed` or `aborted` event for the same run.
+ * `completed`, `suspended`, `postponed`, `failed` or `aborted` event for the same run.
  */
 export type WorkerEvent =
   /** The handler has been called. */
@@ -113,6 +113,14 @@ export type WorkerEvent =
    * continue it.
    */
   | { readonly kind: "suspended"; readonly id: string; readonly attempt: number }
+  /** The handler has thrown `error`, a `RetryLaterError`. A later run continues the same attempt. */
+  | {
+      readonly kind: "postponed";
+      readonly id: string;
+      readonly attempt: number;
+      readonly error: unknown;
+      readonly retryInMs: number;
+    }
   /**
    * The run has thrown `error` or timed out. If `retryInMs` is `undefined`, the job becomes a dead
    * letter.

@@ -493,5 +493,6 @@ function bytesOf(report: Report): number {
   if (report.kind === "failed") {
     return 2 * (report.id.length + (report.blamed?.join("").length ?? 0)) + 3 * report.error.length;
   }
+  if (report.kind === "postponed") return 2 * report.id.length + 3 * report.error.length;
   return 2 * report.id.length + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
 }

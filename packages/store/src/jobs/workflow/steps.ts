@@ -23,7 +23,7 @@ import {
   type Transaction,
   type TransactionOptions,
 } from "../../transaction/transaction.ts";
-import { describeFailure, isPermanent, PermanentError, requestedDelayMs } from "../failure.ts";
+import { describeFailure, isPermanent, PermanentError, requestedPostponement } from "../failure.ts";
 import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
@@ -440,7 +440,7 @@ export class Steps {
     const dueInMs =
       backoffMs === undefined
         ? undefined
-        : (requestedDelayMs(thrown, client.time().wallMs) ?? backoffMs);
+        : (requestedPostponement(thrown, client.time().wallMs)?.delayMs ?? backoffMs);
     const facts = {
       queue: queue.name,
       id,

@@ -184,6 +184,7 @@ export function enqueue(queue: QueueWrite, job: NewJob): boolean {
     isResuming: false,
     failures: 0,
     losses: 0,
+    postponements: 0,
     worker: 0,
     token: 0,
     error: "",

@@ -19,6 +19,7 @@ interface HandedOut {
 export function assignJobs(queue: QueueWrite): void {
   const { table, head, workers } = queue;
   if (queue.mode === "paused" || head.counts.waiting === 0 || head.workers === 0) return;
+  if (head.pausedUntil > queue.context.now) return queue.wakeBy(head.pausedUntil);
   forgetStarts(queue);
   const handedOut: HandedOut = { jobs: 0, bytes: 0, byWorker: new Map() };
   dealInTurns(queue, handedOut);
@@ -136,6 +137,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     token,
     attempt,
     failures: job.failures,
+    postponements: job.postponements,
     settings: job.settings,
     waitedMs: atMs - job.atMs,
     isRateLimited: hasKeyRate || hasQueueRate,

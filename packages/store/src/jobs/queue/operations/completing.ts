@@ -46,8 +46,17 @@ export type Report = { readonly id: Key; readonly token: number } & (
       readonly kind: "failed";
       readonly error: string;
       readonly retryInMs: number | null;
+      /** How long the whole queue has to wait. */
+      readonly pauseMs?: number | undefined;
       /** The failed steps that have caused it, which a retry of the dead letter runs again. */
       readonly blamed?: readonly Key[] | undefined;
+    }
+  /** The handler was told to wait. It does not count as an attempt. */
+  | {
+      readonly kind: "postponed";
+      readonly error: string;
+      readonly delayMs: number;
+      readonly pausesQueue: boolean;
     }
   /** The handler only waits, and has seen the outcomes of its journal up to `sequence`. */
   | { readonly kind: "suspended"; readonly sequence: number }
@@ -62,7 +71,14 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     ...runFields,
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
+    pauseMs: layout.optional(durationLayout),
     blamed: layout.optional(layout.list(stepNameLayout, queueLimits.blamedSteps)),
+  },
+  postponed: {
+    ...runFields,
+    error: errorTextLayout,
+    delayMs: durationLayout,
+    pausesQueue: layout.flag,
   },
   suspended: { ...runFields, sequence: counterLayout },
   declined: { ...runFields, startBy: counterLayout },
@@ -187,11 +203,28 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       const attempt = job.attempt - 1;
       return queue.move(id, job, { ...job, ...withoutRun, ...queue.dueIn(0), attempt });
     }
+    case "postponed": {
+      const { error, delayMs, pausesQueue } = report;
+      if (pausesQueue) queue.pauseUntil(atMs + delayMs);
+      // A pause holds the job back like all others, so that the job is still ahead of them if the pause ends early.
+      const due = queue.dueIn(pausesQueue ? 0 : delayMs);
+      const postponed = {
+        ...job,
+        ...withoutRun,
+        ...due,
+        error,
+        postponements: job.postponements + 1,
+      };
+      PLANTED: if (globalThis.plantedBug === "postponing-counts")
+        return queue.move(id, job, postponed);
+      return queue.move(id, job, { ...postponed, isResuming: true });
+    }
     case "suspended":
       return queue.journals.suspend(id, report.sequence);
     case "failed": {
       const { error, retryInMs, blamed } = report;
       if (blamed !== undefined) queue.journals.blame(job, blamed);
+      if (report.pauseMs !== undefined) queue.pauseUntil(atMs + report.pauseMs);
       const next =
         retryInMs === null ? ({ state: "failed", atMs } as const) : queue.dueIn(retryInMs);
       const failed = { ...storeError(queue.table, job, error, atMs), failures: job.failures + 1 };

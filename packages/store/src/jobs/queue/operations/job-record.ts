@@ -81,6 +81,8 @@ export interface JobRecord {
   readonly isResuming: boolean;
   readonly failures: number;
   readonly losses: number;
+  /** The number of its runs that a `RetryLaterError` has ended at no cost. */
+  readonly postponements: number;
   /** The worker and the token of its latest run; 0 if there was none, or if that run has reported its end. */
   readonly worker: number;
   readonly token: number;
@@ -170,6 +172,7 @@ const jobFields = {
   isResuming: layout.flag,
   failures: counterLayout,
   losses: counterLayout,
+  postponements: counterLayout,
   worker: counterLayout,
   token: counterLayout,
   error: errorTextLayout,

@@ -32,6 +32,7 @@ export interface JobAssignment {
   readonly token: number;
   readonly attempt: number;
   readonly failures: number;
+  readonly postponements: number;
   readonly settings: JobSettings | null;
   /** How long the job has waited for this run, in milliseconds. */
   readonly waitedMs: number;
@@ -74,6 +75,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         ...runFields,
         attempt: counterLayout,
         failures: counterLayout,
+        postponements: counterLayout,
         settings: layout.nullable(jobSettingsLayout),
         waitedMs: counterLayout,
         isRateLimited: layout.flag,

@@ -75,14 +75,18 @@ export const removeJobs: WriteOperation<JobSelection, number> = defineWrite({
     ),
 });
 
-/** Changes the mode, and returns false if the queue was in it already. */
+/** Changes the mode, and returns false if that has had no effect. `running` also ends a pause that a job has asked for. */
 export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite({
   name: "queue.set-mode",
   needs: "manage",
   allowance: "always",
   input: queueModeLayout,
   output: layout.flag,
-  run: (table, mode, context) => change(table, context, (queue) => setMode(queue, mode)),
+  run: (table, mode, context) =>
+    change(table, context, (queue) => {
+      const hasEndedPause = mode === "running" && queue.endPause();
+      return setMode(queue, mode) || hasEndedPause;
+    }),
 });
 
 /**
@@ -104,6 +108,7 @@ export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefine
     isResuming: false,
     failures: 0,
     losses: 0,
+    postponements: 0,
     holdsKey: false,
     flow,
   });

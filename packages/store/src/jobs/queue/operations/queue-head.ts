@@ -17,6 +17,11 @@ export type JobCounts = Readonly<Record<JobState, number>>;
 /** A queue at a glance. */
 export interface QueueStatus {
   readonly mode: QueueMode;
+  /**
+   * Set while a `RetryLaterError` with `pauseQueue` holds back all jobs, whatever the `mode` is. It is the time at which
+   * that pause ends, in milliseconds since 1970.
+   */
+  readonly pausedUntilMs?: number | undefined;
   /** The number of workers that hold a lease. */
   readonly workers: number;
   readonly counts: JobCounts;
@@ -62,6 +67,8 @@ export interface QueueHead {
   recentStarts: number;
   /** When the timer expires; 0 if it is not set. */
   wakeAt: number;
+  /** No job starts before this time, because a handler was told to wait. */
+  pausedUntil: number;
   readonly keys: KeyCounters;
   /** `null` until the first worker has joined. */
   rules: QueueRules | null;
@@ -115,6 +122,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   longStuck: counterLayout,
   recentStarts: counterLayout,
   wakeAt: counterLayout,
+  pausedUntil: counterLayout,
   keys: layout.struct({
     waiting: counterLayout,
     turns: counterLayout,
@@ -127,6 +135,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
 /** The layout of a {@link QueueStatus}. */
 export const queueStatusLayout: Layout<QueueStatus> = layout.struct({
   mode: queueModeLayout,
+  pausedUntilMs: layout.optional(counterLayout),
   workers: counterLayout,
   counts: countsLayout,
   stuck: counterLayout,
@@ -153,6 +162,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     longStuck: 0,
     recentStarts: 0,
     wakeAt: 0,
+    pausedUntil: 0,
     keys: { waiting: 0, turns: 0, plainTurn: 0, recentStarts: 0 },
     rules: null,
   };
@@ -165,7 +175,8 @@ export function decodeMode(bytes: Uint8Array | undefined): QueueMode {
 
 /** Reads the status of a queue at a time. Its cost does not depend on the size of the queue. */
 export function readQueueStatus(table: ReadonlyTable, now: number): QueueStatus {
-  const { counts, workers, stuck } = readQueueHead(table);
+  const { counts, workers, stuck, pausedUntil } = readQueueHead(table);
   const mode = decodeMode(table.get(queueKeys.mode)?.value);
-  return { mode, workers, counts, stuck, oldestWaitingMs: readOldestAge(table, now) };
+  const pause = pausedUntil > now && { pausedUntilMs: pausedUntil };
+  return { mode, ...pause, workers, counts, stuck, oldestWaitingMs: readOldestAge(table, now) };
 }

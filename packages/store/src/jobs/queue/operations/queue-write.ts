@@ -148,6 +148,19 @@ export class QueueWrite {
     this.journals.discard(job);
   }
 
+  /** Holds back all starts until a time, whatever the mode is. A pause that lasts longer stays as it is. */
+  pauseUntil(atMs: number): void {
+    PLANTED: if (globalThis.plantedBug === "pause-ignored") return;
+    this.head.pausedUntil = Math.max(this.head.pausedUntil, atMs);
+  }
+
+  /** Ends the pause that {@link pauseUntil} has begun, and returns false if there is none. */
+  endPause(): boolean {
+    const wasPaused = this.head.pausedUntil > this.context.now;
+    this.head.pausedUntil = 0;
+    return wasPaused;
+  }
+
   /** The state and the time of a job that may start after a delay. */
   dueIn(delayMs: number): Pick<JobRecord, "state" | "atMs"> {
     const { now } = this.context;
