@@ -309,7 +309,7 @@ export class Run<Value> {
       return this.#fail(new Error(message, { cause }), true);
     }
     this.#end();
-    this.#listener.emit({ kind: "completed", id: this.#id, attempt: this.#assignment.attempt });
+    // The worker emits the event, once it knows whether the outcome was stored.
     this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
   }
 

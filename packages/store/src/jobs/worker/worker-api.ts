@@ -104,8 +104,8 @@ export type WorkerEvent =
   /** The handler has been called. */
   | { readonly kind: "started"; readonly id: string; readonly attempt: number }
   /**
-   * The handler has returned, or the job's compensations have succeeded. The outcome has not been
-   * stored yet.
+   * The handler has returned, or the job's compensations have succeeded, and the data nodes have
+   * stored that outcome. The worker may have started its next job by then.
    */
   | { readonly kind: "completed"; readonly id: string; readonly attempt: number }
   /**
@@ -132,7 +132,11 @@ export type WorkerEvent =
       readonly error: unknown;
       readonly retryInMs: number | undefined;
     }
-  /** The run has lost its job. `reason` is the reason of `run.signal`. */
+  /**
+   * The run has lost its job, and `reason` is the reason of `run.signal`. If the handler had already
+   * returned, `reason` has the code `LEASE_LOST` if its result came too late, or `UNKNOWN_OUTCOME` if
+   * the worker could not find out whether the result was stored.
+   */
   | {
       readonly kind: "aborted";
       readonly id: string;

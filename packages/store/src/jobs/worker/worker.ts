@@ -39,6 +39,7 @@ import { registerWorker } from "../queue/operations/registering.ts";
 import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
 import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
+import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
 import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
 import { StartDeadline } from "./start-deadline.ts";
@@ -55,16 +56,11 @@ export interface WorkerInit<Value> extends RunInit<Value> {
 interface Held<Value> {
   readonly registration: Registration;
   readonly key: Key;
+  readonly attempt: number;
   /** The latest time at which its handler may start. */
   readonly startBy: number;
   /** Undefined until the handler starts. */
   run: Run<Value> | undefined;
-}
-
-/** A report that the data nodes have not confirmed, with the number of the worker that was given the run. */
-interface PendingReport {
-  readonly worker: number;
-  readonly report: Report;
 }
 
 /** A report about a step that the data nodes have not confirmed. */
@@ -215,10 +211,17 @@ export class Worker<Value> implements JobWorker {
     this.#work[Symbol.dispose]();
     this.#pause?.cancel();
     for (const timer of this.#stuckTimers.values()) timer.cancel();
-    this.#reports.clear();
-    this.#steps.clear();
+    this.#dropReports();
     for (const stream of [...this.#streams]) stream.end();
     this.#changed();
+  }
+
+  /** Gives up all reports that the data nodes have not confirmed. */
+  #dropReports(cause?: unknown): void {
+    for (const pending of this.#reports.values())
+      if (pending.report.kind === "completed") this.#emit(unconfirmedEvent(pending, cause));
+    this.#reports.clear();
+    this.#steps.clear();
   }
 
   #changed(): void {
@@ -283,14 +286,16 @@ export class Worker<Value> implements JobWorker {
   }
 
   #failed(error: unknown): void {
-    if (this.#state === "closed" || isMosaikError(error, "CLOSED")) return this.#end();
+    if (this.#state === "closed" || isMosaikError(error, "CLOSED")) {
+      this.#abortAll(error);
+      return this.#end();
+    }
     const { clock, log, random } = this.#init.client.context;
     const facts = { queue: this.#init.queue.name, error };
     if (isMosaikError(error, "QUOTA_EXCEEDED", "ticket")) {
       // Room may never come, so the jobs go to workers that can store their outcomes.
       this.#registration?.lease.lose(error.message, error);
-      this.#reports.clear();
-      this.#steps.clear();
+      this.#dropReports(error);
     }
     if (this.#failures++ === 0) log.warn("a worker cannot use its queue, and keeps trying", facts);
     this.#pause = clock.after(backoffMs(workerBackoff, this.#failures, random), () => {
@@ -383,7 +388,8 @@ export class Worker<Value> implements JobWorker {
     const answered = this.#startDeadline.beginRequest();
     const state = this.#ownState();
     this.#confirmed = undefined;
-    const { isRegistered, now, receipts } = await client.run(
+    for (const pending of batch) pending.sends++;
+    const { isRegistered, now, receipts, refused } = await client.run(
       call(queue, reportRuns, { worker, state, started, reports, steps }),
     );
     answered(now);
@@ -394,8 +400,11 @@ export class Worker<Value> implements JobWorker {
     }
     const deferred = deferredRuns(steps, receipts);
     for (const pending of batch) {
-      const { token } = pending.report;
-      if (this.#reports.get(token) === pending && !deferred.has(token)) this.#reports.delete(token);
+      const { token, kind } = pending.report;
+      if (this.#reports.get(token) !== pending || deferred.has(token)) continue;
+      this.#reports.delete(token);
+      if (kind === "completed" && this.#streams.size > 0)
+        this.#emit(answeredEvent(pending, refused.includes(token)));
     }
     if (this.#registration?.number !== worker) return;
     if (isRegistered) this.#confirmed = state;
@@ -404,8 +413,8 @@ export class Worker<Value> implements JobWorker {
 
   #receive(registration: Registration, delivery: JobDelivery, listener: JobRunListener): void {
     const { assignments, startBy, awaitedToken } = delivery;
-    for (const { id, token } of assignments) {
-      this.#held.set(token, { registration, key: id, startBy, run: undefined });
+    for (const { id, token, attempt } of assignments) {
+      this.#held.set(token, { registration, key: id, attempt, startBy, run: undefined });
       if (token !== awaitedToken) continue;
       this.#receivedToken = token;
       this.#changed();
@@ -476,7 +485,8 @@ export class Worker<Value> implements JobWorker {
     if (report.kind !== "progress") this.#held.delete(report.token);
     // A new report goes to the end of the line. Frequent progress would otherwise keep every result from being sent.
     this.#reports.delete(report.token);
-    this.#reports.set(report.token, { worker: held.registration.number, report });
+    const { registration, attempt } = held;
+    this.#reports.set(report.token, { worker: registration.number, report, attempt, sends: 0 });
     this.#changed();
   }
 }

@@ -87,6 +87,7 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
 /**
  * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
  * A step with the receipt `null` did not fit into the budget. The worker sends it again, with the report of its run.
+ * `refused` has the tokens of the `completed` reports that came from runs which no longer had their jobs.
  */
 export const reportRuns: WriteOperation<
   {
@@ -100,6 +101,7 @@ export const reportRuns: WriteOperation<
     readonly isRegistered: boolean;
     readonly now: number;
     readonly receipts: readonly (StepReceipt | null)[];
+    readonly refused: readonly number[];
   }
 > = defineWrite({
   name: "queue.report",
@@ -116,6 +118,7 @@ export const reportRuns: WriteOperation<
     isRegistered: layout.flag,
     now: counterLayout,
     receipts: batchOf(layout.nullable(stepReceiptLayout)),
+    refused: batchOf(counterLayout),
   }),
   run: (table, { worker, state, started, reports, steps }, context) =>
     change(table, context, (queue) => {
@@ -125,14 +128,22 @@ export const reportRuns: WriteOperation<
       const receipts = queue.journals.report(worker, steps);
       const deferred = deferredRuns(steps, receipts);
       const freed: number[] = [];
-      for (const report of reports)
-        if (!deferred.has(report.token) && applyReport(queue, worker, report))
-          freed.push(report.token);
+      const refused: number[] = [];
+      for (const report of reports) {
+        const { id, token, kind } = report;
+        if (deferred.has(token)) continue;
+        const job = queue.job(id);
+        const ownJob = job?.token === token && job.worker === worker ? job : undefined;
+        if (applyReport(queue, worker, ownJob, report)) freed.push(token);
+        PLANTED: if (globalThis.plantedBug === "stale-run-completes") continue;
+        if (kind === "completed" && ownJob === undefined) refused.push(token);
+      }
       queue.workers.freeSlots(worker, freed);
       return {
         isRegistered: queue.workers.update(worker, state, context.payer),
         now: context.now,
         receipts,
+        refused,
       };
     }),
 });
@@ -165,11 +176,19 @@ export const checkRun: ReadOperation<{ readonly id: Key; readonly token: number 
     },
   });
 
-/** Applies a report, and returns whether it frees a slot. Repeating it has no further effect. */
-function applyReport(queue: QueueWrite, worker: number, report: Report): boolean {
-  const { id, token, kind } = report;
-  const job = queue.job(id);
-  if (job === undefined || job.token !== token || job.worker !== worker) {
+/**
+ * Applies a report, and returns whether it frees a slot. Repeating it has no further effect.
+ *
+ * @param job - the job of the run, or `undefined` if the run no longer has it.
+ */
+function applyReport(
+  queue: QueueWrite,
+  worker: number,
+  job: JobRecord | undefined,
+  report: Report,
+): boolean {
+  const { token, kind } = report;
+  if (job === undefined) {
     // A revoked run may have started, so it still counts against the rate limits.
     if (kind === "progress" || !isRunRevoked(queue.table, worker, token)) return false;
     deleteNotice(queue.table, worker, token);
