@@ -19,7 +19,7 @@ import { decodeJobId, JobFormat, jobOptions, queueFormats } from "./job-format.t
 import { addJobs } from "./operations/adding.ts";
 import { defaultQueueRules, queueLimits } from "./operations/limits.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
-import { orEndless, readSettings } from "./settings.ts";
+import { orEndless, readDeadlineMs, readSettings } from "./settings.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {
@@ -76,6 +76,14 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
    * and then returns, it has succeeded, and its work is not repeated. Default: no limit.
    */
   readonly timeoutMs?: number | undefined;
+  /**
+   * How long a job may take in all, in milliseconds, counted from when it is first due. That includes
+   * its time in the queue, all attempts, backoffs and sleeps. At the deadline the job fails without
+   * further attempts, even if the queue has no worker, and `run.signal` aborts with `TIMEOUT`. Its
+   * children are cancelled, and its compensations run without a deadline. `retry` gives the job the
+   * same time again. Default: no deadline.
+   */
+  readonly deadlineMs?: number | undefined;
   /** The rate limit of the queue, across all workers. Default: no rate limit. */
   readonly rate?: JobRate | undefined;
   /**
@@ -142,6 +150,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
   codec: true,
   retry: true,
   timeoutMs: true,
+  deadlineMs: true,
   rate: true,
   globalConcurrency: true,
   perKey: true,
@@ -157,7 +166,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
  * A queue is identified by its name alone, so releases of your application may differ in every
  * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `rate`,
  * `globalConcurrency`, `perKey`, `retain` and `retainFailed` come from the worker that was started
- * last. `capacity` comes from the node that adds the job.
+ * last. `capacity` and `deadlineMs` come from the node that adds the job.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
  * @example
@@ -191,6 +200,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
     result as Schema<Result> | undefined,
     codec,
     capacity,
+    readDeadlineMs(options.deadlineMs),
   );
   const queue = { name, kind: "queue", codec: format.codecId };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {

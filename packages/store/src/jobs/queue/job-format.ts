@@ -16,7 +16,7 @@ import { type IdSources, newJobId } from "./job-ids.ts";
 import type { AddReceipt, NewJob } from "./operations/adding.ts";
 import { queueLimits } from "./operations/limits.ts";
 import type { StoredJob } from "./operations/reading.ts";
-import { checkDueTime, readSettings } from "./settings.ts";
+import { checkDueTime, readDeadlineMs, readSettings } from "./settings.ts";
 
 /** The names of {@link JobOptions}. */
 export const jobOptions: OptionNames<JobOptions> = {
@@ -27,6 +27,7 @@ export const jobOptions: OptionNames<JobOptions> = {
   at: true,
   retry: true,
   timeoutMs: true,
+  deadlineMs: true,
   replace: "boolean",
 };
 
@@ -38,6 +39,8 @@ export class JobFormat<Value, Result> {
   readonly codecId: string;
   /** The `capacity` of the definition, which travels with each new job. */
   readonly capacity: number | undefined;
+  /** The `deadlineMs` of the definition, which does too. */
+  readonly deadlineMs: number | undefined;
   readonly spans: QueueSpans;
   readonly #queue: string;
   readonly #values: Values<Value>;
@@ -50,8 +53,10 @@ export class JobFormat<Value, Result> {
     result: Schema<Result> | undefined,
     codec: Codec | undefined,
     capacity: number | undefined,
+    deadlineMs: number | undefined,
   ) {
     this.capacity = capacity;
+    this.deadlineMs = deadlineMs;
     this.spans = queueSpans(queue);
     this.#queue = queue;
     this.#values = new Values(queue, schema, codec);
@@ -79,6 +84,7 @@ export class JobFormat<Value, Result> {
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
       atMs: at?.getTime(),
       settings,
+      deadlineMs: readDeadlineMs(options?.deadlineMs ?? this.deadlineMs),
       replace,
       capacity: this.capacity,
     };

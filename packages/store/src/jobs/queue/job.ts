@@ -129,6 +129,11 @@ export interface JobOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
+   * How long this job may take in all, in milliseconds, counted from when it is first due. It may be
+   * `Infinity`. Default: the `deadlineMs` of the queue's definition.
+   */
+  readonly deadlineMs?: number | undefined;
+  /**
    * If true, this job replaces the job with the same `id`, whatever its state. If the old job is
    * running, its `run.signal` aborts. Callers that wait for the old job get the result of the new
    * job.

@@ -583,13 +583,14 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     checkPriority(priority);
     if (overlap !== "skip" && overlap !== "allow")
       throw new RangeError(`overlap must be "skip" or "allow", got "${String(overlap)}"`);
-    const { capacity } = this.#format;
+    const { capacity, deadlineMs } = this.#format;
     const job = {
       queue: this.#queue,
       value: this.#format.encodeValue(value, name),
       priority,
       overlap,
       capacity,
+      deadlineMs,
     };
     await putSchedule(this.#client, { name, times, timeZone, missed, job }, { signal });
   }

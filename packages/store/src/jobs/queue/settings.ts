@@ -27,6 +27,17 @@ export function readSettings({
 }
 
 /**
+ * Checks a `deadlineMs`, and returns `undefined` if it sets no deadline.
+ *
+ * @throws `RangeError` if it is out of range.
+ */
+export function readDeadlineMs(deadlineMs: number | undefined): number | undefined {
+  if (deadlineMs === undefined || deadlineMs === Number.POSITIVE_INFINITY) return undefined;
+  checkInteger("deadlineMs", deadlineMs, 1, queueLimits.durationMs);
+  return deadlineMs;
+}
+
+/**
  * Returns the settings of a job. Whatever the job does not set comes from the queue's definition.
  */
 export function mergeSettings(definition: JobSettings, own: JobSettings | null): JobSettings {

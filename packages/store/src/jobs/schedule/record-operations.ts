@@ -25,7 +25,12 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../engine/table.ts";
-import { counterLayout, jobValueLayout, priorityLayout } from "../queue/operations/fields.ts";
+import {
+  counterLayout,
+  deadlineMsLayout,
+  jobValueLayout,
+  priorityLayout,
+} from "../queue/operations/fields.ts";
 import { noValue } from "../queue/operations/queue-keys.ts";
 
 /** The collection of all schedules, those of `node.schedule` and those of queues. */
@@ -88,6 +93,7 @@ export interface ScheduledJob {
   readonly priority: number;
   readonly overlap: "skip" | "allow";
   readonly capacity?: number | undefined;
+  readonly deadlineMs?: number | undefined;
 }
 
 /** The removal of the schedules of a dropped queue. */
@@ -137,6 +143,7 @@ export const scheduledJobLayout: Layout<ScheduledJob> = layout.struct({
   priority: priorityLayout,
   overlap: layout.oneOf(["skip", "allow"]),
   capacity: layout.optional(counterLayout),
+  deadlineMs: layout.optional(deadlineMsLayout),
 });
 export const sweepLayout: Layout<Sweep> = layout.struct({
   droppedIn: counterLayout,

@@ -1,4 +1,4 @@
-import { invariant, sleep } from "@mosaik/primitives";
+import { invariant, MosaikError, sleep } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { Lease } from "../../client/leases.ts";
 import { readPage } from "../../engine/common-operations.ts";
@@ -11,8 +11,8 @@ import { decodeMail, type JobDelivery, mailboxPrefix } from "../queue/operations
 export interface RegistrationListener {
   /** Jobs were assigned. It is called once for each delivery. */
   delivered(delivery: JobDelivery): void;
-  /** The job of an earlier assignment was cancelled, replaced or removed. */
-  revoked(token: number): void;
+  /** The job of an earlier assignment was cancelled, replaced or removed, or has reached its deadline. */
+  revoked(token: number, reason: MosaikError): void;
   /** The journal of the job of an earlier assignment has a new outcome. */
   touched(token: number): void;
   /** Changes were missed, and they may include the end of the registration. */
@@ -107,8 +107,14 @@ export class Registration {
     switch (mail.kind) {
       case "registered":
         return;
-      case "revoked":
-        return this.#listener.revoked(mail.token);
+      case "revoked": {
+        const message = "the job was cancelled, replaced or removed";
+        return this.#listener.revoked(mail.token, new MosaikError("JOB_CANCELLED", message));
+      }
+      case "overdue": {
+        const message = "the job did not end within its deadlineMs, and has failed";
+        return this.#listener.revoked(mail.token, new MosaikError("TIMEOUT", message));
+      }
       case "touched":
         return this.#listener.touched(mail.token);
       case "delivery": {

@@ -322,10 +322,10 @@ export class Worker<Value> implements JobWorker {
     const listener = this.#runListener(output.worker);
     const registration: Registration = new Registration(client, queue, lease, output.worker, {
       delivered: (delivery) => this.#receive(registration, delivery, listener),
-      revoked: (token) => {
+      revoked: (token, reason) => {
         const run = this.#held.get(token)?.run;
         this.#decline(token);
-        run?.abort(new MosaikError("JOB_CANCELLED", "the job was cancelled, replaced or removed"));
+        run?.abort(reason);
       },
       touched: (token) => this.#held.get(token)?.run?.refresh(),
       missed: () => {

@@ -12,9 +12,11 @@ import { need } from "../../../engine/rights.ts";
 import type { Key, Table } from "../../../engine/table.ts";
 import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
+import { deadlineFrom } from "./deadlines.ts";
 import {
   batchOf,
   counterLayout,
+  deadlineMsLayout,
   durationLayout,
   encodedText,
   jobValueLayout,
@@ -44,6 +46,8 @@ export interface NewJob {
   /** The calendar time at which it may start, in milliseconds since 1970. It takes the place of `delayMs`. */
   readonly atMs?: number | undefined;
   readonly settings?: JobSettings | undefined;
+  /** How long after it is due it fails, unless it has ended. */
+  readonly deadlineMs?: number | undefined;
   /** The trace context that its runs continue. */
   readonly trace?: Uint8Array | undefined;
   /** Whether it takes the place of a job with the same id. */
@@ -63,6 +67,7 @@ export const newJobLayout: Layout<NewJob> = layout.struct({
   settings: layout.optional(
     layout.checked(jobSettingsLayout, ({ scheduledMs }) => scheduledMs === undefined),
   ),
+  deadlineMs: layout.optional(deadlineMsLayout),
   trace: layout.optional(layout.bytes(traceBytesMax)),
   replace: layout.optional(layout.flag),
   capacity: layout.optional(counterLayout),
@@ -190,6 +195,7 @@ export function enqueue(queue: QueueWrite, job: NewJob): boolean {
     error: "",
     errors: 0,
     settings,
+    deadline: deadlineFrom(due.atMs, job.deadlineMs),
     output: null,
     trace: job.trace ?? null,
     key: job.key ?? null,

@@ -1,5 +1,6 @@
 import { reserveRetryMs } from "../../../config.ts";
 import { counterKey, type Key, keyAfter, readCounter } from "../../../engine/table.ts";
+import { isOverdue } from "./deadlines.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
 import { type JobRecord, readJobValue } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
@@ -52,6 +53,8 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
       const job = queue.indexedJob(id);
       // The timer cancels 256 more jobs every millisecond, so the jobs behind this one do not wait for long.
       if (job.flow?.hasParent && queue.family.isDoomed(job)) return queue.wakeBy(queue.context.now);
+      // The same goes for the jobs whose deadlines have come together.
+      if (isOverdue(job, queue.context.now)) return queue.wakeBy(queue.context.now);
       const rank = readCounter(key, 1);
       const isSuspect = rank < ranks.firstPriority;
       const number = isSuspect ? workerForSuspect(queue, job) : free;

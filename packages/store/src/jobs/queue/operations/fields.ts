@@ -10,6 +10,8 @@ import { queueLimits } from "./limits.ts";
 export const counterLayout: Layout<number> = layout.uint();
 /** A time span in milliseconds. */
 export const durationLayout: Layout<number> = layout.uint(0, queueLimits.durationMs);
+/** The `deadlineMs` of a job. */
+export const deadlineMsLayout: Layout<number> = layout.uint(1, queueLimits.durationMs);
 /** The encoded value of a job. */
 export const jobValueLayout: Layout<Uint8Array> = layout.bytes(queueLimits.valueBytes);
 /** An encoded result. */

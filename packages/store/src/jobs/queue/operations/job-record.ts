@@ -63,6 +63,12 @@ export interface JobSettings {
   readonly scheduledMs?: number | undefined;
 }
 
+/** How long a job may take in all, and the time at which that is over. */
+export interface JobDeadline {
+  readonly ms: number;
+  readonly atMs: number;
+}
+
 /** A job as it is stored. */
 export interface JobRecord {
   readonly state: JobState;
@@ -90,6 +96,7 @@ export interface JobRecord {
   readonly error: string;
   readonly errors: number;
   readonly settings: JobSettings | null;
+  readonly deadline: JobDeadline | null;
   /** The result of a completed job, or the progress of a running one; `separate` if it has an entry of its own. */
   readonly output: Uint8Array | "separate" | null;
   /** The trace context of the code that added it. */
@@ -178,6 +185,7 @@ const jobFields = {
   error: errorTextLayout,
   errors: counterLayout,
   settings: layout.nullable(jobSettingsLayout),
+  deadline: layout.nullable(layout.struct({ ms: durationLayout, atMs: counterLayout })),
   output: layout.nullable(layout.bytes()),
   trace: layout.nullable(layout.bytes()),
   key: layout.nullable(keyLayout),

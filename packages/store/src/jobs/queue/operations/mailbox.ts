@@ -55,8 +55,11 @@ export interface JobDelivery {
   readonly assignments: readonly JobAssignment[];
 }
 
-/** News about a run. `revoked`: its job was cancelled, replaced or removed. `touched`: its journal has a new outcome. */
-type RunNotice = "revoked" | "touched";
+/**
+ * News about a run. `revoked`: its job was cancelled, replaced or removed. `overdue`: its job has failed at its deadline.
+ * `touched`: its journal has a new outcome.
+ */
+type RunNotice = "revoked" | "overdue" | "touched";
 
 /** An entry of a mailbox. */
 type Mail =
@@ -87,6 +90,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
     ),
   },
   revoked: { token: counterLayout },
+  overdue: { token: counterLayout },
   touched: { token: counterLayout },
 });
 
@@ -142,7 +146,8 @@ export function postNotice(table: Table, { worker, token }: JobRecord, kind: Run
 /** Whether a run has lost its job, and its worker has not reported its end yet. */
 export function isRunRevoked(table: ReadonlyTable, worker: number, token: number): boolean {
   const entry = table.get(noticeKey(worker, token));
-  return entry !== undefined && decodeMail(entry.value).kind === "revoked";
+  const kind = entry && decodeMail(entry.value).kind;
+  return kind === "revoked" || kind === "overdue";
 }
 
 /** Deletes the notice about a run, if there is one. */

@@ -3,6 +3,7 @@ import { defineWrite, keyLayout, type WriteOperation } from "../../../engine/ope
 import type { Key } from "../../../engine/table.ts";
 import { checkRoom } from "./adding.ts";
 import { change } from "./change.ts";
+import { deadlineFrom } from "./deadlines.ts";
 import { batchOf, counterLayout } from "./fields.ts";
 import { hasEnded, withoutRun } from "./job-record.ts";
 import { type QueueMode, queueModeLayout } from "./queue-head.ts";
@@ -109,6 +110,7 @@ export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefine
     failures: 0,
     losses: 0,
     postponements: 0,
+    deadline: deadlineFrom(queue.context.now, job.deadline?.ms),
     holdsKey: false,
     flow,
   });
@@ -125,7 +127,10 @@ function promote(queue: QueueWrite, id: Key): boolean {
     return true;
   }
   if (job.state !== "delayed") return queue.journals.endBackoffs(id);
-  queue.move(id, job, { ...job, ...queue.dueIn(0) });
+  // The deadline counts from when a job is first due, which is now if the job has never run.
+  const deadline =
+    job.attempt === 0 ? deadlineFrom(queue.context.now, job.deadline?.ms) : job.deadline;
+  queue.move(id, job, { ...job, ...queue.dueIn(0), deadline });
   return true;
 }
 

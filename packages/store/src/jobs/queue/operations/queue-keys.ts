@@ -14,6 +14,7 @@
  * | `e` order, number | a `JobError` of the job with that order |
  * | `w`, `d`, `b`, `Z`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
  * | `w` line, order, id | the rank of a waiting job with a key; the lines sort after all pages |
+ * | `E` time, … | a page of the index of deadlines; see deadlines.ts |
  * | `K` key | the `KeyRecord` of a key that is in use |
  * | `T` rank, turn, key | nothing: the index of the keys whose first job may start |
  * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
@@ -42,6 +43,7 @@ export const queueKeys = {
   job: "sj",
   value: "v",
   error: "e",
+  deadline: "E",
   age: "g",
   mailbox: "a",
   worker: "k",

@@ -13,6 +13,7 @@ import { addJob, addJobs } from "./adding.ts";
 import { change } from "./change.ts";
 import { checkRun, reportRuns } from "./completing.ts";
 import { cancelJobs, promoteJobs, removeJobs, retryJobs, setQueueMode } from "./managing.ts";
+import { failOverdueJobs } from "./overdue.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { getJob, getJobErrors, getQueueStatus, readJobPage } from "./reading.ts";
@@ -63,6 +64,7 @@ export const queueKind: Kind = {
 function wake(queue: QueueWrite): void {
   queue.head.wakeAt = 0;
   queue.keys.review();
+  failOverdueJobs(queue);
   for (const id of queue.dueJobs("delayed", 0)) {
     const job = queue.indexedJob(id);
     queue.move(id, job, { ...job, state: "waiting" });

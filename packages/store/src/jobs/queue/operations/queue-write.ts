@@ -13,6 +13,7 @@ import { applyCompensations, isCompensating } from "../../workflow/operations/co
 import { Family, type FamilyRelay } from "../../workflow/operations/family.ts";
 import { Journals } from "../../workflow/operations/journals.ts";
 import { Backlog } from "./backlog.ts";
+import { indexDeadline } from "./deadlines.ts";
 import { deleteErrors } from "./job-errors.ts";
 import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs } from "./job-index.ts";
 import { deleteOutput, storeJob } from "./job-output.ts";
@@ -110,6 +111,8 @@ export class QueueWrite {
   /** Changes the state of a job. Every end of a job passes through here, unless it is removed or replaced. */
   move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
     if (before !== undefined) this.#leave(id, before);
+    // A job that only begins to compensate loses its deadline here, just like one that really ends.
+    indexDeadline(this, id, before, after);
     if (after.flow === null || !hasEnded(after.state)) return this.#enter(id, after);
     const job = applyCompensations(this.table, after, this.context.now);
     this.#enter(id, job);
@@ -135,6 +138,7 @@ export class QueueWrite {
     this.table.delete(queueKeys.job + id);
     this.discard(id, job);
     this.#leave(id, job);
+    indexDeadline(this, id, job, undefined);
     PLANTED: if (globalThis.plantedBug === "removed-child") return true;
     if (job.flow !== null) this.family.gone(job, "removed");
     return true;
@@ -171,8 +175,11 @@ export class QueueWrite {
 
   /** A batch of the jobs in a state whose time lies `afterMs` in the past. It sets the timer for the next such job. */
   dueJobs(state: "delayed" | "sleeping" | EndState, afterMs: number): Iterable<Key> {
-    if (this.head.counts[state] === 0) return [];
-    const prefix = indexPrefixes[state];
+    return this.head.counts[state] === 0 ? [] : this.dueInIndex(indexPrefixes[state], afterMs);
+  }
+
+  /** Does the same as {@link dueJobs} for any index that is sorted by time. */
+  dueInIndex(prefix: Key, afterMs: number): Iterable<Key> {
     const end = prefix + counterKey(Math.max(0, this.context.now - afterMs + 1));
     const due = this.index.read({ start: prefix, end }, queueLimits.batchJobs);
     const [next] = this.index.read(

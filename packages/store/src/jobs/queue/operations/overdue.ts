@@ -1,0 +1,19 @@
+import { storeError } from "./job-errors.ts";
+import { withoutRun } from "./job-record.ts";
+import { postNotice } from "./mailbox.ts";
+import { queueKeys } from "./queue-keys.ts";
+import type { QueueWrite } from "./queue-write.ts";
+
+/** Fails a batch of the jobs whose deadlines have come, and sets the timer for the next. */
+export function failOverdueJobs(queue: QueueWrite): void {
+  const { table, context } = queue;
+  for (const id of queue.dueInIndex(queueKeys.deadline, 0)) {
+    const job = queue.indexedJob(id);
+    PLANTED: if (globalThis.plantedBug === "deadline-spares-runs" && job.state === "running")
+      continue;
+    if (job.state === "running") postNotice(table, job, "overdue");
+    const error = `the job did not end within its deadlineMs of ${job.deadline?.ms} ms, and was ${job.state} at the deadline`;
+    const failed = storeError(table, job, error, context.now);
+    queue.move(id, job, { ...failed, ...withoutRun, state: "failed", atMs: context.now });
+  }
+}
