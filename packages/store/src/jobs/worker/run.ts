@@ -23,6 +23,7 @@ import {
 import { decodeJobId, type JobFormat } from "../queue/job-format.ts";
 import { checkRun, type Report } from "../queue/operations/completing.ts";
 import type { JobSettings } from "../queue/operations/job-record.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobAssignment } from "../queue/operations/mailbox.ts";
 import { mergeSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute } from "../spans.ts";
@@ -107,7 +108,14 @@ export class Run<Value> {
   async execute(): Promise<void> {
     const { client, queue, format, handler } = this.#init;
     const { clock, meter, tracer } = client.context;
-    const { attempt, waitedMs, value, trace } = this.#assignment;
+    const { attempt, waitedMs, trace } = this.#assignment;
+    let value: Value;
+    try {
+      value = format.decodeValue(this.#assignment.value, this.#id);
+    } catch (error) {
+      this.#decline(error as Error); // it is an UNREADABLE_VALUE
+      return this.#listener.returned(this.#token, 0);
+    }
     const { timeoutMs } = this.#settings;
     if (timeoutMs !== undefined)
       this.#timeout = clock.after(timeoutMs, () => this.#timedOut(timeoutMs));
@@ -118,7 +126,7 @@ export class Run<Value> {
     span?.set(jobIdAttribute, this.#id);
     span?.set("mosaik.job.attempt", attempt);
     this.#span = span;
-    const handleWith = (run: JobRun) => handler(format.decodeValue(value, this.#id), run);
+    const handleWith = (run: JobRun) => handler(value, run);
     const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
     this.#startedMs = clock.monotonic();
     try {
@@ -238,6 +246,23 @@ export class Run<Value> {
       reason,
     });
     this.#abortHandler(reason);
+  }
+
+  /**
+   * Ends the run, because this release cannot run the job. The job waits for another worker, and
+   * loses nothing. Steps that were reported before this call are recorded.
+   */
+  #decline(reason: Error): void {
+    if (!this.#end({ error: reason })) return;
+    const { attempt } = this.#assignment;
+    this.#listener.emit({ kind: "declined", id: this.#id, attempt, reason });
+    this.#listener.report({
+      kind: "declined",
+      id: this.#key,
+      token: this.#token,
+      reason: reason.message.slice(0, queueLimits.errorLength).toWellFormed(),
+    });
+    if (this.#startedMs !== undefined) this.#abortHandler(reason);
   }
 
   #abortHandler(reason: unknown): void {

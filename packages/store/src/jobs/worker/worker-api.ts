@@ -98,7 +98,7 @@ export interface CloseWorkerOptions {
 
 /**
  * An event from {@link JobWorker.events}. Every `started` event is followed by exactly one
- * `completed`, `suspended`, `postponed`, `failed` or `aborted` event for the same run.
+ * `completed`, `suspended`, `postponed`, `failed`, `declined` or `aborted` event for the same run.
  */
 export type WorkerEvent =
   /** The handler has been called. */
@@ -131,6 +131,16 @@ export type WorkerEvent =
       readonly attempt: number;
       readonly error: unknown;
       readonly retryInMs: number | undefined;
+    }
+  /**
+   * This worker cannot run the job, which waits for another worker at no cost. If the job's value
+   * is unreadable, the handler is not called, and there is no `started` event.
+   */
+  | {
+      readonly kind: "declined";
+      readonly id: string;
+      readonly attempt: number;
+      readonly reason: Error;
     }
   /**
    * The run has lost its job, and `reason` is the reason of `run.signal`. If the handler had already

@@ -185,7 +185,7 @@ export class Worker<Value> implements JobWorker {
     }
     const { least, most } = closeReportsMs;
     const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
-    // An assignment that is still on its way counts against the rate limit, unless the worker stays to decline it.
+    // An assignment that is still on its way counts against the rate limit, unless the worker stays to return it.
     const hasHeardAll = (): boolean =>
       this.#init.rules.rateJobs + this.#init.rules.keyRateJobs === 0 ||
       (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
@@ -324,7 +324,7 @@ export class Worker<Value> implements JobWorker {
       delivered: (delivery) => this.#receive(registration, delivery, listener),
       revoked: (token, reason) => {
         const run = this.#held.get(token)?.run;
-        this.#decline(token);
+        this.#giveBack(token);
         run?.abort(reason);
       },
       touched: (token) => this.#held.get(token)?.run?.refresh(),
@@ -431,7 +431,7 @@ export class Worker<Value> implements JobWorker {
     // The lease and the deadline are checked for each job, because the handler before it may have blocked the process.
     if (held === undefined || !held.registration.lease.isHeld) return;
     const hasSlot = this.#state === "working" && this.#handlers.size < this.#init.concurrency;
-    if (!hasSlot || !this.#startDeadline.allows(delivery)) return this.#decline(token);
+    if (!hasSlot || !this.#startDeadline.allows(delivery)) return this.#giveBack(token);
     if (assignment.isRateLimited) {
       this.#started.push([token, held.startBy]);
       this.#changed();
@@ -472,10 +472,10 @@ export class Worker<Value> implements JobWorker {
     this.#stuckTimers.set(token, timer);
   }
 
-  #decline(token: number): void {
+  #giveBack(token: number): void {
     const held = this.#held.get(token);
     if (held === undefined) return;
-    this.#addReport({ kind: "declined", id: held.key, token, startBy: held.startBy });
+    this.#addReport({ kind: "returned", id: held.key, token, startBy: held.startBy });
   }
 
   /** Queues a report about a job that the worker holds. Every report but progress gives the job up. */
@@ -504,5 +504,6 @@ function bytesOf(report: Report): number {
     return 2 * (report.id.length + (report.blamed?.join("").length ?? 0)) + 3 * report.error.length;
   }
   if (report.kind === "postponed") return 2 * report.id.length + 3 * report.error.length;
+  if (report.kind === "declined") return 2 * report.id.length + 3 * report.reason.length;
   return 2 * report.id.length + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
 }

@@ -61,7 +61,9 @@ export type Report = { readonly id: Key; readonly token: number } & (
   /** The handler only waits, and has seen the outcomes of its journal up to `sequence`. */
   | { readonly kind: "suspended"; readonly sequence: number }
   /** The handler was never called, or its job was taken away. It does not count as an attempt. */
-  | { readonly kind: "declined"; readonly startBy: number }
+  | { readonly kind: "returned"; readonly startBy: number }
+  /** The release of this worker cannot run the job. It counts neither as an attempt nor as a failure. */
+  | { readonly kind: "declined"; readonly reason: string }
 );
 
 const reportLayout: Layout<Report> = layout.variant("kind", {
@@ -81,7 +83,8 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     pausesQueue: layout.flag,
   },
   suspended: { ...runFields, sequence: counterLayout },
-  declined: { ...runFields, startBy: counterLayout },
+  returned: { ...runFields, startBy: counterLayout },
+  declined: { ...runFields, reason: errorTextLayout },
 });
 
 /**
@@ -217,7 +220,7 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       const { output } = report;
       return queue.move(id, job, { ...job, state: "completed", atMs, worker: 0, token: 0, output });
     }
-    case "declined": {
+    case "returned": {
       withdrawStart(queue, report.token, report.startBy);
       const attempt = job.attempt - 1;
       return queue.move(id, job, { ...job, ...withoutRun, ...queue.dueIn(0), attempt });
@@ -238,6 +241,13 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
         return queue.move(id, job, postponed);
       return queue.move(id, job, { ...postponed, isResuming: true });
     }
+    case "declined":
+      return queue.move(id, job, {
+        ...job,
+        ...withoutRun,
+        ...queue.dueIn(1_000),
+        isResuming: true,
+      });
     case "suspended":
       return queue.journals.suspend(id, report.sequence);
     case "failed": {

@@ -154,7 +154,7 @@ export class KeyLines {
   }
 
   /** Stops counting a run that has never started. */
-  declined(token: number, startBy: number): void {
+  withdrawStart(token: number, startBy: number): void {
     const entry = this.#init.table.get(startKey(startBy, token));
     if (entry !== undefined) this.#forgetStart(startKey(startBy, token), entry.value);
   }

@@ -46,7 +46,7 @@ export function withdrawStart(
   startBy: number,
 ): void {
   if (table.delete(startKey(startBy, token))) head.recentStarts--;
-  keys.declined(token, startBy);
+  keys.withdrawStart(token, startBy);
 }
 
 /** Removes the starts that no longer count. The window slides, so the limit holds for every period of its length. */

@@ -165,7 +165,7 @@ export class QueueWorkers {
     this.#head.lastWorker = number;
     this.#change(number, (worker) => {
       worker.assigned++;
-      // Assignments that queue up on a slow link would all arrive too late to start, and be declined again and again.
+      // Assignments that queue up on a slow link would all arrive too late to start, and be returned again and again.
       worker.unconfirmedBytes += value.length;
       if (worker.unconfirmedBytes >= queueLimits.unconfirmedBytes) worker.awaitedToken = token;
       if (rank >= ranks.firstPriority) return;
