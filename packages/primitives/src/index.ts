@@ -121,6 +121,7 @@ export {
 export { encodeOutput, type PreparedValue, prepareValue } from "./prepare-value.ts";
 export { BoundedQueue, EventStream, type EventStreamInit } from "./queues.ts";
 export { jitter, type Random, randomInteger, sample, seededRandom } from "./random.ts";
+export { ignoreRejectionsWith } from "./rejections.ts";
 export { hashText, rendezvousScore } from "./rendezvous.ts";
 export { sanitizeJson, sanitizeText } from "./sanitize.ts";
 export { summarizeValue } from "./summarize-value.ts";

@@ -36,8 +36,13 @@ export interface Lifecycle {
    * @param finish - stops taking work, and resolves when the running work has ended, which it aborts after `withinMs`.
    * A closing node calls all of these at the same time, before it closes any service.
    * @param name - says which work this is. With hot reloads, earlier work of the same name is finished now.
+   * @param isCaller - says whether the running code is a part of this work, and so must not wait for the node to close.
    */
-  addWork(finish: (withinMs: number) => Promise<unknown>, name?: string): Disposable;
+  addWork(
+    finish: (withinMs: number) => Promise<unknown>,
+    name?: string,
+    isCaller?: () => boolean,
+  ): Disposable;
   /** Shortens a wait for peers, in milliseconds, to what the deadline of a closing node leaves for it. */
   limitMs(ms: number): number;
 }
@@ -45,6 +50,7 @@ export interface Lifecycle {
 interface Work {
   readonly finish: (withinMs: number) => Promise<unknown>;
   readonly name: string | undefined;
+  readonly isCaller: (() => boolean) | undefined;
   finishing?: Promise<unknown>;
 }
 
@@ -102,13 +108,18 @@ export class NodeLifecycle implements Lifecycle {
     return { [Symbol.dispose]: () => void this.#hooks.delete(hook) };
   }
 
-  addWork(finish: Work["finish"], name?: string): Disposable {
+  /** Whether the running code is a part of some work that a closing node waits for. */
+  get isCalledByWork(): boolean {
+    return [...this.#work].some(({ isCaller }) => isCaller?.());
+  }
+
+  addWork(finish: Work["finish"], name?: string, isCaller?: () => boolean): Disposable {
     if (this.hasHotReloads && name !== undefined) {
       for (const earlier of this.#work) {
         if (earlier.name === name) void this.#finish(earlier, nodeCloseMsDefault);
       }
     }
-    const work = { finish, name };
+    const work = { finish, name, isCaller };
     this.#work.add(work);
     // A handler that is being drained has started this. It is stopped once its creator has returned.
     if (this.#isFinishing) queueMicrotask(() => void this.#finish(work, this.#leftMs("work")));

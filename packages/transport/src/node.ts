@@ -570,12 +570,15 @@ async function startNode<const M extends ServiceFactories>(
   const closed = Promise.withResolvers<void>();
   const close = async (options?: CloseOptions): Promise<void> => {
     const timeoutMs = closeTimeoutOf("close()", options);
-    if (closing.signal.aborted) return closed.promise;
-    detached(() => {
-      closing.abort(new MosaikError("CLOSED", "the node was closed"));
-      closed.resolve(lifecycle.close(timeoutMs, () => cleanup.close()));
-    });
-    return closed.promise;
+    // The node waits for its handlers, so a handler cannot wait for the node.
+    const mustWait = !lifecycle.isCalledByWork;
+    if (!closing.signal.aborted) {
+      detached(() => {
+        closing.abort(new MosaikError("CLOSED", "the node was closed"));
+        closed.resolve(lifecycle.close(timeoutMs, () => cleanup.close()));
+      });
+    }
+    if (mustWait) await closed.promise;
   };
   const aborting = onAbort(init.signal, () => void close());
   cleanup.add(() => aborting[Symbol.dispose]());

@@ -10,8 +10,8 @@ const kinds: Readonly<Record<string, CallKind>> = {
   "node.lock": "lock",
 };
 /** The steps and waits of a job. Their promises notice when they are awaited, and may be rejected before that. */
-const steps = /^run\.(step|sleep|waitForSignal|startChild|waitForChild)$/;
-/** The method by which such a promise can be followed without awaiting it. See `ObservedPromise` in `@mosaik/store/jobs`. */
+const steps = /^run\.(step|sleep|waitForSignal|race|startChild|waitForChild)$/;
+/** The method by which such a promise can be followed without awaiting it. See `StepPromise` in `@mosaik/store/jobs`. */
 const followStep = Symbol.for("mosaik.follow");
 type FollowStep = (onAwait: () => void) => Promise<unknown>;
 /** The methods that end something. After a crash there is nothing left for them to end. */
@@ -124,7 +124,7 @@ export class Handles {
       promise.catch(() => {});
       return promise;
     }
-    // The handler gets the original promise, because a wrapper would hide from a wait that it has lost a race.
+    // The handler gets the original promise, because a wrapper would listen to it only once.
     const settled = follow.call(result, () => awaited());
     settled.catch(() => {});
     const awaited = this.#driver.call(what, "call", this.#life, settled);

@@ -22,8 +22,10 @@ import { detached, setDetach } from "../detached.ts";
 import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
 import type { Random } from "../random.ts";
+import { setIgnoreRejections } from "../rejections.ts";
 import { createDetach, createStorage } from "./empty-context.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
+import { ignoreRejections } from "./unhandled-rejections.ts";
 
 export { countRead } from "./young-buffers.ts";
 
@@ -74,6 +76,7 @@ export function systemSha256(bytes: Uint8Array): Uint8Array {
 
 setDetach(createDetach());
 setAsyncVariables(createStorage);
+setIgnoreRejections(ignoreRejections);
 
 /**
  * The clock of the machine. Its callbacks run with every `AsyncLocalStorage` empty: one timer often serves many

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { ttlMsMax } from "../config.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
-import { stepKinds } from "../jobs/workflow/operations/step-layout.ts";
+import { stepKinds, stepStates } from "../jobs/workflow/operations/step-layout.ts";
 import { browseLimits } from "./limits.ts";
 
 const text = v.pipe(v.string(), v.maxLength(browseLimits.textLength));
@@ -260,9 +260,9 @@ const step = v.object({
   kind: v.picklist(stepKinds),
   /**
    * A `waiting` step has not finished yet. `abandoned` means that the job ended while the step was
-   * waiting, or that the step lost a race.
+   * waiting, or that the step lost a race. `unreceived` is a signal that no wait has taken.
    */
-  state: v.picklist(["waiting", "completed", "failed", "timed-out", "abandoned"]),
+  state: v.picklist(stepStates),
   /** When the step started and ended, in milliseconds since 1970. A waiting step has no end. */
   startedAtMs: count,
   endedAtMs: v.optional(count),

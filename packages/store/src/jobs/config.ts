@@ -30,9 +30,14 @@ export const turnMs = 20;
 export const latestRunWeight = 1 / 16;
 /** A handler that ignores its aborted signal for this long appears in the health verdict, in milliseconds. */
 export const longStuckMs = 60_000;
-/** How long a run whose handler has thrown waits for its other steps to be recorded, in milliseconds. */
-export const stepsGraceMs = 10_000;
-/** How long a replayed handler may take to reach the next step that has to be undone, in milliseconds. */
+/**
+ * How long a handler that may be busy, although it has open waits, stays in memory before it is dropped, in milliseconds.
+ * The time grows with the records of its job, so that replays take only a small share of the life of a large workflow.
+ */
+export const lullMs = { least: 10_000, perRecord: 10 } as const;
+/** How much of an error a failed step keeps: the errors among its causes, and the characters of each text and of the fields. */
+export const storedErrorLimits = { errors: 8, textLength: 2_000, fieldsLength: 2_000 } as const;
+/** How long a replayed handler may take to reach the next step that its run is looking for, in milliseconds. */
 export const replayWaitMs = 10_000;
 /** How long a step that was interrupted may take to finish before the other steps are undone, in milliseconds. */
 export const interruptedStepMs = 60_000;

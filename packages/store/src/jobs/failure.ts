@@ -160,7 +160,7 @@ export function describeFailure(thrown: unknown): string {
 }
 
 /** Also true for an error from another realm, such as a context of `node:vm` or a test of jest. */
-function isError(value: unknown): value is Error {
+export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
 }
 

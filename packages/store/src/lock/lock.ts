@@ -11,6 +11,7 @@ import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../client/client.ts";
 import type { Keyspace } from "../client/keyspace.ts";
 import type { Lease } from "../client/leases.ts";
+import { currentCaller } from "../client/run-scope.ts";
 import { lockWaitMsDefault } from "../config.ts";
 import { checkLeaseMs, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
 import { nameKey } from "./names.ts";
@@ -118,8 +119,16 @@ export function lockService(): ServiceFactory<Locks, { data: Keyspace }> {
         const wait = new AbortController();
         using _ = onAbort(options?.signal, (reason) => wait.abort(reason));
         waits.add(wait);
+        // A workflow must know of the locks around its steps, because it cannot keep them while it sleeps.
+        const caller = currentCaller();
+        const unlocked = caller?.step === undefined ? caller?.scope.addLock(name) : undefined;
         try {
-          return await takeLock(client, name, { ...options, signal: wait.signal });
+          const held = await takeLock(client, name, { ...options, signal: wait.signal });
+          if (unlocked !== undefined) onAbort(held.signal, unlocked);
+          return held;
+        } catch (error) {
+          unlocked?.();
+          throw error;
         } finally {
           waits.delete(wait);
         }

@@ -155,7 +155,7 @@ export function signalCall(
   // Signals are encoded with superjson, whatever the codec of the queue is.
   const bytes =
     value === undefined ? noValue : valueBytes({ ...queue, codec: superjsonCodec.id }, value);
-  return call(queue, signalJob, { id: encodeKey(id), signal, value: bytes });
+  return call(queue, signalJob, { id: encodeKey(id), signal, value: bytes, isValidated: false });
 }
 
 function getQueue(machine: KeyspaceMachine, name: string): CollectionRef {

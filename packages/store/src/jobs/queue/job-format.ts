@@ -117,12 +117,13 @@ export class JobFormat<Value, Result> {
   /** Never fails for a result that cannot be read. */
   status({ id: encodedId, record: job, version }: Omit<StoredJob, "value">): JobStatus<Result> {
     const id = decodeJobId(encodedId);
-    const { state, key, priority, attempt, failures, losses, error, output, atMs } = job;
+    const { state, key, priority, attempt, failures, losses, error, output, atMs, flow } = job;
     const status = {
       id,
       state,
       compensating: isCompensating(job),
       ...(key !== null && { key: String(decodeKey(key)) }),
+      ...(flow !== null && flow.signals > 0 && { unreceivedSignals: flow.signals }),
       priority,
       attempt,
       failures,

@@ -36,6 +36,11 @@ export interface JobStatus<Result = unknown> {
    */
   readonly postponements: number;
   /**
+   * The number of signals that were sent to the job and that no wait has received. `queue.steps`
+   * lists them, also after the job has ended. It is absent if there are none.
+   */
+  readonly unreceivedSignals?: number;
+  /**
    * The last error, with its stack and its causes, cut to 4,096 characters. {@link Queue.errors}
    * returns earlier errors.
    */

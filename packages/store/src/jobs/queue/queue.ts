@@ -8,6 +8,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "../config.ts";
@@ -28,8 +29,9 @@ import {
   type SignalDefinition,
   StepValues,
 } from "../workflow/define-signal.ts";
+import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
 import { signalJob } from "../workflow/operations/step-operations.ts";
-import type { JobStep } from "../workflow/step-api.ts";
+import type { JobStep, ListStepsOptions, Restarted, RestartOptions } from "../workflow/step-api.ts";
 import { readTimeline } from "../workflow/timeline.ts";
 import { oneWrite } from "./batches.ts";
 import type { AddedJob, Job, JobOptions } from "./job.ts";
@@ -221,7 +223,11 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    */
   work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
     checkType("the handler of work()", "a function", handler, typeof handler === "function");
-    checkOptions("work()", options, { concurrency: true, leaseMs: true });
+    checkOptions("work()", options, {
+      concurrency: true,
+      leaseMs: true,
+      replayEveryStep: "boolean",
+    });
     const { concurrency = 1, leaseMs = workerLeaseMsDefault } = options ?? {};
     checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
     checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
@@ -233,6 +239,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       handler,
       concurrency,
       leaseMs,
+      replaysEveryStep: options?.replayEveryStep ?? false,
     });
   }
 
@@ -296,8 +303,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Returns the steps and waits of a workflow, in the order in which they were first recorded. A
-   * step is listed once its first attempt has ended. The list is empty if the job does not exist.
+   * Returns the steps and waits of a workflow, in the order in which they were first recorded, and
+   * the signals that it has not received. A step is listed once its first attempt has ended. The
+   * list is empty if the job does not exist.
    *
    * @example
    * ```ts
@@ -306,9 +314,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * }
    * ```
    */
-  async steps(id: string, options?: WaitOptions): Promise<JobStep[]> {
-    checkOptions("steps()", options, waitOptions);
-    return readTimeline(this.#client, this.#queue, id, options?.signal);
+  async steps(id: string, options?: ListStepsOptions): Promise<JobStep[]> {
+    checkOptions("steps()", options, { earlier: "boolean", ...waitOptions });
+    return readTimeline(this.#client, this.#queue, id, options?.earlier ?? false, options?.signal);
   }
 
   /**
@@ -316,9 +324,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * the signal yet, the signal is kept until it does. The node needs the grant `manage:queue:NAME`.
    *
    * @param signal - The definition from {@link defineSignal}, or only its name. If you pass a name,
-   * the value is not validated until the job's worker reads it.
+   * the value is not validated until the job's worker reads it, and is dropped if it does not fit.
    * @param value - At most 256 KiB when encoded.
-   * @returns False if the job has ended or does not exist.
+   * @returns False if the job has ended, is `compensating`, or does not exist.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` if the job already has
    * 1,000 unread signals. After `UNKNOWN_OUTCOME` the signal may have been sent, and sending it
    * again may end a second wait.
@@ -338,7 +346,12 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     else checkSignal("signal()", signal);
     const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
     const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
-    const input = { id: encodeJobId(id), signal: name, value: values.encode(value, id) };
+    const input = {
+      id: encodeJobId(id),
+      signal: name,
+      value: values.encode(value, id),
+      isValidated: schema !== undefined,
+    };
     return this.#run(signalJob, input, options);
   }
 
@@ -432,25 +445,63 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Puts a dead letter or a cancelled job back into the queue, with all of its attempts.
    *
-   * A workflow keeps its completed steps, and the failed steps that ended it get all of their
-   * attempts again. If its steps were compensated, the workflow starts over. If compensations
-   * failed, only those compensations run again.
+   * A workflow continues: it keeps its completed steps, and its failed steps and children get all of
+   * their attempts again. Only a failure that the handler has caught and moved on from stands, so
+   * that a step never runs after its fallback. If compensations have failed, only those run again.
    *
    * @returns False if the job does not exist, or is neither `failed` nor `cancelled`.
-   * @throws `REJECTED` if the queue has reached its `capacity`.
+   * @throws `REJECTED` if the steps of the job were undone, so that it can only {@link restart}, or
+   * if the queue has reached its `capacity`.
    * @example
    * ```ts
    * await mails.retry("welcome:ann");
    * ```
    */
   async retry(id: string, options?: WaitOptions): Promise<boolean> {
-    return (await this.#changeJobs("retry()", retryJobs, [id], options)) === 1;
+    checkOptions("retry()", options, waitOptions);
+    const selection = { ids: [encodeJobId(id)], capacity: this.#format.capacity, isStrict: true };
+    return (await this.#run(retryJobs, selection, options)) === 1;
+  }
+
+  /**
+   * Starts a dead letter or a cancelled job over. Its steps are discarded, and **run again with new
+   * idempotency keys**. With `fromStep`, only that step and the later ones are. The signals that
+   * discarded waits had received are kept for the waits that run again, and discarded children are
+   * started anew. `steps(id, { earlier: true })` lists what was discarded.
+   *
+   * A large workflow takes several writes. If the call is interrupted, repeat it.
+   *
+   * @returns The names of the discarded steps and waits, or `undefined` if the job does not exist or
+   * is neither `failed` nor `cancelled`.
+   * @throws `NOT_FOUND` if the job has no step `fromStep`. `REJECTED` if `fromStep` is given although
+   * the steps were undone, if a compensation has failed and needs a {@link retry} first, or if the
+   * queue has reached its `capacity`.
+   * @example
+   * ```ts
+   * const restarted = await orders.restart("order-7", { fromStep: "ship" });
+   * if (restarted) console.log(`these steps run again: ${restarted.discarded.join(", ")}`);
+   * ```
+   */
+  async restart(id: string, options?: RestartOptions): Promise<Restarted | undefined> {
+    checkOptions("restart()", options, { fromStep: true, ...waitOptions });
+    if (options?.fromStep !== undefined) checkStepName("fromStep", options.fromStep);
+    const fromStep = options?.fromStep === undefined ? undefined : encodeKey(options.fromStep);
+    const job = { id: encodeJobId(id), fromStep, capacity: this.#format.capacity };
+    const discarded: RestartPage["discarded"][number][] = [];
+    for (let start: Key | undefined = ""; start !== undefined; ) {
+      const page: RestartPage | null = await this.#run(restartJob, { ...job, start }, options);
+      if (page === null) return undefined;
+      discarded.push(...page.discarded);
+      start = page.next;
+    }
+    discarded.sort(([a], [b]) => a - b);
+    return { discarded: discarded.map(([, name]) => String(decodeKey(name))) };
   }
 
   /**
    * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
    *
-   * @returns The number of jobs that were put back.
+   * @returns The number of jobs that were put back. Jobs whose steps were undone are left out.
    * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
    * undone.
    * @example

@@ -1,7 +1,7 @@
 import { type LogFacts, type Logger, silentLogger } from "@mosaik/primitives";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../test/cluster.ts";
-import { defineQueue, type Queue, type QueueOptions } from "../index.ts";
+import { defineQueue, type JobWorker, type Queue, type QueueOptions } from "../index.ts";
 
 /** The options of a queue of numbers. */
 export type NumberOptions = Partial<QueueOptions<number, unknown>>;
@@ -30,6 +30,13 @@ export function hang(): Promise<never> {
 /** Waits for the data nodes to register a number of workers. */
 export async function untilWorkers(queue: Queue<number>, cluster: Cluster, count: number) {
   while ((await queue.status()).workers !== count) await cluster.sleep(20);
+}
+
+/** Resolves with the reason for which a worker next declines a job. */
+export async function nextDecline(worker: JobWorker): Promise<string> {
+  for await (const event of worker.events())
+    if (event.kind === "declined") return event.reason.message;
+  throw new Error("the worker has closed without declining a job");
 }
 
 /** A logger that keeps its warnings and errors. */

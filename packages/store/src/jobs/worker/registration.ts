@@ -13,6 +13,8 @@ export interface RegistrationListener {
   delivered(delivery: JobDelivery): void;
   /** The job of an earlier assignment was cancelled, replaced or removed, or has reached its deadline. */
   revoked(token: number, reason: MosaikError): void;
+  /** The job of a parked run has ended, or has gone on without that run. */
+  dismissed(token: number): void;
   /** The journal of the job of an earlier assignment has a new outcome. */
   touched(token: number): void;
   /** Changes were missed, and they may include the end of the registration. */
@@ -115,6 +117,8 @@ export class Registration {
         const message = "the job did not end within its deadlineMs, and has failed";
         return this.#listener.revoked(mail.token, new MosaikError("TIMEOUT", message));
       }
+      case "dismissed":
+        return this.#listener.dismissed(mail.token);
       case "touched":
         return this.#listener.touched(mail.token);
       case "delivery": {

@@ -5,14 +5,14 @@ import {
   MosaikError,
   type Span,
   type Timer,
-  waitAtMost,
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
+import { callAs, RunScope } from "../../client/run-scope.ts";
 import { queueMetrics } from "../../diagnostics/metrics.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { runTransaction } from "../../transaction/transaction.ts";
-import { retryDefaults, stepsGraceMs } from "../config.ts";
+import { lullMs, retryDefaults } from "../config.ts";
 import {
   describeFailure,
   isPermanent,
@@ -29,16 +29,16 @@ import { mergeSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute } from "../spans.ts";
 import { Children } from "../workflow/children.ts";
 import { Compensations } from "../workflow/compensations.ts";
-import { Journal } from "../workflow/journal.ts";
+import { Journal, type Pause } from "../workflow/journal.ts";
 import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
-import { Steps } from "../workflow/steps.ts";
+import { handlerEnded, Steps } from "../workflow/steps.ts";
+import { Waits } from "../workflow/waits.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
-/**
- * The abort reason for the steps and waits that a handler leaves behind. It is shared, because
- * capturing a stack is slow.
- */
-const handlerReturned = new MosaikError("CLOSED", "the handler of the job has returned");
+const handedOver = new MosaikError(
+  "CLOSED",
+  "the job was handed over, and another run will continue it",
+);
 
 const cutShortMessage =
   "not all steps of the job were undone; retrying it continues its compensations";
@@ -47,6 +47,7 @@ const cutShortMessage =
 interface Workflow {
   readonly journal: Journal;
   readonly steps: Steps;
+  readonly waits: Waits;
   readonly children: Children;
 }
 
@@ -58,10 +59,21 @@ export interface RunInit<Value> {
   readonly handler: JobHandler<Value, unknown>;
   /** The settings of the definition. */
   readonly settings: JobSettings;
+  readonly replaysEveryStep: boolean;
 }
 
 /** What a {@link Run} tells its worker. */
-export interface JobRunListener {
+export interface JobRunListener<Value> {
+  /** Stands for the worker in the {@link RunScope}. */
+  readonly worker: object;
+  /** Whether the worker can keep another handler in memory for a pause. */
+  mayPark(pause: Pause): boolean;
+  /** The run has given up its slot, or has changed its mind about that. It is parked if the report says so. */
+  suspended(
+    run: Run<Value> | undefined,
+    report: Report & { readonly kind: "suspended" },
+    pause: Pause,
+  ): void;
   /** The run has made progress, or has ended by itself. */
   report(report: Report): void;
   /** Sends a report about a step with the next write. */
@@ -73,42 +85,53 @@ export interface JobRunListener {
   returned(token: number, tookMs: number): void;
 }
 
-/** One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is suspended or aborted. */
+/**
+ * One call of the handler. It ends once: with the outcome of the handler, with its timeout, or when it is aborted.
+ *
+ * While it is suspended, it has no slot, and its job sleeps. If its worker has parked it, it continues under a new
+ * assignment. Otherwise nothing refers to it any more, unless its handler is still busy, and it is collected as garbage.
+ */
 export class Run<Value> {
   readonly #init: RunInit<Value>;
-  readonly #listener: JobRunListener;
+  readonly #listener: JobRunListener<Value>;
   readonly #key: Key;
   readonly #id: string;
-  readonly #token: number;
-  readonly #assignment: JobAssignment;
+  readonly #scope = new RunScope();
+  #assignment: JobAssignment;
   readonly #settings: JobSettings;
   readonly #controller = new AbortController();
+  /** The timer of `timeoutMs`, or that of a lull while the run is suspended. */
   #timeout: Timer | undefined;
+  #isSuspended = false;
+  /** Whether its job has woken, so that the suspended run only waits for a slot. */
+  #isWoken = false;
+  #isLeaving = false;
   /** The span ends with the run, even if the handler continues. */
   #span: Span | undefined;
   #hasEnded = false;
-  /** Why the run has ended, unless it was completed or suspended. */
+  /** Why the run has ended, unless it was completed. */
   #failure: { readonly error: unknown } | undefined;
   /** It is created when it is first needed, because most jobs have no steps. */
   #workflow: Workflow | undefined;
   /** When the handler took its slot; `undefined` once the slot is free again. */
   #startedMs: number | undefined;
 
-  constructor(init: RunInit<Value>, listener: JobRunListener, assignment: JobAssignment) {
+  constructor(init: RunInit<Value>, listener: JobRunListener<Value>, assignment: JobAssignment) {
     this.#init = init;
     this.#listener = listener;
     this.#key = assignment.id;
     this.#id = decodeJobId(assignment.id);
-    this.#token = assignment.token;
     this.#assignment = assignment;
     this.#settings = mergeSettings(init.settings, assignment.settings);
   }
 
+  get #token(): number {
+    return this.#assignment.token;
+  }
+
   /** Calls the handler. It never rejects. */
   async execute(): Promise<void> {
-    const { client, queue, format, handler } = this.#init;
-    const { clock, meter, tracer } = client.context;
-    const { attempt, waitedMs, trace } = this.#assignment;
+    const { format, handler } = this.#init;
     let value: Value;
     try {
       value = format.decodeValue(this.#assignment.value, this.#id);
@@ -116,46 +139,62 @@ export class Run<Value> {
       this.#decline(error as Error); // it is an UNREADABLE_VALUE
       return this.#listener.returned(this.#token, 0);
     }
+    this.#takeSlot();
+    const span = this.#span;
+    const handleWith = (run: JobRun) => callAs({ scope: this.#scope }, () => handler(value, run));
+    const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
+    try {
+      if (this.#assignment.hasRecords) await this.#openWorkflow().journal.load();
+      const result = await detached(span === undefined ? handle : () => span.run(handle));
+      // A step that is under way would otherwise run again, or have an effect that is never recorded.
+      if (this.#workflow !== undefined) await this.#workflow.steps.finish("returned");
+      this.#complete(result);
+    } catch (thrown) {
+      const { steps } = this.#workflow ?? {};
+      if (steps !== undefined) await steps.finish("threw");
+      this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
+    }
+    this.#release();
+  }
+
+  /** Notes that the job of a parked run has been assigned to its worker again. */
+  markWoken(): void {
+    this.#isWoken = true;
+  }
+
+  /** Continues a parked run, now that there is a slot for it. */
+  resume(assignment: JobAssignment): void {
+    this.#assignment = assignment;
+    this.#isSuspended = false;
+    this.#isWoken = false;
+    this.#timeout?.cancel();
+    this.#takeSlot();
+    this.#workflow?.journal.resume();
+  }
+
+  /** Makes a workflow hand its job over at the next boundary between its steps. */
+  leave(): void {
+    this.#isLeaving = true;
+    this.#workflow?.journal.leave();
+    // A parked handler may have been busy, so its job is replayed at once.
+    if (this.#isSuspended && !this.#hasEnded) this.#reportPause("hand-over", 0);
+  }
+
+  #takeSlot(): void {
+    const { client, queue, format } = this.#init;
+    const { clock, meter, tracer } = client.context;
+    const { attempt, waitedMs, trace } = this.#assignment;
     const { timeoutMs } = this.#settings;
     if (timeoutMs !== undefined)
       this.#timeout = clock.after(timeoutMs, () => this.#timedOut(timeoutMs));
     PLANTED: if (globalThis.plantedBug === "no-timeout") this.#timeout?.cancel();
     meter.histogram(queueMetrics.waitTime, queue.name).observe(waitedMs / 1_000);
     this.#listener.emit({ kind: "started", id: this.#id, attempt });
-    const span = tracer?.resume(format.spans.process, trace ?? undefined);
-    span?.set(jobIdAttribute, this.#id);
-    span?.set("mosaik.job.attempt", attempt);
-    this.#span = span;
-    const handleWith = (run: JobRun) => handler(value, run);
-    const handle = () => this.#compensate(handleWith) ?? handleWith(this.#forHandler());
+    this.#span = tracer?.resume(format.spans.process, trace ?? undefined);
+    this.#span?.set(jobIdAttribute, this.#id);
+    this.#span?.set("mosaik.job.attempt", attempt);
+    this.#scope.worker = this.#listener.worker;
     this.#startedMs = clock.monotonic();
-    try {
-      if (this.#assignment.hasRecords) {
-        const { journal } = this.#openWorkflow();
-        await journal.load();
-        journal.throwIfEnded();
-      }
-      this.#complete(await detached(span === undefined ? handle : () => span.run(handle)));
-    } catch (thrown) {
-      const { steps, journal } = this.#workflow ?? {};
-      // Let parallel steps that have started finish. They would otherwise run again, or have an
-      // effect that is never recorded.
-      if (steps?.hasAttempts) await journal?.busy(waitAtMost(clock, stepsGraceMs, steps.finish()));
-      this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
-    }
-    if (this.#workflow?.journal.isSuspended) {
-      client.context.log.warn(
-        "a handler has ended after its job went to sleep, so its outcome is ignored and the job sleeps until its wait ends; put whatever else the handler awaits into steps",
-        { queue: queue.name, id: this.#id },
-      );
-    }
-    // A step that has lost a race keeps the slot until its function returns, as a handler does.
-    if (this.#workflow !== undefined) {
-      const { steps } = this.#workflow;
-      if (steps.isInStep && !this.#controller.signal.aborted) this.#listener.outlived(this.#token);
-      await steps.finish();
-    }
-    this.#release();
   }
 
   /** Frees the slot of the handler. Only the first call counts. */
@@ -164,13 +203,14 @@ export class Run<Value> {
     const { client, queue } = this.#init;
     const tookMs = client.context.clock.monotonic() - this.#startedMs;
     this.#startedMs = undefined;
+    this.#scope.worker = undefined;
     this.#listener.returned(this.#token, tookMs);
     client.context.meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
   }
 
   /** Reads what has happened to the job's journal, because a signal has arrived or a child has ended. */
   refresh(): void {
-    this.#workflow?.journal.refresh();
+    void this.#workflow?.journal.refresh();
   }
 
   /**
@@ -192,53 +232,85 @@ export class Run<Value> {
 
   #openWorkflow(): Workflow {
     if (this.#workflow !== undefined) return this.#workflow;
-    const { client, queue } = this.#init;
+    const { client, queue, replaysEveryStep } = this.#init;
     const id = this.#key;
-    const token = this.#token;
+    const scope = this.#scope;
+    const shared = { client, queue, id, scope, token: () => this.#token, span: () => this.#span };
     const journal = new Journal({
-      client,
-      queue,
-      id,
-      token,
-      send: (change, confirmed) => this.#listener.step({ id, token, change }, confirmed),
-      suspend: (sequence) => this.#suspend(sequence),
+      ...shared,
+      send: (change, confirmed) =>
+        this.#listener.step({ id, token: this.#token, change }, confirmed),
+      suspend: (pause) => this.#suspend(pause),
+      wake: () => this.#reportPause("backoff", 0),
       fail: (error) => this.#failAndAbort(error, true),
+      decline: (reason) => this.#decline(reason),
     });
     const steps = new Steps({
-      client,
-      queue,
+      ...shared,
       journal,
       id: this.#id,
       key: id,
-      token,
       journalNumber: this.#assignment.journal,
       settings: this.#settings,
-      span: this.#span,
+      replaysEveryStep,
     });
-    const children = new Children({ client, queue, id, token, journal, steps, span: this.#span });
-    this.#workflow = { journal, steps, children };
+    const waits = new Waits(queue, journal, steps);
+    this.#workflow = {
+      journal,
+      steps,
+      waits,
+      children: new Children({ ...shared, journal, steps }),
+    };
+    if (this.#isLeaving) journal.leave();
     if (this.#hasEnded) this.#closeWorkflow();
     return this.#workflow;
   }
 
   #closeWorkflow(): void {
-    if (this.#workflow === undefined || this.#workflow.journal.isSuspended) return;
-    const reason = this.#failure === undefined ? handlerReturned : this.#failure.error;
-    this.#workflow.journal.close(reason);
+    if (this.#workflow === undefined) return;
+    const reason = this.#failure === undefined ? handlerEnded : this.#failure.error;
+    // A handler that keeps its slot has to be woken from its waits, or it would be stuck.
+    this.#workflow.journal.close(reason, this.#isSuspended || this.#workflow.steps.hasHandlerEnded);
     this.#workflow.steps.abort(reason);
   }
 
-  /** The promises that the handler awaits never settle. Nothing refers to them any more, so the handler is collected. */
-  #suspend(sequence: number): void {
-    if (!this.#end()) return;
+  #suspend(pause: Pause): void {
+    const { clock } = this.#init.client.context;
+    this.#isSuspended = true;
+    this.#timeout?.cancel();
+    this.#span?.end();
+    this.#span = undefined;
     this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
-    this.#listener.report({ kind: "suspended", id: this.#key, token: this.#token, sequence });
+    if (pause === "lull") {
+      const forMs = lullMs.least + lullMs.perRecord * (this.#workflow?.journal.records().size ?? 0);
+      // If the worker is lost during the lull, nobody knows whether the handler was waiting, so the job wakes after it.
+      if (this.#reportPause(pause, 2 * forMs))
+        this.#timeout = clock.after(forMs, () => this.#reportPause("wait", null));
+    } else this.#reportPause(pause, pause === "hand-over" ? 0 : null);
     this.#release();
+  }
+
+  /** Tells the data nodes how the job sleeps, and returns whether the run is parked. */
+  #reportPause(pause: Pause, wakeInMs: number | null): boolean {
+    if (this.#isWoken) return true;
+    const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
+    const sequence = this.#workflow?.journal.sequence ?? 0;
+    const run = { id: this.#key, token: this.#token };
+    this.#timeout?.cancel();
+    this.#listener.suspended(
+      this,
+      { kind: "suspended", ...run, sequence, isParked, wakeInMs },
+      pause,
+    );
+    // A handler that awaits a step may hold something around it, so it is not dropped in silence.
+    if (!isParked && (pause === "backoff" || pause === "hand-over")) this.abort(handedOver);
+    return isParked;
   }
 
   /** Takes the job from the run, unless the run has ended. Nothing is reported. */
   abort(reason: unknown): void {
     if (!this.#end({ error: reason })) return;
+    if (this.#isSuspended) return detached(() => this.#controller.abort(reason));
     this.#listener.emit({
       kind: "aborted",
       id: this.#id,
@@ -273,23 +345,27 @@ export class Run<Value> {
   #forHandler(): JobRun {
     const { client, queue, format } = this.#init;
     const id = this.#key;
-    const token = this.#token;
+    const token = (): number => this.#token;
     const { signal } = this.#controller;
     const scheduledMs = this.#assignment.settings?.scheduledMs;
     return {
       id: this.#id,
       scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
       attempt: this.#assignment.attempt,
-      token,
+      get token() {
+        return token();
+      },
       signal,
       progress: (value) => {
         const output = format.encodeProgress(value, this.#id);
-        if (!this.#hasEnded) this.#listener.report({ kind: "progress", id, token, output });
+        if (!this.#hasEnded && !this.#isSuspended)
+          this.#listener.report({ kind: "progress", id, token: token(), output });
       },
       step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
-      sleep: (name, ms) => this.#openWorkflow().steps.sleep(name, ms),
+      sleep: (name, ms) => this.#openWorkflow().waits.sleep(name, ms),
       waitForSignal: (awaited, options) =>
-        this.#openWorkflow().steps.waitForSignal(awaited, options),
+        this.#openWorkflow().waits.waitForSignal(awaited, options),
+      race: (name, signals, options) => this.#openWorkflow().waits.race(name, signals, options),
       startChild: (name, queue, value, options) =>
         this.#openWorkflow().children.start(name, queue, value, options),
       waitForChild: (child) => this.#openWorkflow().children.waitFor(child),
@@ -306,6 +382,7 @@ export class Run<Value> {
           callback,
           typeof callback === "function",
         );
+        if (this.#isSuspended) await this.#workflow?.journal.awake();
         const committing = runTransaction(
           client,
           async (tx) => {
@@ -316,7 +393,7 @@ export class Run<Value> {
             return value;
           },
           options,
-          [call(queue, checkRun, { id, token })],
+          [call(queue, checkRun, { id, token: token() })],
         );
         return this.#workflow?.journal.busy(committing) ?? committing;
       },
@@ -334,8 +411,21 @@ export class Run<Value> {
       return this.#fail(new Error(message, { cause }), true);
     }
     this.#end();
+    this.#warnOfSignals();
     // The worker emits the event, once it knows whether the outcome was stored.
     this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
+  }
+
+  #warnOfSignals(): void {
+    const signals = this.#workflow?.journal.signals.unreceived() ?? [];
+    if (signals.length === 0) return;
+    const { client, queue } = this.#init;
+    client.context.log.warn("a job has ended with signals that it has not received", {
+      queue: queue.name,
+      id: this.#id,
+      signals: [...new Set(signals)],
+      count: signals.length,
+    });
   }
 
   #timedOut(timeoutMs: number): void {
@@ -373,7 +463,6 @@ export class Run<Value> {
       !this.#workflow?.steps.isStepFailure(thrown);
     const reported = isCutShort ? new Error(cutShortMessage, { cause: thrown }) : thrown;
     const error = describeFailure(reported);
-    const blamed = retryInMs === undefined ? this.#workflow?.steps.blamedFor(thrown) : undefined;
     this.#listener.report({
       kind: "failed",
       id: this.#key,
@@ -381,7 +470,7 @@ export class Run<Value> {
       error,
       retryInMs: retryInMs ?? null,
       pauseMs: later?.pausesQueue ? later.delayMs : undefined,
-      ...(blamed !== undefined && { blamed }),
+      failedAt: retryInMs === undefined ? this.#workflow?.steps.failedAt(thrown) : undefined,
     });
     this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
     meter.counter(queueMetrics.failures, queue.name).add();

@@ -19,7 +19,7 @@ export interface JobRun extends JobSteps {
   /**
    * A fencing token. Every later run has a higher token, even a run of another job with the same
    * id. Pass the token to the systems that the job writes to, and have them reject any token lower
-   * than the highest they have seen.
+   * than the highest they have seen. It rises whenever a workflow continues after a pause.
    */
   readonly token: number;
   /**
@@ -88,6 +88,11 @@ export interface WorkOptions {
    * machine stays up, its jobs move without waiting for the lease. Default: 15,000.
    */
   readonly leaseMs?: number | undefined;
+  /**
+   * If true, a workflow's handler is replayed from the start before each further step. Use it in
+   * tests, so that code which is unsafe to replay fails there, and not after a crash. Default: false.
+   */
+  readonly replayEveryStep?: boolean | undefined;
 }
 
 /** Options of {@link JobWorker.close}. */
@@ -109,8 +114,8 @@ export type WorkerEvent =
    */
   | { readonly kind: "completed"; readonly id: string; readonly attempt: number }
   /**
-   * The handler waits for a time, a signal or a child. The job sleeps, and a later run will
-   * continue it.
+   * The handler waits for a time, a signal, a child or the next attempt of a step, or the job was
+   * handed over. There is another `started` event when the job continues.
    */
   | { readonly kind: "suspended"; readonly id: string; readonly attempt: number }
   /** The handler has thrown `error`, a `RetryLaterError`. A later run continues the same attempt. */
@@ -191,12 +196,14 @@ export interface JobWorker extends AsyncDisposable {
   events(options?: WaitOptions): AsyncIterableIterator<WorkerEvent>;
   /**
    * Shuts the worker down gracefully. The worker starts no more jobs, waits for its handlers, and
-   * stores their outcomes. After `timeoutMs`, it aborts the remaining runs with `CLOSED` and gives
+   * stores their outcomes. A workflow is handed over at the next boundary between its steps.
+   * After `timeoutMs`, it aborts the remaining runs with `CLOSED` and gives
    * their jobs back, which does not count as an attempt. It does not wait for a handler whose
    * signal has aborted.
    *
    * The promise resolves at most two seconds after `timeoutMs`, even if the data nodes are
-   * unavailable. Further calls wait for the first call.
+   * unavailable. Further calls wait for the first call. If one of the worker's own handlers calls
+   * it, the promise resolves at once, and the worker closes when that handler has returned.
    *
    * @throws `TypeError` or `RangeError` for a bad option, and nothing else.
    * @example

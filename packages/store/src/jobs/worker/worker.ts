@@ -3,6 +3,7 @@ import {
   checkInteger,
   checkOptions,
   condition,
+  detached,
   EventStream,
   inBatches,
   isMosaikError,
@@ -16,6 +17,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { WaitOptions } from "../../client/client.ts";
+import { currentCaller } from "../../client/run-scope.ts";
 import { call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import {
@@ -38,7 +40,7 @@ import type { StartedRun } from "../queue/operations/rate-limit.ts";
 import { registerWorker } from "../queue/operations/registering.ts";
 import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
-import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
+import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
 import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
@@ -61,6 +63,8 @@ interface Held<Value> {
   readonly startBy: number;
   /** Undefined until the handler starts. */
   run: Run<Value> | undefined;
+  /** The parked run that is to continue, until it does. */
+  parked: Run<Value> | undefined;
 }
 
 /** A report about a step that the data nodes have not confirmed. */
@@ -78,12 +82,18 @@ interface PendingStep {
  *    less.
  * 3. One request is under way at a time. Reports that arise meanwhile share the next one, and are sent until they are
  *    confirmed; the queue counts each of them once.
+ * 4. A parked handler has no slot. When its job wakes, it gets the next free slot before any new job does.
  */
 export class Worker<Value> implements JobWorker {
   readonly #init: WorkerInit<Value>;
   readonly #held = new Map<number, Held<Value>>();
   /** The tokens of the runs whose handlers have not returned. */
   readonly #handlers = new Set<number>();
+  /** The parked runs that must continue here, and those that are only kept for a while, by their tokens. */
+  readonly #parked = new Map<number, Run<Value>>();
+  readonly #lulled = new Map<number, Run<Value>>();
+  /** Starts the jobs that have woken while all slots were taken, in the order of their assignments. */
+  readonly #woken: (() => void)[] = [];
   /** For each stuck handler, the timer after which its token counts among those that have been stuck for long. */
   readonly #stuckTimers = new Map<number, Timer>();
   readonly #longStuck = new Set<number>();
@@ -124,8 +134,11 @@ export class Worker<Value> implements JobWorker {
     this.#sending = new OncePerTurn(clock, () => void this.#send());
     this.#sending.schedule();
     this.#work = lifecycle.addWork(
-      (withinMs) => this.close({ timeoutMs: Math.min(withinMs, queueLimits.timeoutMs) }),
+      // With hot reloads, it may be a handler that has caused this, but the node has to wait all the same.
+      (withinMs) =>
+        detached(() => this.close({ timeoutMs: Math.min(withinMs, queueLimits.timeoutMs) })),
       `queue ${init.queue.name}`,
+      () => this.#isCalledByHandler(),
     );
   }
 
@@ -157,7 +170,12 @@ export class Worker<Value> implements JobWorker {
     const timeoutMs = orEndless(options?.timeoutMs ?? closeTimeoutMsDefault, queueLimits.timeoutMs);
     checkInteger("timeoutMs", timeoutMs, 0, queueLimits.timeoutMs);
     this.#closing ??= this.#close(timeoutMs);
-    return this.#closing;
+    // The closing waits for the handler, so the handler cannot wait for it.
+    if (!this.#isCalledByHandler()) await this.#closing;
+  }
+
+  #isCalledByHandler(): boolean {
+    return currentCaller()?.scope.worker === this;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -171,6 +189,9 @@ export class Worker<Value> implements JobWorker {
     const until = (ms: number, holds: () => boolean): Promise<boolean> =>
       waitAtMost(clock, ms, Promise.resolve(condition(this.#progress, holds)));
     if (this.#state === "working") this.#state = "stopping";
+    for (const { run } of this.#held.values()) run?.leave();
+    for (const run of [...this.#parked.values(), ...this.#lulled.values()]) run.leave();
+    this.#startWoken();
     this.#changed();
     if (!(await until(timeoutMs, () => this.#held.size === 0))) {
       // The release of the lease gives these jobs back.
@@ -235,7 +256,8 @@ export class Worker<Value> implements JobWorker {
 
   #ownState(): WorkerState {
     const { stuck } = this;
-    const slots = this.#state === "working" ? this.#init.concurrency - stuck : 0;
+    const takesJobs = this.#state === "working" && this.#parked.size < queueLimits.parkedHandlers;
+    const slots = takesJobs ? this.#init.concurrency - stuck : 0;
     const jobsInTurn = Math.min(Math.floor(turnMs / this.#averageRunMs), this.#init.concurrency);
     const turnJobs = Math.max(1, jobsInTurn);
     const longStuck = this.#longStuck.size;
@@ -323,9 +345,19 @@ export class Worker<Value> implements JobWorker {
     const registration: Registration = new Registration(client, queue, lease, output.worker, {
       delivered: (delivery) => this.#receive(registration, delivery, listener),
       revoked: (token, reason) => {
-        const run = this.#held.get(token)?.run;
+        const { run, parked } = this.#held.get(token) ?? {};
+        parked?.abort(reason);
         this.#giveBack(token);
         run?.abort(reason);
+      },
+      dismissed: (token) => {
+        const run = this.#parked.get(token) ?? this.#lulled.get(token);
+        run?.abort(
+          new MosaikError("JOB_CANCELLED", "the job has ended, or has gone on without this run"),
+        );
+        // Any report about the run deletes the notice.
+        const dropped = { id: "", token, sequence: 0, isParked: false, wakeInMs: null };
+        listener.suspended(undefined, { kind: "suspended", ...dropped }, "wait");
       },
       touched: (token) => this.#held.get(token)?.run?.refresh(),
       missed: () => {
@@ -357,8 +389,13 @@ export class Worker<Value> implements JobWorker {
   /** Gives up all jobs without a report, and returns their number. */
   #abortAll(reason: unknown): number {
     const held = [...this.#held.values()];
+    const parked = [...this.#parked.values(), ...this.#lulled.values()];
     this.#held.clear();
-    for (const { run } of held) run?.abort(reason);
+    this.#parked.clear();
+    this.#lulled.clear();
+    this.#woken.length = 0;
+    for (const { run, parked } of held) (run ?? parked)?.abort(reason);
+    for (const run of parked) run.abort(reason);
     return held.length;
   }
 
@@ -411,10 +448,16 @@ export class Worker<Value> implements JobWorker {
     else this.#registration.lease.lose("the queue no longer knows this worker");
   }
 
-  #receive(registration: Registration, delivery: JobDelivery, listener: JobRunListener): void {
+  #receive(
+    registration: Registration,
+    delivery: JobDelivery,
+    listener: JobRunListener<Value>,
+  ): void {
     const { assignments, startBy, awaitedToken } = delivery;
-    for (const { id, token, attempt } of assignments) {
-      this.#held.set(token, { registration, key: id, attempt, startBy, run: undefined });
+    for (const { id, token, attempt, continues } of assignments) {
+      const parked = continues === 0 ? undefined : this.#unpark(continues);
+      parked?.markWoken();
+      this.#held.set(token, { registration, key: id, attempt, startBy, run: undefined, parked });
       if (token !== awaitedToken) continue;
       this.#receivedToken = token;
       this.#changed();
@@ -425,25 +468,67 @@ export class Worker<Value> implements JobWorker {
     });
   }
 
-  #start(assignment: JobAssignment, delivery: JobDelivery, listener: JobRunListener): void {
+  #start(
+    assignment: JobAssignment,
+    delivery: JobDelivery,
+    listener: JobRunListener<Value>,
+    hasWaited = false,
+  ): void {
     const { token } = assignment;
     const held = this.#held.get(token);
     // The lease and the deadline are checked for each job, because the handler before it may have blocked the process.
     if (held === undefined || !held.registration.lease.isHeld) return;
-    const hasSlot = this.#state === "working" && this.#handlers.size < this.#init.concurrency;
-    if (!hasSlot || !this.#startDeadline.allows(delivery)) return this.#giveBack(token);
+    const isWorking = this.#state === "working";
+    const hasSlot = this.#handlers.size < this.#init.concurrency;
+    // The queue sends a parked job even if there is no slot. Only a rate limit cares how long it then waits for one.
+    const isInTime =
+      (hasWaited && !assignment.isRateLimited) || this.#startDeadline.allows(delivery);
+    if (isWorking && isInTime && !hasSlot && assignment.continues !== 0)
+      return void this.#woken.push(() => this.#start(assignment, delivery, listener, true));
+    if (!isWorking || !isInTime || !hasSlot) return this.#giveBack(token);
     if (assignment.isRateLimited) {
       this.#started.push([token, held.startBy]);
       this.#changed();
     }
-    held.run = new Run(this.#init, listener, assignment);
+    const { parked } = held;
+    held.parked = undefined;
+    held.run = parked ?? new Run(this.#init, listener, assignment);
     this.#handlers.add(token);
-    void held.run.execute();
+    if (parked === undefined) void held.run.execute();
+    else parked.resume(assignment);
+  }
+
+  #startWoken(): void {
+    const mayStart = () =>
+      this.#state !== "working" || this.#handlers.size < this.#init.concurrency;
+    while (this.#woken.length > 0 && mayStart()) this.#woken.shift()?.();
+  }
+
+  #unpark(token: number): Run<Value> | undefined {
+    const run = this.#parked.get(token) ?? this.#lulled.get(token);
+    this.#lulled.delete(token);
+    if (this.#parked.delete(token)) this.#changed();
+    return run;
   }
 
   /** The listener of all runs under one registration. */
-  #runListener(worker: number): JobRunListener {
+  #runListener(worker: number): JobRunListener<Value> {
     return {
+      worker: this,
+      mayPark: (pause) =>
+        this.#state === "working" &&
+        this.#registration?.number === worker &&
+        (pause !== "lull" || this.#lulled.size < queueLimits.parkedHandlers),
+      suspended: (run, report, pause) => {
+        const { token, isParked } = report;
+        this.#held.delete(token);
+        this.#unpark(token);
+        if (run !== undefined && isParked)
+          (pause === "lull" ? this.#lulled : this.#parked).set(token, run);
+        if (this.#state === "closed") return;
+        this.#reports.set(token, { worker, report, attempt: 0, sends: 0 });
+        this.#changed();
+      },
       report: (report) => this.#addReport(report),
       step: (step, confirmed) => {
         this.#steps.add({ worker, step, confirmed });
@@ -457,6 +542,7 @@ export class Worker<Value> implements JobWorker {
         this.#stuckTimers.get(token)?.cancel();
         this.#stuckTimers.delete(token);
         this.#longStuck.delete(token);
+        if (this.#woken.length > 0) microtasks.soon(() => this.#startWoken());
         this.#changed();
       },
     };
@@ -475,6 +561,9 @@ export class Worker<Value> implements JobWorker {
   #giveBack(token: number): void {
     const held = this.#held.get(token);
     if (held === undefined) return;
+    held.parked?.abort(
+      new MosaikError("CLOSED", "the job was given back, and another run will continue it"),
+    );
     this.#addReport({ kind: "returned", id: held.key, token, startBy: held.startBy });
   }
 
@@ -492,18 +581,18 @@ export class Worker<Value> implements JobWorker {
 }
 
 function bytesOfStep({ id, change }: StepReport): number {
-  const { name = "", error = "", output, target } = change ?? {};
+  const fields: Partial<StepChange> | undefined = change;
+  const { name = "", error = "", output, signals = [] } = fields ?? {};
   return (
-    2 * (id.length + name.length) + 3 * error.length + (output?.length ?? 0) + (target?.length ?? 0)
+    2 * (id.length + name.length) +
+    3 * (error.length + signals.join("").length) +
+    (output?.length ?? 0)
   );
 }
 
 function bytesOf(report: Report): number {
   // A character takes up to three bytes in UTF-8.
-  if (report.kind === "failed") {
-    return 2 * (report.id.length + (report.blamed?.join("").length ?? 0)) + 3 * report.error.length;
-  }
-  if (report.kind === "postponed") return 2 * report.id.length + 3 * report.error.length;
+  if ("error" in report) return 2 * report.id.length + 3 * report.error.length;
   if (report.kind === "declined") return 2 * report.id.length + 3 * report.reason.length;
   return 2 * report.id.length + ("output" in report ? (report.output?.byteLength ?? 0) : 0);
 }

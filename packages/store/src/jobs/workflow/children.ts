@@ -28,10 +28,10 @@ export interface ChildrenInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
   readonly id: Key;
-  readonly token: number;
   readonly journal: Journal;
   readonly steps: Steps;
-  readonly span: Span | undefined;
+  token(): number;
+  span(): Span | undefined;
 }
 
 /** A child that this run has started, or has found in the journal. */
@@ -77,19 +77,26 @@ export class Children {
     checkStepName("a child", name);
     const format = formatOf(queue);
     checkOptions("startChild()", options, childOptions);
-    const { client, id, token, journal, steps, span: runSpan } = this.#init;
-    return steps.begin(name, "child", async (key) => {
+    const { client, id, journal, steps } = this.#init;
+    return steps.begin({ name, kind: "child" }, async (key) => {
       // A record without an attempt belongs to a child that was refused, failed or was cancelled
       // before this job was retried.
       if (journal.get(key)?.attempts) return this.recorded(name, key, queue);
       const job = format.newJob(value, options, client.context);
-      const span = runSpan?.run(() => client.context.tracer?.start(format.spans.add));
+      const span = this.#init.span()?.run(() => client.context.tracer?.start(format.spans.add));
       span?.set(jobIdAttribute, decodeJobId(job.id));
       const target = { name: queue.name, codec: queue.codec };
-      const start = { id, token, name: key, queue: target, job: tracedJob(job, span) };
-      journal.expect(key);
+      const start = {
+        id,
+        token: this.#init.token(),
+        name: key,
+        queue: target,
+        job: tracedJob(job, span),
+      };
+      journal.forget(key);
       const sending = inSpan(span, () => this.#send(start));
-      const childId = await journal.busy(sending.finally(() => journal.release(key)));
+      // A later run has the child at once, so the handler must be able to wait for it before it gets later outcomes.
+      const childId = await journal.holding(sending);
       const child = { id: decodeJobId(childId), queue: queue.name };
       this.#started.set(nameOf(child), { name, key, format });
       return child;
@@ -134,7 +141,9 @@ export class Children {
   waitFor<Result>(child: ChildJob<Result>): Promise<Result> {
     this.#init.steps.refuseInStep("run.waitForChild()");
     const started = this.#find(child);
-    started.result ??= this.#init.journal.whenAwaited(started.key, this.#resultOf(child, started));
+    started.result ??= this.#init.steps.follow(true, undefined, (listening) =>
+      listening.then(() => this.#resultOf(child, started)),
+    );
     return started.result as Promise<Result>; // it is decoded with the schema that has given the child its type
   }
 
@@ -148,8 +157,13 @@ export class Children {
   }
 
   async #resultOf({ id, queue }: ChildJob, { name, key, format }: Started): Promise<unknown> {
-    const { state, output, error, target } = await this.#init.journal.outcome(key);
-    if (state === "completed") return format.decodeResult(output, id);
+    const { journal } = this.#init;
+    const { state, output, error, target } = await journal.waitOutcome(key);
+    try {
+      if (state === "completed") return format.decodeResult(output, id);
+    } catch (cause) {
+      journal.decline(`this release cannot read the result of the child "${name}"`, cause);
+    }
     const failure = target && decodeChild(target).failure;
     invariant(failure != null, "the record of a child that has no result says why");
     const message = `the child "${name}" (job "${id}" in "${queue}") has no result: ${error.split("\n", 1)[0]}`;

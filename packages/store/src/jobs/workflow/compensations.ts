@@ -6,8 +6,9 @@ import { PermanentError } from "../failure.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
 import { undoPrefix } from "./define-signal.ts";
-import type { Journal, SeenRecord } from "./journal.ts";
+import type { Journal } from "./journal.ts";
 import type { Ending } from "./operations/compensation.ts";
+import type { SeenRecord } from "./outcomes.ts";
 import { type FoundStep, Replay } from "./replay.ts";
 import type { Step } from "./step-api.ts";
 import { isInDoubt, type Steps } from "./steps.ts";
@@ -62,8 +63,12 @@ export class Compensations {
     const placeOf = (name: string): number =>
       this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);
     for (const name of [...wanted].sort((a, b) => placeOf(b) - placeOf(a))) {
-      await this.#undo(name, found.get(name), replay);
+      const step = found.get(name);
+      if (step !== undefined) await this.#undo(name, step);
     }
+    const missing = [...wanted].find((name) => !found.has(name));
+    if (missing !== undefined)
+      journal.decline(`this release cannot undo the step "${missing}": ${replay.explainMissing()}`);
     this.#throwIfAnyFailed();
   }
 
@@ -82,16 +87,15 @@ export class Compensations {
     if (!this.#record(name)?.isInDoubt) this.#unfinished.delete(name);
   }
 
-  async #undo(name: string, found: FoundStep | undefined, replay: Replay): Promise<void> {
+  async #undo(name: string, found: FoundStep): Promise<void> {
     const { steps } = this.#init;
-    const { compensate, retry } = found?.options ?? {};
+    const { compensate, retry, timeoutMs } = found.options ?? {};
     const isUnfinished = this.#unfinished.has(name);
     const record = this.#record(name);
     if (!isUnfinished && record?.state !== "completed") return;
     // A release that keeps a step without its compensation has decided that there is nothing to undo.
-    if (found !== undefined && compensate === undefined) return;
+    if (compensate === undefined) return;
     const undo = async (step: Step): Promise<void> => {
-      if (compensate === undefined) throw new PermanentError(replay.explainMissing());
       if (isUnfinished) {
         const why = record?.error
           ? `its last error was ${firstLine(record.error)}`
@@ -102,7 +106,9 @@ export class Compensations {
       }
       await compensate(steps.decodeResult(record?.output ?? null), step);
     };
-    await this.#settle(() => steps.step(undoPrefix + name, undo, { retry }, "compensation"));
+    await this.#settle(() =>
+      steps.step(undoPrefix + name, undo, { retry, timeoutMs }, "compensation"),
+    );
   }
 
   /** Waits for a step. If it fails, its record says so. */
@@ -127,11 +133,7 @@ export class Compensations {
         `${reasons.join(", ")}; retrying the job runs their compensations again`,
       ending.state === "failed" ? { cause: ending.error } : undefined,
     );
-    for (const [key] of failed) {
-      // A retry has to finish such a step before it can undo it.
-      if (this.#record(stepOf(key))?.isInDoubt) steps.noteFailure(error, encodeKey(stepOf(key)));
-      steps.noteFailure(error, key);
-    }
+    for (const [key] of failed) steps.noteFailure(error, key);
     throw error;
   }
 }

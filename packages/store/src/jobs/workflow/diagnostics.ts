@@ -1,4 +1,4 @@
-import { decodeUtf8, type Infer, superjsonCodec } from "@mosaik/primitives";
+import { type Infer, superjsonCodec } from "@mosaik/primitives";
 import { findCollection } from "../../diagnostics/collections.ts";
 import { browseLimits } from "../../diagnostics/limits.ts";
 import type { StepsSection, TimelineRow } from "../../diagnostics/sections.ts";
@@ -11,6 +11,7 @@ import { hasEnded } from "../queue/operations/job-record.ts";
 import { readJob } from "../queue/operations/reading.ts";
 import { decodeChild } from "./operations/family-layout.ts";
 import { readStepRecords, type StepRecord } from "./operations/step-layout.ts";
+import { timelineName } from "./timeline.ts";
 
 /** A page of the timeline of a job. A job that does not exist has no steps. */
 export function describeSteps(
@@ -35,7 +36,7 @@ export function describeSteps(
   for (; steps.length < browseLimits.rows && length < browseLimits.pageLength; at++) {
     const entry = records[at];
     if (entry === undefined) break;
-    const step = reportOf(queue, ...entry, isOver ? job.atMs : undefined);
+    const step = reportOf(queue, entry[0], entry[1], isOver ? job.atMs : undefined);
     steps.push(step);
     length += JSON.stringify(step).length;
   }
@@ -43,7 +44,7 @@ export function describeSteps(
   const awaited = records.findLast(
     ([, { kind, state }]) => kind === "signal" && state === "waiting",
   );
-  const awaitedSignal = isOver || awaited === undefined ? undefined : signalOf(awaited[1]);
+  const awaitedSignal = isOver || awaited === undefined ? undefined : awaited[1].signals[0];
   return {
     steps,
     total: records.length,
@@ -65,10 +66,10 @@ function reportOf(
   const isOpen = record.state === "waiting";
   const state = isOpen && jobEndedAt !== undefined ? "abandoned" : record.state;
   const endedAtMs = isOpen ? jobEndedAt : record.endedAt;
-  const signal = signalOf(record);
+  const signal = kind === "signal" ? record.signals.join(", ") : undefined;
   const child = kind === "child" && record.target !== null ? decodeChild(record.target) : undefined;
   return {
-    name: String(decodeKey(name)),
+    name: timelineName(name, record),
     kind,
     state,
     startedAtMs: startedAt,
@@ -85,15 +86,13 @@ function reportOf(
   };
 }
 
-function signalOf({ kind, target }: StepRecord): string | undefined {
-  return kind === "signal" && target !== null ? decodeUtf8(target) : undefined;
-}
-
 function resultOf(
   encoding: CollectionRef,
-  { output }: StepRecord,
+  { kind, state, output }: StepRecord,
 ): Pick<TimelineRow, "result" | "shown"> {
-  if (output === null || output.byteLength === 0) return {};
+  // The output of a failed step is its error.
+  if ((state === "failed" && kind !== "signal") || output === null || output.byteLength === 0)
+    return {};
   const { value, shown } = valueText(encoding, output);
   return { ...(value !== undefined && { result: value }), ...(shown !== undefined && { shown }) };
 }

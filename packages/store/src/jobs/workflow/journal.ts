@@ -1,37 +1,54 @@
-import { backoffMs, OncePerTurn, sleep, type Timer } from "@mosaik/primitives";
+import {
+  backoffMs,
+  ignoreRejectionsWith,
+  OncePerTurn,
+  sleep,
+  type Timer,
+} from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
+import type { RunScope } from "../../client/run-scope.ts";
 import { encodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
 import { PermanentError } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import { ObservedPromise, type WaitUse } from "./observed-promise.ts";
 import type { Ending } from "./operations/compensation.ts";
-import type { StepKind, StepRecord } from "./operations/step-layout.ts";
+import type { StepKind } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
-import type { StepChange, StepReceipt } from "./operations/step-report.ts";
+import type { JournalChange, StepChange, StepReceipt } from "./operations/step-report.ts";
+import { comesBefore, Outcomes, type SeenRecord } from "./outcomes.ts";
+import { Signals } from "./signals.ts";
+import { never } from "./step-promise.ts";
 
-/** What a run needs to know of a record. */
-export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt" | "arrival">;
+/**
+ * Why a run gives up its slot.
+ *
+ * - `wait`: the handler has begun to wait, and can be dropped.
+ * - `lull`: it has open waits, but has got an outcome since it began them. They may have lost a race, and the handler
+ *   may be busy with something that the journal cannot see.
+ * - `backoff`: a step waits for its next attempt, so the handler has to stay.
+ * - `hand-over`: another run is to continue at once.
+ */
+export type Pause = "wait" | "lull" | "backoff" | "hand-over";
 
 /** What a {@link Journal} needs of its run. */
 export interface JournalInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
   readonly id: Key;
-  readonly token: number;
+  readonly scope: RunScope;
+  /** The token of the run. It changes whenever the run continues after a suspension. */
+  token(): number;
   /** Sends a change with the worker's next write. It may never be confirmed if the run loses its job. */
-  send(change: StepChange | undefined, confirmed: (receipt: StepReceipt) => void): void;
-  /** The handler only waits, and has seen the outcomes up to `sequence`. */
-  suspend(sequence: number): void;
+  send(change: JournalChange | undefined, confirmed: (receipt: StepReceipt) => void): void;
+  suspend(pause: Pause): void;
+  /** The handler of a suspended run has gone on, and needs its job back. */
+  wake(): void;
   /** Makes the job a dead letter. The handler cannot prevent that by catching the error. */
   fail(error: PermanentError): void;
-}
-
-interface Waiter {
-  resolve(record: SeenRecord): void;
-  reject(reason: unknown): void;
+  /** Leaves the job to a worker of another release. */
+  decline(reason: Error): void;
 }
 
 /**
@@ -40,80 +57,105 @@ interface Waiter {
  * 1. Outcomes are handed to the handler in the order of their sequences, one in each turn of the event loop. The handler
  *    has then reacted to one before it gets the next, so every run sees the same winner of a race.
  * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
- * 3. The run is suspended when nothing is under way, and the handler awaits a record that has not ended.
- * 4. A signal is handed out only to a wait that is awaited, so a wait that has lost a race can give its signal back.
- * 5. No signal is handed out while a wait for a signal is being begun, because that wait may find an earlier signal.
+ * 3. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
  */
 export class Journal {
+  readonly signals: Signals;
+  /** The number of outcomes that the handler has got, and the highest sequence among them. */
+  handedOut = 0;
+  handedSequence = 0;
+  /** Whether the handler got an outcome in this turn of the event loop. */
+  isReacting = false;
   readonly #init: JournalInit;
-  readonly #records = new Map<Key, SeenRecord>();
+  readonly #outcomes = new Outcomes();
   /** The names that this run has used. */
   readonly #claimed = new Set<Key>();
-  /** The promises that the handler has got for its steps and waits. */
-  readonly #promises = new Map<Key, ObservedPromise<unknown>>();
-  /** The records that the handler is about to ask for. Their outcomes may be known first, and keep their place. */
-  readonly #expected = new Set<Key>();
-  readonly #waiters = new Map<Key, Waiter>();
-  /** Ends the waits for receipts when the run ends. */
-  readonly #sending = new Set<(reason: unknown) => void>();
-  readonly #untilEnded: ((reason: unknown) => void)[] = [];
+  /** They are called when the run ends. */
+  readonly #rejections = new Set<(reason: unknown) => void>();
   readonly #turn: OncePerTurn;
   /** All outcomes up to this sequence are known. */
   #sequence = 0;
-  /** The number of waits for signals that are being stored, and the sequence in the latest receipt for such a wait. */
-  #opening = 0;
-  #openedSequence = 0;
+  /** The value of `handedOut` when the handler last began to listen to a wait. */
+  #listenedAt = 0;
   /** The time of the key space minus the monotonic time, as of the latest read. */
-  #clockOffsetMs: number | undefined;
+  #clockOffsetMs = 0;
   /** The monotonic times at which the records that wait for a time are due. */
   readonly #dueAt = new Map<Key, number>();
   #timer: Timer | undefined;
-  #ending: Ending | undefined;
+  /** The latest page that was read, without its records. */
+  #head: Omit<StepPage, "records"> | undefined;
   #busy = 0;
-  #isReading = false;
-  #needsRead = false;
-  #end: { readonly reason: unknown } | "suspended" | undefined;
+  #holds = 0;
+  #reading: Promise<void> | undefined;
+  #needsRead: "all" | "news" | undefined;
+  /** Defined while the run is suspended. It has a promise once somebody waits for the run to continue. */
+  #suspension: { over?: PromiseWithResolvers<void> } | undefined;
+  #isLeaving = false;
+  #isAtBoundary = false;
+  #end: { readonly reason: unknown; readonly dropsWaits: boolean } | undefined;
 
   constructor(init: JournalInit) {
     this.#init = init;
     this.#turn = new OncePerTurn(init.client.context.clock, () => this.#advance());
+    this.signals = new Signals({ ...init, journal: this });
   }
 
-  /** Whether the run was suspended. Nothing that its handler calls settles any more. */
-  get isSuspended(): boolean {
-    return this.#end === "suspended";
+  /** The run has seen the outcomes up to this sequence. */
+  get sequence(): number {
+    return this.#sequence;
   }
 
   /** Why the job is undoing its steps, if it is. It is known once the records are loaded. */
   get ending(): Ending | undefined {
-    return this.#ending;
+    return this.#head?.ending;
+  }
+
+  /** The number of restarts of the job. */
+  get generation(): number {
+    return this.#head?.generation ?? 0;
+  }
+
+  get hasEnded(): boolean {
+    return this.#end !== undefined;
   }
 
   /** Whether the handler has asked for an outcome that is known, and will get it in one of the next turns. */
   get isHandingOut(): boolean {
-    return this.#end === undefined && this.#survey().next !== undefined;
+    return this.#end === undefined && this.#outcomes.next(this.#sequence) !== undefined;
   }
 
-  /** Reads the records of earlier runs. It keeps trying, and returns early if the run ends. */
-  load(): Promise<void> {
-    return this.#readUntilCurrent(true);
+  /** Reads the records of earlier runs, and applies a retry of the job. @throws the reason if the run ends first. */
+  async load(): Promise<void> {
+    await this.#readUntilCurrent("all");
+    this.throwIfEnded();
+    const [first = 0, last = 0] = this.#head?.retried ?? [];
+    const failures = [...this.records()].filter(([, record]) => {
+      const { kind, state, sequence, attempts, isInDoubt } = record;
+      if (state !== "failed" || kind === "signal" || attempts === 0 || sequence > last)
+        return false;
+      // Once some steps may have been undone, the job can only go on undoing the others. A step that is in doubt has
+      // to be finished for that.
+      return this.ending === undefined ? sequence >= first : kind === "compensation" || isInDoubt;
+    });
+    if (failures.length === 0) return;
+    await Promise.all(failures.map(([name]) => this.store({ action: "reset", name })));
+    await this.#readUntilCurrent("all");
+    this.throwIfEnded();
   }
 
-  /** Reads the outcomes that this run has not seen yet. */
-  refresh(): void {
-    this.#needsRead = true;
-    if (!this.#isReading) void this.#readUntilCurrent(false);
+  /** Reads the outcomes that this run has not seen yet. It keeps trying, and resolves early if the run ends. */
+  refresh(): Promise<void> {
+    return this.#readUntilCurrent("news");
   }
 
   /**
    * Takes a name for a step or a wait, and returns its key.
    *
-   * @throws the reason if the run has ended. A name that cannot be used ends the run first.
+   * @throws the reason if the name cannot be used, which ends the run first.
    */
   claim(name: string, kind: StepKind): Key {
-    this.throwIfEnded();
     const key = encodeKey(name);
-    const recorded = this.#records.get(key);
+    const recorded = this.get(key);
     if (this.#claimed.has(key)) {
       this.fail(
         `the name "${name}" is used for two steps or waits of this job, but each needs its own; in a loop, add the ` +
@@ -121,8 +163,8 @@ export class Journal {
       );
     }
     if (recorded !== undefined && recorded.kind !== kind) {
-      this.fail(
-        `"${name}" was recorded as a ${recorded.kind}, but the handler now uses that name for a ${kind}; give it a new name`,
+      this.decline(
+        `"${name}" was recorded as a ${recorded.kind}, but this release uses that name for a ${kind}; give it a new name`,
       );
     }
     if (
@@ -137,96 +179,88 @@ export class Journal {
 
   /** The record with a name, as far as it is known. */
   get(name: Key): SeenRecord | undefined {
-    return this.#records.get(name);
+    return this.records().get(name);
   }
 
   /** All known records. */
   records(): ReadonlyMap<Key, SeenRecord> {
-    return this.#records;
+    return this.#outcomes.records;
   }
 
-  /** Never resolves, and rejects when the run ends. */
-  untilEnded(): Promise<never> {
-    return new Promise((_, reject) => {
-      this.throwIfEnded();
-      this.#untilEnded.push(reject);
-    });
+  /** Notes what the data nodes have stored for a record. */
+  learn(name: Key, record: SeenRecord): void {
+    if (record.state === "unreceived") return this.signals.arrived(record);
+    // A read that was under way while the wait received its signal is out of date.
+    if (record.state === "timed-out" && this.get(name)?.state === "completed") return;
+    this.#outcomes.learn(name, record);
+    if (record.sequence > 0 || record.dueAt === 0) this.#dueAt.delete(name);
+    else this.#dueAt.set(name, record.dueAt - this.#clockOffsetMs);
+  }
+
+  /** Forgets a record that is about to get a new outcome. */
+  forget(name: Key): void {
+    this.#outcomes.records.delete(name);
   }
 
   /** Stores a change with the worker's next write. @throws the reason if the run ends first. */
-  async store(change: StepChange): Promise<void> {
-    const opensWait = change.kind === "signal" && change.state === "waiting";
-    if (opensWait) this.#opening++;
+  async store(change: JournalChange): Promise<void> {
     const receipt = await this.#send(change);
     if (receipt[0] === "full") this.failAsFull();
     // The run is stale, and its worker is about to abort it.
     if (receipt.length === 1) return this.busy(this.untilEnded());
     const [outcome, sequence] = receipt;
-    if (opensWait) {
-      this.#opening--;
-      this.#openedSequence = Math.max(this.#openedSequence, sequence);
+    if (!("action" in change)) {
+      const { name, state, dueInMs } = change;
+      if (state === "waiting" && dueInMs !== undefined && !this.get(name)?.sequence)
+        this.#dueAt.set(name, this.#init.client.context.clock.monotonic() + dueInMs);
+      if (state !== "waiting" && outcome === "stored" && sequence === this.#sequence + 1) {
+        this.learn(name, recordOf(change, sequence));
+        this.#sequence = sequence;
+      }
     }
-    const isWaiting = change.state === "waiting";
-    if (isWaiting && change.dueInMs !== undefined && !this.#hasOutcome(change.name)) {
-      this.#dueAt.set(change.name, this.#init.client.context.clock.monotonic() + change.dueInMs);
+    if (sequence > this.#sequence) void this.refresh();
+  }
+
+  /**
+   * The record of a step, once it has an outcome and its turn has come. Each outcome is handed out once. For a step that
+   * has attempts left, the outcome is that its next attempt is due.
+   */
+  stepOutcome(name: Key): Promise<SeenRecord> {
+    if (this.#end !== undefined) return Promise.reject(this.#end.reason);
+    this.#turn.schedule();
+    return this.#outcomes.ask(name, "step");
+  }
+
+  /** Like {@link stepOutcome}, for a wait that the handler listens to. */
+  waitOutcome(name: Key): Promise<SeenRecord> {
+    if (this.#end !== undefined) return this.afterEnd("wait");
+    const { lock } = this.#init.scope;
+    if (lock !== undefined && !this.get(name)?.sequence) {
+      this.fail(
+        `the handler waits for a time, a signal or a child while it holds the lock "${lock}", but a job that sleeps ` +
+          "cannot keep a lock; release the lock first, or give the jobs a key, which a job keeps while it sleeps",
+      );
     }
-    if (outcome === "stored" && !isWaiting && sequence === this.#sequence + 1) {
-      this.#learn(change.name, recordOf(change, sequence));
-      this.#sequence = sequence;
-    } else if (sequence > this.#sequence) this.refresh();
+    this.listened();
+    return this.#outcomes.ask(name, "wait");
   }
 
-  /**
-   * The record with a name, once it has an outcome and its turn has come. Each outcome is handed out once. For a step
-   * that has attempts left, the outcome is that its next attempt is due.
-   */
-  outcome(name: Key): Promise<SeenRecord> {
-    return new Promise((resolve, reject) => {
-      this.throwIfEnded();
-      this.#expected.delete(name);
-      this.#waiters.set(name, { resolve, reject });
-      this.#turn.schedule();
-    });
-  }
-
-  /**
-   * Announces that a record is about to get a new outcome, for which {@link outcome} will be
-   * called. Later outcomes are held back until then.
-   */
-  expect(name: Key): void {
-    this.#records.delete(name);
-    this.#expected.add(name);
-  }
-
-  /**
-   * Withdraws {@link expect}, because the handler may never ask for the outcome. It has until the
-   * next turn to ask.
-   */
-  release(name: Key): void {
-    this.#expected.delete(name);
+  /** Notes that the handler listens to a wait, perhaps once more. */
+  listened(): void {
+    this.#listenedAt = this.handedOut;
+    this.awake()?.catch(() => {});
     this.#turn.schedule();
   }
 
-  /**
-   * Makes a wait count as a reason to suspend only once the handler awaits it. A handler may begin a wait, and go on
-   * with other work that the journal cannot see.
-   */
-  whenAwaited<Value>(name: Key, promise: Promise<Value>): Promise<Value> {
-    const observed = ObservedPromise.of(promise, () => {
-      if (this.#waiters.has(name)) this.#turn.schedule();
-    });
-    this.#promises.set(name, observed);
-    return observed;
+  /** Makes sure that the waits that the handler listens to never settle. */
+  dropWaits(): void {
+    this.#outcomes.drop("wait");
+    this.signals.dropWaits();
   }
 
-  /** Makes sure that the outcomes which have been asked for so far are never handed out. */
-  dropWaiters(): void {
-    this.#waiters.clear();
-  }
-
-  /** Whether the handler awaits a step or a wait. */
-  interestIn(name: Key): WaitUse {
-    return this.#promises.get(name)?.interest ?? "awaited";
+  /** Rejects the steps that wait for their outcomes. */
+  rejectSteps(reason: unknown): void {
+    for (const reject of this.#outcomes.drop("step")) reject(reason);
   }
 
   /** Keeps the run from being suspended until a promise has settled. */
@@ -240,26 +274,73 @@ export class Journal {
     }
   }
 
+  /** Like {@link busy}, but it also holds back all outcomes, because the work may bring up an earlier one. */
+  holding<Value>(work: Promise<Value>): Promise<Value> {
+    this.#holds++;
+    return this.busy(work.finally(() => this.#holds--));
+  }
+
+  /** If the run is suspended, asks for its job back, and returns a promise that resolves when it has got it. */
+  awake(): Promise<void> | undefined {
+    const suspension = this.#suspension;
+    if (suspension === undefined) return undefined;
+    if (suspension.over === undefined) {
+      suspension.over = Promise.withResolvers();
+      this.#init.wake();
+    }
+    return suspension.over.promise;
+  }
+
+  /** Continues a suspended run, which has a new token. */
+  resume(): void {
+    const over = this.#suspension?.over;
+    this.#suspension = undefined;
+    void this.refresh();
+    over?.resolve();
+  }
+
+  /** Makes the run hand its job over at the next boundary between steps. */
+  leave(): void {
+    this.#isLeaving = true;
+  }
+
+  /** Hands the job over as soon as no step is running, so that its handler is replayed. Never resolves. */
+  handOver(): Promise<never> {
+    this.#isAtBoundary = true;
+    this.#turn.schedule();
+    return this.untilEnded();
+  }
+
+  /** Whether the next attempt of a step is left to another run. A lock would end in silence, so its steps go on here. */
+  get mustHandOver(): boolean {
+    return this.#isAtBoundary || (this.#isLeaving && this.#init.scope.lock === undefined);
+  }
+
+  /** Whether the run has stopped at a boundary, and begins nothing more. */
+  get isAtBoundary(): boolean {
+    return this.#isAtBoundary;
+  }
+
+  /** Never resolves, and rejects when the run ends. */
+  untilEnded(): Promise<never> {
+    return new Promise((_, reject) => {
+      this.throwIfEnded();
+      this.#rejections.add(reject);
+    });
+  }
+
+  /** What a step or a wait comes to that the handler begins after the end of its run. */
+  afterEnd(kind: "step" | "wait"): Promise<never> {
+    return this.untilEnded().catch((reason) =>
+      kind === "wait" && this.#end?.dropsWaits ? never() : Promise.reject(reason),
+    );
+  }
+
   /** Makes the job a dead letter, because its handler has to be changed. */
   fail(message: string, cause?: unknown): never {
     const error = new PermanentError(message, cause === undefined ? undefined : { cause });
     this.#init.fail(error);
     throw error;
-  }
-
-  /** @throws the reason if the run has ended for any reason other than a suspension. */
-  throwIfEnded(): void {
-    if (typeof this.#end === "object") throw this.#end.reason;
-  }
-
-  /** Rejects everything that the handler waits for, now that the run has ended. */
-  close(reason: unknown): void {
-    if (this.#end !== undefined) return;
-    this.#end = { reason };
-    this.#timer?.cancel();
-    for (const { reject } of this.#waiters.values()) reject(reason);
-    for (const reject of [...this.#sending, ...this.#untilEnded]) reject(reason);
-    this.#waiters.clear();
   }
 
   /** Makes the job a dead letter, because its journal has reached a limit. */
@@ -271,88 +352,94 @@ export class Journal {
     );
   }
 
-  #send(change: StepChange | undefined): Promise<StepReceipt> {
+  /** Gives the job up at no cost, because this release cannot continue it. */
+  decline(message: string, cause?: unknown): never {
+    const reason = new Error(message, cause === undefined ? undefined : { cause });
+    this.#init.decline(reason);
+    throw reason;
+  }
+
+  /** @throws the reason if the run has ended. */
+  throwIfEnded(): void {
+    if (this.#end !== undefined) throw this.#end.reason;
+  }
+
+  /**
+   * Rejects the steps that the handler awaits, now that the run has ended, so that it releases what it holds around
+   * them. With `dropsWaits`, its waits never settle, as in a job that sleeps.
+   */
+  close(reason: unknown, dropsWaits: boolean): void {
+    if (this.#end !== undefined) return;
+    this.#end = { reason, dropsWaits };
+    this.#timer?.cancel();
+    this.#init.scope.onUnlock = undefined;
+    // The handler may have called a helper function that it does not await yet.
+    ignoreRejectionsWith(reason);
+    this.rejectSteps(reason);
+    const waits = this.#outcomes.drop("wait");
+    for (const reject of [...(dropsWaits ? [] : waits), ...this.#rejections]) reject(reason);
+    this.#suspension?.over?.reject(reason);
+    this.#suspension = undefined;
+  }
+
+  #send(change: JournalChange | undefined): Promise<StepReceipt> {
     return this.busy(
       new Promise((resolve, reject) => {
         this.throwIfEnded();
-        this.#sending.add(reject);
+        this.#rejections.add(reject);
         this.#init.send(change, (receipt) => {
-          this.#sending.delete(reject);
+          this.#rejections.delete(reject);
           resolve(receipt);
         });
       }),
     );
   }
 
-  #learn(name: Key, record: SeenRecord): void {
-    this.#records.set(name, record);
-    if (record.sequence > 0 || record.dueAt === 0) this.#dueAt.delete(name);
-    else this.#dueAt.set(name, record.dueAt - (this.#clockOffsetMs ?? 0));
-  }
-
-  #hasOutcome(name: Key): boolean {
-    return (this.#records.get(name)?.sequence ?? 0) > 0;
-  }
-
-  /**
-   * Hands out the earliest outcome that the handler has asked for. If there is none, it suspends
-   * the run if it can.
-   */
+  /** Hands out the earliest outcome that the handler has asked for. If there is none, it suspends the run if it can. */
   #advance(): void {
-    if (this.#end !== undefined) return;
-    const { next, isAwaiting } = this.#survey();
+    this.isReacting = false;
+    if (this.#end !== undefined || this.#suspension !== undefined || this.#holds > 0) return;
     this.#timer?.cancel();
-    if (next !== undefined && !this.#mayBeOvertaken(next.record)) {
-      this.#waiters.delete(next.name);
-      next.waiter.resolve(next.record);
+    const isIdle = this.#busy === 0 && this.#reading === undefined;
+    if (this.#isAtBoundary && isIdle) return this.#suspend("hand-over");
+    const next = this.#outcomes.next(this.#sequence);
+    const offer = this.#isAtBoundary ? undefined : this.signals.nextOffer();
+    if (offer !== undefined && (next === undefined || comesBefore(offer.place, next))) {
+      // It is rejected only if the run has ended.
+      this.holding(offer.take()).catch(() => {});
+    } else if (next !== undefined) {
+      this.handedOut++;
+      this.handedSequence = Math.max(this.handedSequence, next.sequence);
+      this.isReacting = true;
+      this.#outcomes.handOutNext();
       this.#turn.schedule();
-    } else if (isAwaiting && this.#busy === 0 && !this.#isReading) {
-      this.#end = "suspended";
-      this.#init.suspend(this.#sequence);
-    } else this.#setTimer();
+    } else if (this.signals.isProbing) this.#timer = this.signals.endProbeLater();
+    else if (!isIdle || !this.#pause()) this.#setTimer();
   }
 
-  /** Finds the earliest outcome that the handler has asked for, and whether it awaits a record that has not ended. */
-  #survey() {
-    let next: { name: Key; record: SeenRecord; waiter: Waiter } | undefined;
-    let isAwaiting = false;
-    for (const [name, waiter] of this.#waiters) {
-      const record = this.#records.get(name);
-      if (record === undefined || record.sequence === 0 || record.sequence > this.#sequence) {
-        // A wait that has lost its race does not count, because the handler has moved on.
-        isAwaiting ||= this.interestIn(name) === "awaited";
-      } else if (next === undefined || record.sequence < next.record.sequence) {
-        if (!this.#isHeldBack(name, record)) next = { name, record, waiter };
-      }
-    }
-    return { next, isAwaiting };
+  /** Suspends a run that is idle, and returns false if the handler does not wait or cannot be dropped. */
+  #pause(): boolean {
+    const { scope } = this.#init;
+    if (this.#outcomes.isAsked("step")) this.#suspend("backoff");
+    else if (!this.#outcomes.isAsked("wait")) return false;
+    else if (scope.lock !== undefined) {
+      // The lock was taken after the waits had begun, so they have probably lost a race.
+      scope.onUnlock = () => this.#turn.schedule();
+      return false;
+    } else this.#suspend(this.#listenedAt === this.handedOut ? "wait" : "lull");
+    return true;
   }
 
-  /** A sleep is held back like a signal, because it would otherwise win a later race against an earlier signal. */
-  #isHeldBack(name: Key, { kind }: SeenRecord): boolean {
-    if (kind === "signal") return this.interestIn(name) !== "awaited";
-    return kind === "sleep" && this.interestIn(name) === "none";
+  #suspend(pause: Pause): void {
+    this.#suspension = {};
+    this.#init.suspend(pause);
   }
 
-  /** Whether another outcome may still turn out to come before that of a record. */
-  #mayBeOvertaken({ kind, sequence }: SeenRecord): boolean {
-    const isOpening = this.#opening > 0 || this.#sequence < this.#openedSequence;
-    if (kind === "signal" && isOpening) return true;
-    for (const name of this.#expected) {
-      const other = this.#records.get(name)?.sequence ?? 0;
-      if (other > 0 && other < sequence) return true;
-    }
-    return false;
-  }
-
-  /**
-   * The data nodes wake only sleeping jobs. A run that keeps working during a wait has to ask them
-   * once the wait is due.
-   */
+  /** The data nodes wake only sleeping jobs. A run that keeps working during a wait has to ask them once it is due. */
   #setTimer(): void {
     let firstAt = Number.POSITIVE_INFINITY;
     for (const dueAt of this.#dueAt.values()) firstAt = Math.min(firstAt, dueAt);
-    if (firstAt === Number.POSITIVE_INFINITY || this.#sending.size > 0 || this.#isReading) return;
+    if (firstAt === Number.POSITIVE_INFINITY || this.#reading !== undefined) return;
     const { clock } = this.#init.client.context;
     // The minimum pause keeps a worker whose clock is ahead from polling in a tight loop.
     const inMs = Math.min(
@@ -361,52 +448,61 @@ export class Journal {
     );
     this.#timer = clock.after(inMs, () => {
       this.#send(undefined).then(
-        ([, sequence = 0]) => sequence > this.#sequence && this.refresh(),
+        ([, sequence = 0]) => (sequence > this.#sequence ? this.refresh() : undefined),
         () => {}, // the run has ended
       );
     });
   }
 
-  async #readUntilCurrent(isFirst: boolean): Promise<void> {
+  #readUntilCurrent(what: "all" | "news"): Promise<void> {
+    if (this.#needsRead !== "all") this.#needsRead = what;
+    // A suspended run has no right to read. It catches up when it continues.
+    if (this.#suspension !== undefined || this.#end !== undefined) return Promise.resolve();
+    this.#reading ??= this.#keepReading();
+    return this.#reading;
+  }
+
+  async #keepReading(): Promise<void> {
     const { clock, random } = this.#init.client.context;
-    this.#isReading = true;
-    let readsAll = isFirst;
-    for (let failures = 0; this.#end === undefined && (readsAll || this.#needsRead); ) {
-      this.#needsRead = false;
+    for (let failures = 0; this.#end === undefined && this.#needsRead !== undefined; ) {
+      const what = this.#needsRead;
+      this.#needsRead = undefined;
       try {
-        await this.#read(readsAll ? null : this.#sequence);
-        readsAll = false;
+        await this.#read(what === "all" ? null : this.#sequence);
       } catch {
         // If the data nodes stay unavailable or the job is lost, the worker ends the run, which
         // also ends this loop.
-        this.#needsRead = true;
+        if (what === "all" || this.#needsRead === undefined) this.#needsRead = what;
         await sleep(clock, backoffMs(workerBackoff, ++failures, random));
       }
     }
-    this.#isReading = false;
+    this.#reading = undefined;
     this.#turn.schedule();
   }
 
   async #read(after: number | null): Promise<void> {
-    const { client, queue, id, token } = this.#init;
+    const { client, queue, id } = this.#init;
+    const token = this.#init.token();
     let sequence: number | undefined;
     for (let start: Key | undefined = ""; start !== undefined; ) {
-      const page: StepPage = await client.run(call(queue, readSteps, { id, token, start, after }));
-      this.#clockOffsetMs = page.now - client.context.clock.monotonic();
+      const { records, ...head }: StepPage = await client.run(
+        call(queue, readSteps, { id, token, start, after }),
+      );
+      this.#clockOffsetMs = head.now - client.context.clock.monotonic();
       // A record on an earlier page may have ended since that was read, so only the first page says what is complete.
-      sequence ??= page.sequence;
-      this.#ending = page.ending;
-      if (page.sequence > sequence) this.#needsRead = true;
-      for (const [name, record] of page.records) {
-        if (after === null || record.sequence > this.#sequence) this.#learn(name, record);
+      sequence ??= head.sequence;
+      this.#head = head;
+      if (head.sequence > sequence) this.#needsRead ??= "news";
+      for (const [name, record] of records) {
+        if (after === null || record.sequence > this.#sequence) this.learn(name, record);
       }
-      start = page.next;
+      start = head.next;
     }
     this.#sequence = Math.max(this.#sequence, sequence ?? 0);
   }
 }
 
-/** The record that the data nodes store for a change that ends a step or a wait. */
+/** The record that the data nodes store for a change that ends a step. */
 function recordOf(change: StepChange, sequence: number): SeenRecord {
   return {
     kind: change.kind,
@@ -414,10 +510,14 @@ function recordOf(change: StepChange, sequence: number): SeenRecord {
     sequence,
     dueAt: 0,
     attempts: change.attempts ?? 0,
+    postponements: change.postponements ?? 0,
+    generation: 0,
     hasCompensation: change.hasCompensation === true,
     isInDoubt: change.isInDoubt === true,
+    arrival: 0,
     output: change.output ?? null,
     error: change.error ?? "",
-    target: change.target ?? null,
+    target: null,
+    signals: [],
   };
 }

@@ -1,12 +1,20 @@
-import { type Clock, OncePerTurn, type Timer } from "@mosaik/primitives";
+import {
+  type Clock,
+  ignoreRejectionsWith,
+  MosaikError,
+  OncePerTurn,
+  type Timer,
+} from "@mosaik/primitives";
 import { encodeKey } from "../../encoding/key-format.ts";
 import { describeFailure } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
-import type { Journal, SeenRecord } from "./journal.ts";
+import type { Journal } from "./journal.ts";
 import type { StepKind } from "./operations/step-layout.ts";
+import type { SeenRecord } from "./outcomes.ts";
 import type { JobSteps, Step, StepOptions } from "./step-api.ts";
+import { never } from "./step-promise.ts";
 import type { Steps } from "./steps.ts";
 
 /** What a {@link Replay} needs of its run. */
@@ -23,6 +31,11 @@ export interface ReplayInit {
   readonly waitMs: number;
 }
 
+const replayEnded = new MosaikError(
+  "CLOSED",
+  "the job is undoing its steps, so its handler goes no further",
+);
+
 /** A step as the handler has passed it to `run.step()`. */
 export interface FoundStep {
   readonly run: (step: Step) => unknown;
@@ -32,7 +45,8 @@ export interface FoundStep {
 /**
  * Replays a handler against the records of its job, to find the functions of some of its steps.
  * Nothing new starts. A step or wait that had not ended when the job failed or was cancelled never
- * settles, and nothing settles once all wanted steps are found.
+ * gets an outcome. Once all wanted steps are found, the steps that the handler awaits are rejected, so that it releases
+ * the locks and permits that the compensations may need.
  *
  * The handler gets the promises of the journal themselves. A wrapper would count as awaiting them, so
  * waits would settle earlier than in the other runs, and a race could have another winner.
@@ -44,6 +58,7 @@ export class Replay {
   /** Lets the handler pass a step or a sleep that has no record. */
   readonly #skips: (() => void)[] = [];
   readonly #over = Promise.withResolvers<void>();
+  readonly #unwound = Promise.withResolvers<never>();
   readonly #turn: OncePerTurn;
   #timer: Timer | undefined;
   #isOver = false;
@@ -55,6 +70,7 @@ export class Replay {
   constructor(init: ReplayInit) {
     this.#init = init;
     this.#turn = new OncePerTurn(init.clock, () => this.#advance());
+    this.#unwound.promise.catch(() => {});
   }
 
   /** Returns the wanted steps that the handler has reached. @throws the reason if the run ends first. */
@@ -66,7 +82,7 @@ export class Replay {
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
     new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch(
       (thrown) => {
-        this.#thrown = describeFailure(thrown).split("\n", 1)[0];
+        if (thrown !== replayEnded) this.#thrown = describeFailure(thrown).split("\n", 1)[0];
       },
     );
     this.#turn.schedule();
@@ -81,11 +97,11 @@ export class Replay {
   /** Says why a wanted step was not found, as far as that is known. */
   explainMissing(): string {
     return [
-      "the handler did not reach this step when it was replayed",
+      "the handler did not reach it when it was replayed",
       this.#skipped && `it got undefined from "${this.#skipped}", which this job never ran`,
       this.#blocked,
       this.#thrown && `it threw ${this.#thrown}`,
-      "retry the job with a release that reaches the step",
+      "deploy a release that reaches the step",
     ]
       .filter((part) => part !== undefined)
       .join("; ");
@@ -100,7 +116,7 @@ export class Replay {
           this.#found.set(name, { run: perform, options: options as StepOptions | undefined });
           if (this.#found.size === wanted.size) {
             this.#stop();
-            return never();
+            return this.#withhold("step");
           }
         }
         return this.#replay(name, "step", () => run.step(name, perform, options));
@@ -110,15 +126,17 @@ export class Replay {
         this.#replay(options?.name ?? signal.name, "signal", () =>
           run.waitForSignal(signal, options),
         ),
+      race: (name, signals, options) =>
+        this.#replay(name, "signal", () => run.race(name, signals, options)),
       startChild: (name, queue, value, options) => {
-        if (this.#isOver) return this.#refuse();
+        if (this.#isOver) return this.#refuse("child");
         const key = encodeKey(name);
         const outcome = (async () => {
           if (journal.get(key)?.kind === "child") return children.recorded<never>(name, key, queue);
           // An invalid child leaves no record, and the handler may have caught that error.
           children.check(name, queue, value, options);
           this.#blocked = `it stopped at the child "${name}", which this job never started`;
-          return this.#refuse();
+          return this.#refuse("child");
         })();
         // It may be rejected before the handler gets to it, which must not crash the process.
         outcome.catch(() => {});
@@ -126,7 +144,8 @@ export class Replay {
       },
       waitForChild: (child) => {
         const record = journal.get(encodeKey(children.nameOf(child)));
-        if (this.#isOver || record === undefined || !this.#hadEnded(record)) return this.#refuse();
+        if (this.#isOver || record === undefined || !this.#hadEnded(record))
+          return this.#refuse("wait");
         this.#turn.schedule();
         return run.waitForChild(child);
       },
@@ -135,31 +154,37 @@ export class Replay {
 
   #replay<Value>(name: string, kind: StepKind, recorded: () => Promise<Value>): Promise<Value> {
     // A name that is used twice may be why the job has failed.
-    if (this.#isOver || this.#seen.has(name)) return this.#refuse();
+    if (this.#isOver || this.#seen.has(name)) return this.#refuse(kind);
     this.#seen.add(name);
     this.#turn.schedule();
     const record = this.#init.journal.get(encodeKey(name));
     if (record === undefined && kind !== "signal") {
       // The step never ran, so it has no result, whatever its type says.
       this.#skipped = name;
-      return new Promise((resolve) => this.#skips.push(() => resolve(undefined as Value)));
+      const skipped = new Promise<Value>((resolve) =>
+        this.#skips.push(() => resolve(undefined as Value)),
+      );
+      return Promise.race([skipped, this.#withhold(kind)]);
     }
     if (record?.kind !== kind)
       this.#blocked = `it stopped at "${name}", which this job has not recorded as a ${kind}`;
-    return record?.kind === kind && this.#hadEnded(record) ? recorded() : never();
+    return record?.kind === kind && this.#hadEnded(record) ? recorded() : this.#withhold(kind);
   }
 
   /** Whether an earlier run can have acted on the outcome of a record. */
-  #hadEnded({ kind, state, sequence, attempts }: SeenRecord): boolean {
-    const isUnchecked = kind === "signal" && state === "completed" && attempts === 0;
-    if (state === "abandoned") return false;
-    return state !== "waiting" && sequence <= this.#init.sequence && !isUnchecked;
+  #hadEnded({ state, sequence }: SeenRecord): boolean {
+    return state !== "waiting" && state !== "abandoned" && sequence <= this.#init.sequence;
   }
 
   /** A compensation that waited forever would keep its job from ending. */
-  #refuse(): Promise<never> {
-    if (!this.#init.steps.isInStep) return never();
+  #refuse(kind: StepKind | "wait"): Promise<never> {
+    if (this.#init.steps.callingStep === undefined) return this.#withhold(kind);
     throw new TypeError("a compensation cannot begin steps, waits or children of its own");
+  }
+
+  /** What the handler gets for a call that has no outcome. */
+  #withhold(kind: StepKind | "wait"): Promise<never> {
+    return kind === "step" || kind === "child" ? this.#unwound.promise : never();
   }
 
   /** Decides what to do when the handler has got every recorded outcome that it has asked for. */
@@ -180,13 +205,13 @@ export class Replay {
   }
 
   #stop(): void {
+    if (this.#isOver) return;
     this.#isOver = true;
-    this.#init.journal.dropWaiters();
+    ignoreRejectionsWith(replayEnded);
+    this.#init.journal.dropWaits();
+    this.#init.journal.rejectSteps(replayEnded);
+    this.#unwound.reject(replayEnded);
     this.#timer?.cancel();
     this.#over.resolve();
   }
-}
-
-function never(): Promise<never> {
-  return new Promise(() => {});
 }

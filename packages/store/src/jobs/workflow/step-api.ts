@@ -1,8 +1,9 @@
+import type { WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
 import type { Transaction, TransactionOptions } from "../../transaction/transaction.ts";
 import type { JobOptions, JobRetry } from "../queue/job.ts";
 import type { SignalDefinition } from "./define-signal.ts";
-import type { StepKind } from "./operations/step-layout.ts";
+import type { StepKind, StepState } from "./operations/step-layout.ts";
 
 /** One attempt of a step. It is passed to the step's function. */
 export interface Step {
@@ -14,11 +15,10 @@ export interface Step {
   /**
    * A string that is the same for every attempt of this step, and different for every other step
    * and job. Pass it to other systems, such as a payment provider, so that they can ignore a
-   * repeated request. It contains the name of the queue, the name of the step and the id of the
-   * job.
+   * repeated request. It has 32 hexadecimal digits, so it fits into an HTTP header.
    */
   readonly idempotencyKey: string;
-  /** Aborts when the run has ended and the result of the step can no longer be stored. */
+  /** Aborts when the attempt has exceeded its `timeoutMs`, or the run has lost its job. */
   readonly signal: AbortSignal;
   /**
    * Runs a transaction that commits together with the record of this step, so its writes take
@@ -48,6 +48,14 @@ export interface Step {
 export interface StepOptions<Value = unknown> {
   /** The attempts and the backoff of this step. Omitted fields come from the job. */
   readonly retry?: JobRetry | undefined;
+  /**
+   * How long each attempt may take, in milliseconds. After that, `step.signal` aborts with `TIMEOUT`,
+   * and the attempt has failed. It applies to the compensation too. Default: no limit.
+   *
+   * A step with a compensation that has timed out may have had its effect. Unless a later attempt
+   * returns or throws a {@link PermanentError}, its job fails, whatever the handler catches.
+   */
+  readonly timeoutMs?: number | undefined;
   /**
    * Undoes the step if its job fails permanently or is cancelled. Compensations run one at a time,
    * starting with the step that ended last. Each compensation is itself a step, with the name
@@ -100,26 +108,67 @@ export type SignalOutcome<Value> =
   | { readonly timedOut: false; readonly value: Value }
   | { readonly timedOut: true; readonly value?: undefined };
 
+/** The signals of {@link JobSteps.race}, by the labels that name the winner. */
+export type RacedSignals = Readonly<
+  Record<string, Pick<SignalDefinition<unknown>, "kind" | "name"> & { readonly schema: unknown }>
+>;
+
+/** Options of {@link JobSteps.race}. */
+export type RaceOptions = Pick<SignalWaitOptions, "timeoutMs">;
+
+/** The outcome of {@link JobSteps.race}: the label and the value of the first signal, or the winner `timeout`. */
+export type RaceOutcome<Signals extends RacedSignals> =
+  | {
+      [Label in keyof Signals]: {
+        readonly winner: Label;
+        readonly value: Signals[Label] extends SignalDefinition<infer Value, infer _Input>
+          ? Value
+          : never;
+      };
+    }[keyof Signals]
+  | { readonly winner: "timeout"; readonly value: undefined };
+
+/** Options of {@link Queue.steps}. */
+export interface ListStepsOptions extends WaitOptions {
+  /** If true, lists the steps and waits that restarts have discarded, instead of the present ones. Default: false. */
+  readonly earlier?: boolean | undefined;
+}
+
+/** Options of {@link Queue.restart}. */
+export interface RestartOptions extends WaitOptions {
+  /** The name of the first step or wait to discard. Those that {@link Queue.steps} lists before it are kept. Default: none is kept. */
+  readonly fromStep?: string | undefined;
+}
+
+/** What {@link Queue.restart} has done. */
+export interface Restarted {
+  /** The names of the steps and waits that were discarded, in the order in which they were recorded. */
+  readonly discarded: readonly string[];
+}
+
 /**
  * The methods of {@link JobRun} that make a job a durable workflow. Whenever the job resumes, its
  * handler runs again from the start, and the steps and waits that have ended return their recorded
  * outcomes. So **every side effect belongs in a step**.
  *
  * Each step and wait needs a name of 1 to 200 characters that is unique within its job. A job may
- * have 10,000 steps and waits, with 16 MiB of results in total. Using a name twice or exceeding a
- * limit makes the job a dead letter, and so does a wait inside the function of a step.
+ * have 25,000 steps and waits, with 16 MiB of results in total. Using a name twice or exceeding a
+ * limit makes the job a dead letter, and so does a wait inside the function of a step, or under a
+ * lock from `node.lock`.
  */
 export interface JobSteps {
   /**
    * Runs a function and stores its result. Later runs of the job get that result without calling
    * the function. The function runs **at least once**, because its worker may crash before the
-   * result is stored. If the function throws, only this step is retried, and the job sleeps during
-   * the backoff. Steps may run in parallel.
+   * result is stored. If the function throws, only this step is retried. The handler stays
+   * where it is during the backoff, and another job uses its slot. Steps may run in parallel, and the
+   * job does not end while one of them is running.
    *
    * @returns A copy of the result, as superjson decodes it. A result that cannot be encoded or
    * exceeds 256 KiB makes the job a dead letter.
    * @throws `STEP_FAILED` once the function has used up its attempts or thrown a
-   * {@link PermanentError}. Unless the handler catches this error, the job becomes a dead letter at
+   * {@link PermanentError}. Its `cause` is a copy of the last error, with its name, message, stack,
+   * causes and plain fields such as `code`. Unless the handler catches this error, the job becomes a dead letter at
    * once. If the run has lost its job, the call throws the reason of `run.signal`.
    * @example
    * ```ts
@@ -156,12 +205,7 @@ export interface JobSteps {
   /**
    * Waits for a signal that {@link Queue.signal} sends to this job. Meanwhile the job is
    * `sleeping`, and occupies no worker. A signal that arrives early is kept, and each signal ends
-   * one wait. A value that does not match the schema is dropped with a warning, and the wait
-   * continues.
-   *
-   * A wait that loses a `Promise.race` against other steps or waits uses up no signal. The signal
-   * goes to the next wait for it. Pass the wait to the race directly or through `then`, because a
-   * wait inside an `async` function does not notice that the function has lost.
+   * one wait. If this release cannot read the value, the job waits for a release that can.
    *
    * @throws The reason of `run.signal` if the run has lost its job.
    * @example
@@ -176,6 +220,29 @@ export interface JobSteps {
     signal: SignalDefinition<Value, Input>,
     options?: SignalWaitOptions,
   ): Promise<SignalOutcome<Value>>;
+  /**
+   * Waits for the first of several signals, like {@link waitForSignal}. The signal that was sent first
+   * wins, and the others are kept for later waits.
+   *
+   * @param signals - 1 to 32 signals, by labels of your choice other than `timeout`.
+   * @throws The reason of `run.signal` if the run has lost its job.
+   * @example
+   * ```ts
+   * const Cancel = defineSignal("cancel", { schema: z.string() });
+   *
+   * orders.work(async (order, run) => {
+   *   const signals = { approval: Approval, cancel: Cancel };
+   *   const { winner, value } = await run.race("decision", signals, { timeoutMs: 86_400_000 });
+   *   if (winner === "timeout") return "expired";
+   *   return winner === "cancel" ? `cancelled: ${value}` : "decided";
+   * });
+   * ```
+   */
+  race<Signals extends RacedSignals>(
+    name: string,
+    signals: Signals,
+    options?: RaceOptions,
+  ): Promise<RaceOutcome<Signals>>;
   /**
    * Adds a job to any queue as a child of this job. The child is added only once, no matter how
    * often this job resumes. It is cancelled if this job fails permanently or is cancelled, removed
@@ -213,7 +280,6 @@ export interface JobSteps {
    * or its queue was dropped. `TOO_LARGE` if this job has no room for the result. Unless the
    * handler catches these errors, this job becomes a dead letter at once, and retrying it also
    * retries the child.
-   * @throws `UNREADABLE_VALUE` if the result does not match this node's schema.
    * @example
    * ```ts
    * orders.work(async ({ item }, run) => {
@@ -234,9 +300,10 @@ export interface JobStep {
   /**
    * `waiting` means that it waits for a time, a signal, a child or its next attempt. `timed-out`
    * means that no signal arrived in time. `abandoned` means that it was still waiting when the job
-   * ended, or that it lost a race and a later wait for the same signal took its place.
+   * ended, or that it lost a race and a later wait took over its signal. `unreceived` is a signal
+   * that no wait has taken, and such a signal is `failed` if it was dropped because it fits no schema.
    */
-  readonly state: "waiting" | "completed" | "failed" | "timed-out" | "abandoned";
+  readonly state: StepState;
   /** When it began, in milliseconds since 1970. */
   readonly startedAt: number;
   /** When it ended, in milliseconds since 1970, or `undefined` if it has not ended. */
@@ -252,8 +319,8 @@ export interface JobStep {
   readonly result: unknown;
   /** The last error, with its stack and its causes. */
   readonly error: string | undefined;
-  /** The name of the signal, if this is a wait for a signal. */
-  readonly signal?: string;
+  /** The names of the signals that this waits for, or the name of the one that it has received. */
+  readonly signals?: readonly string[];
   /**
    * The child job, if this is a child. If the child's queue has its own codec, `result` is missing.
    */

@@ -1,21 +1,21 @@
 import {
-  type AsyncVariable,
   checkOptions,
   checkType,
-  createAsyncVariable,
   detached,
+  encodeHex,
   encodeUtf8,
   equalBytes,
+  ignoreRejectionsWith,
   inSpan,
   inspectable,
   isMosaikError,
   MosaikError,
   type OptionNames,
-  type Schema,
   type Span,
+  sha256,
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
-import { decodeKey } from "../../encoding/key-format.ts";
+import { callAs, currentCaller, type RunScope } from "../../client/run-scope.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import {
@@ -23,16 +23,32 @@ import {
   type Transaction,
   type TransactionOptions,
 } from "../../transaction/transaction.ts";
-import { describeFailure, isPermanent, PermanentError, requestedPostponement } from "../failure.ts";
+import {
+  describeFailure,
+  isPermanent,
+  PermanentError,
+  postponementsMax,
+  requestedPostponement,
+} from "../failure.ts";
 import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import { mergeSettings, readSettings, retryDelayMs } from "../queue/settings.ts";
 import { jobIdAttribute, stepSpan } from "../spans.ts";
-import { checkSignal, checkStepName, type SignalDefinition, StepValues } from "./define-signal.ts";
-import type { Journal, SeenRecord } from "./journal.ts";
+import { checkStepName, StepValues } from "./define-signal.ts";
+import type { Journal } from "./journal.ts";
+import type { StepKind } from "./operations/step-layout.ts";
 import { commitStep } from "./operations/step-operations.ts";
 import type { StepChange } from "./operations/step-report.ts";
-import type { SignalOutcome, SignalWaitOptions, Step, StepOptions } from "./step-api.ts";
+import type { SeenRecord } from "./outcomes.ts";
+import type { Step, StepOptions } from "./step-api.ts";
+import { StepPromise } from "./step-promise.ts";
+import { decodeError, encodeError } from "./stored-error.ts";
+
+/** The reason with which steps are rejected that a handler has left behind. It is shared, because capturing a stack is slow. */
+export const handlerEnded: MosaikError = new MosaikError(
+  "CLOSED",
+  "the handler of the job has ended",
+);
 
 /** What {@link Steps} need to know of their run. */
 export interface StepsInit {
@@ -42,63 +58,79 @@ export interface StepsInit {
   /** The id of the job, and its encoded form. */
   readonly id: string;
   readonly key: Key;
-  readonly token: number;
+  readonly scope: RunScope;
   /** The number of the job's journal. No other job of the key space has it. */
   readonly journalNumber: number;
   readonly settings: JobSettings;
-  readonly span: Span | undefined;
+  /** Whether the job is handed over after each step, so that a test finds code that is unsafe to replay. */
+  readonly replaysEveryStep: boolean;
+  /** The token and the span of the run. They change whenever it continues after a suspension. */
+  token(): number;
+  span(): Span | undefined;
 }
 
-/** A step that has been claimed. */
-interface StepPlan<Value> {
+/** What a handler begins. */
+interface Beginning {
   readonly name: string;
-  readonly key: Key;
+  readonly kind: StepKind;
+  /** The signals that it waits for, by their names. */
+  readonly readers?: ReadonlyMap<string, unknown>;
+  /** Is called whenever the handler listens to it. */
+  readonly onListen?: () => void;
+}
+
+/** A step that the handler has begun. */
+interface OpenStep<Value = unknown> {
+  readonly name: string;
   readonly kind: "step" | "compensation";
   readonly run: (step: Step) => Value | PromiseLike<Value>;
   readonly settings: JobSettings;
+  readonly timeoutMs: number | undefined;
   readonly hasCompensation: boolean;
+  /** The sequence of the latest outcome that the handler had got when it began the step. */
+  readonly after: number;
+  isListenedTo: boolean;
+  /** Whether an attempt is under way, or its outcome is being stored. */
+  isAttempting: boolean;
+  /** Whether an attempt may have had an effect that has to be undone. */
+  isInDoubt: boolean;
 }
 
 /** An attempt of a step that is under way. */
 interface Attempt {
+  readonly step: OpenStep;
+  readonly key: Key;
+  readonly before: SeenRecord | undefined;
   readonly number: number;
   readonly startedMs: number;
-  /** Whether an earlier attempt may have had an effect that has to be undone. */
-  readonly isInDoubt: boolean;
+  /** It is created when it is first needed, because few steps use their signal. */
+  controller: AbortController | undefined;
   /** The encoded result with which a transaction has completed the step. */
   committed: Uint8Array | undefined;
 }
 
-const stepOptions: OptionNames<StepOptions> = { retry: true, compensate: true };
-const signalWaitOptions: OptionNames<SignalWaitOptions> = { timeoutMs: true, name: true };
+const stepOptions: OptionNames<StepOptions> = { retry: true, timeoutMs: true, compensate: true };
 
-/** The step whose function has led to the running code. It holds no reference to the run, because sockets inherit it. */
-let currentStep: AsyncVariable<{ readonly token: number; readonly name: string }> | undefined;
-
-/** The steps, sleeps and waits for signals of one run. */
+/** The steps of one run, and what they share with its waits and children. */
 export class Steps {
   readonly #init: StepsInit;
   readonly #journal: Journal;
   readonly #results: StepValues<unknown>;
-  /** The attempts that are under way, until their outcomes are stored. */
-  readonly #attempts = new Set<Promise<void>>();
-  /** The number of step functions that have not returned. */
-  #running = 0;
-  readonly #controller = new AbortController();
-  /** The errors that this run has made for its failed steps, with their names. */
+  /** The steps whose outcomes the handler has not got. */
+  readonly #open = new Set<OpenStep>();
+  /** The attempts whose functions have neither returned nor timed out. */
+  readonly #running = new Set<Attempt>();
+  /** The errors that this run has made for its failed steps and children, with their names. */
   readonly #failures = new Map<unknown, Key>();
-  /**
-   * The failed steps that the handler has not dealt with, which means that it has started no other
-   * step since.
-   */
-  #unhandled: Key[] = [];
+  /** The errors of the steps that failed before anybody listened to them. */
+  readonly #unheard = new Map<OpenStep, Error>();
   /** The refused children that the handler has been told of since it last began a step or a wait. */
   readonly #refusals = new Map<Error, StepChange>();
   /** Defined while refusals are being stored. */
   #storingRefusals: Promise<unknown> | undefined;
-  /** The waits whose outcomes the handler has not got, by the names of their signals. */
-  readonly #openWaits = new Map<string, Set<Key>>();
-  #hasHandlerEnded = false;
+  #handlerEnd: "returned" | "threw" | undefined;
+  /** Tells {@link finish} that a step has come further. */
+  #onProgress: (() => void) | undefined;
 
   constructor(init: StepsInit) {
     this.#init = init;
@@ -108,7 +140,17 @@ export class Steps {
 
   /** Whether the function of a step is running. */
   get isInStep(): boolean {
-    return this.#running > 0;
+    return this.#running.size > 0;
+  }
+
+  get hasHandlerEnded(): boolean {
+    return this.#handlerEnd !== undefined;
+  }
+
+  /** The name of the running step whose function has led to the calling code, if there is one. */
+  get callingStep(): string | undefined {
+    const caller = currentCaller();
+    return caller?.scope === this.#init.scope && this.isInStep ? caller.step : undefined;
   }
 
   /** `run.step()`. */
@@ -121,8 +163,7 @@ export class Steps {
     if (kind === "step") checkStepName("a step", name);
     checkType(`the function of the step "${name}"`, "a function", run, typeof run === "function");
     checkOptions("step()", options, stepOptions);
-    const own = options && readSettings({ retry: options.retry });
-    const settings = mergeSettings(this.#init.settings, own ?? null);
+    const own = options && readSettings(options);
     const { compensate } = options ?? {};
     const hasCompensation = compensate !== undefined;
     checkType(
@@ -131,114 +172,93 @@ export class Steps {
       compensate,
       !hasCompensation || typeof compensate === "function",
     );
-    return this.begin(name, kind, (key) =>
-      this.#runStep({ name, key, kind, run, settings, hasCompensation }),
-    );
-  }
-
-  /** `run.sleep()`. */
-  sleep(name: string, ms: number): Promise<void> {
-    checkStepName("a sleep", name);
-    const dueInMs = readDuration(`the time of the sleep "${name}"`, ms);
-    this.refuseInStep("run.sleep()");
-    return this.begin(name, "sleep", async (key) => {
-      await this.#wait({ name: key, kind: "sleep", state: "waiting", dueInMs });
-    });
-  }
-
-  /** `run.waitForSignal()`. */
-  waitForSignal<Value, Input>(
-    signal: SignalDefinition<Value, Input>,
-    options: SignalWaitOptions | undefined,
-  ): Promise<SignalOutcome<Value>> {
-    checkSignal("waitForSignal()", signal);
-    checkOptions("waitForSignal()", options, signalWaitOptions);
-    const { name = signal.name, timeoutMs = Number.POSITIVE_INFINITY } = options ?? {};
-    checkStepName("a wait", name);
-    const timeout = timeoutMs !== Number.POSITIVE_INFINITY && {
-      dueInMs: readDuration("timeoutMs", timeoutMs),
+    const step: OpenStep<Value> = {
+      name,
+      kind,
+      run,
+      settings: mergeSettings(this.#init.settings, own ?? null),
+      timeoutMs: own?.timeoutMs,
+      hasCompensation,
+      after: this.#journal.handedSequence,
+      isListenedTo: false,
+      isAttempting: false,
+      isInDoubt: false,
     };
-    const target = encodeUtf8(signal.name);
-    const schema = signal.schema as Schema<Value>; // only the type of its input is forgotten
-    const values = new StepValues(this.#init.queue.name, `signal "${signal.name}"`, schema);
-    this.refuseInStep("run.waitForSignal()");
-    return this.begin(name, "signal", (key) => {
-      const open = this.#openWaits.get(signal.name) ?? new Set();
-      this.#abandonLost(open);
-      this.#openWaits.set(signal.name, open.add(key));
-      const wait = { name: key, kind: "signal", state: "waiting", target, ...timeout } as const;
-      return this.#receive(wait, values, open);
-    });
-  }
-
-  /**
-   * Ends the waits for a signal that have lost their races, now that a new wait takes their place. The data nodes take
-   * back any signal that these waits have got. Until now, the handler could still have awaited them again.
-   */
-  #abandonLost(open: Set<Key>): void {
-    for (const name of open) {
-      if (this.#journal.interestIn(name) !== "lost") continue;
-      const { state, attempts = 0 } = this.#journal.get(name) ?? {};
-      if (state === "timed-out" || attempts > 0) continue;
-      open.delete(name);
-      if (state === "abandoned") continue;
-      // It is rejected only if the run has ended.
-      this.#journal.store({ name, kind: "signal", state: "abandoned" }).catch(() => {});
-    }
+    const onListen = (): void => {
+      step.isListenedTo = true;
+      this.#unheard.delete(step);
+    };
+    return this.begin({ name, kind, onListen }, (key) => this.#runStep(step, key));
   }
 
   /** Fails the job if the function of a step begins a wait. The step would keep the slot that a child may need. */
   refuseInStep(wait: string): void {
-    const step = currentStep?.getStore();
-    if (step?.token !== this.#init.token || !this.isInStep) return;
+    const step = this.callingStep;
+    if (step === undefined) return;
     this.#journal.fail(
-      `${wait} was called inside the step "${step.name}", but a job cannot sleep while a step is running; call it ` +
+      `${wait} was called inside the step "${step}", but a job cannot sleep while a step is running; call it ` +
         "in the handler, between two steps, and do the same with run.startChild()",
     );
   }
 
-  /** Claims a name, and does the work for it. The promise never settles once the run is suspended. */
+  /** Claims a name, and does the work for it. `listening` resolves when the handler first listens to the result. */
   begin<Value>(
-    name: string,
-    kind: SeenRecord["kind"],
-    work: (key: Key) => Promise<Value>,
+    beginning: Beginning,
+    work: (key: Key, listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
-    const { client, queue, id } = this.#init;
-    if (this.#journal.isSuspended) {
-      client.context.log.warn(
-        "a handler has begun a step after its job went to sleep, so that step waits until the job wakes; await only steps and waits beside a wait",
-        { queue: queue.name, id, step: name },
-      );
-    }
-    if (this.#journal.isSuspended || this.#hasHandlerEnded) return new Promise(() => {});
-    this.#unhandled = [];
-    const key = this.#journal.claim(name, kind);
-    if (this.#refusals.size > 0) this.#storeRefusals();
-    const working = this.#storingRefusals?.then(() => work(key)) ?? work(key);
-    const outcome = working.catch((error) => {
-      // A promise that the handler has left behind must not become an unhandled rejection, which
-      // would crash the process.
-      if (this.#hasHandlerEnded) return new Promise<never>(() => {});
-      throw error;
+    const { kind, onListen } = beginning;
+    const isWait = kind === "sleep" || kind === "signal";
+    return this.follow(isWait, onListen, (listening) => {
+      const start = () => this.#start(beginning, isWait, (key) => work(key, listening));
+      return this.#journal.awake()?.then(start) ?? start();
     });
-    return this.#journal.whenAwaited(key, outcome);
   }
 
-  /** Begins no more steps, and resolves when the attempts that are under way have ended. */
-  async finish(): Promise<void> {
-    this.#hasHandlerEnded = true;
-    await Promise.allSettled(this.#attempts);
+  /** Gives the handler a promise of some work, and notes whenever the handler listens to it. */
+  follow<Value>(
+    isWait: boolean,
+    onListen: (() => void) | undefined,
+    work: (listening: Promise<void>) => Promise<Value>,
+  ): Promise<Value> {
+    const journal = this.#journal;
+    const listening = Promise.withResolvers<void>();
+    journal.signals.wentOn();
+    return StepPromise.of(work(listening.promise), () => {
+      journal.signals.wentOn();
+      listening.resolve();
+      onListen?.();
+      if (isWait) journal.listened();
+    });
   }
 
-  /** Whether an attempt is under way. */
-  get hasAttempts(): boolean {
-    return this.#attempts.size > 0;
+  /**
+   * Is called when the handler has returned or thrown. Begins nothing more, and resolves when the job may end.
+   *
+   * @throws `STEP_FAILED` if a step has failed that nobody has listened to.
+   */
+  async finish(handlerEnd: "returned" | "threw"): Promise<void> {
+    const journal = this.#journal;
+    this.#handlerEnd ??= handlerEnd;
+    ignoreRejectionsWith(handlerEnded);
+    // A run that has ended has lost its job already, and only keeps its slot for its steps.
+    if (!journal.hasEnded) {
+      journal.dropWaits();
+      await journal.awake()?.catch(() => {});
+      if (journal.signals.isProbing && journal.signals.endProbe())
+        await journal.untilEnded().catch(() => {});
+    }
+    while (this.#hasStepsToWaitFor()) {
+      await new Promise<void>((resolve) => {
+        this.#onProgress = resolve;
+      });
+    }
+    const [unheard] = this.#unheard.values();
+    if (unheard !== undefined && handlerEnd === "returned") throw unheard;
   }
 
   /** Tells the functions of the steps that the run has ended. */
   abort(reason: unknown): void {
-    if (this.#running === 0) return;
-    detached(() => this.#controller.abort(reason));
+    for (const attempt of this.#running) detached(() => controllerOf(attempt).abort(reason));
   }
 
   /** Decodes the recorded result of a step. */
@@ -249,7 +269,6 @@ export class Steps {
   /** Notes that an error stands for the recorded failure of a step or a child. */
   noteFailure(error: Error, key: Key): void {
     this.#failures.set(error, key);
-    this.#unhandled.push(key);
   }
 
   /**
@@ -266,10 +285,32 @@ export class Steps {
     return this.#failures.has(thrown);
   }
 
-  /** The failed steps that have made the handler throw an error. */
-  blamedFor(thrown: unknown): Key[] {
-    const causes = [...errorsBehind(thrown)].flatMap((error) => this.#failures.get(error) ?? []);
-    return [...new Set([...causes, ...this.#unhandled])].slice(0, queueLimits.blamedSteps);
+  /** The sequence of the earliest failed step or child that an error leads back to. */
+  failedAt(thrown: unknown): number | undefined {
+    let first: number | undefined;
+    for (const error of errorsBehind(thrown)) {
+      const key = this.#failures.get(error);
+      const sequence = key === undefined ? 0 : (this.#journal.get(key)?.sequence ?? 0);
+      if (sequence > 0) first = Math.min(first ?? sequence, sequence);
+    }
+    return first;
+  }
+
+  #start<Value>(
+    { name, kind, readers }: Beginning,
+    isWait: boolean,
+    work: (key: Key) => Promise<Value>,
+  ): Promise<Value> {
+    const journal = this.#journal;
+    // A step that has outlived the handler may still need the steps inside it.
+    const isNested = this.callingStep !== undefined;
+    if (journal.hasEnded || (!isNested && (this.#handlerEnd !== undefined || journal.isAtBoundary)))
+      return journal.afterEnd(isWait ? "wait" : "step");
+    const key = journal.claim(name, kind);
+    if (journal.signals.needsReplay(key, readers))
+      return journal.afterEnd(isWait ? "wait" : "step");
+    if (this.#refusals.size > 0) this.#storeRefusals();
+    return this.#storingRefusals?.then(() => work(key)) ?? work(key);
   }
 
   #storeRefusals(): void {
@@ -284,206 +325,221 @@ export class Steps {
     this.#storingRefusals = storing;
   }
 
-  async #wait(change: StepChange): Promise<SeenRecord> {
-    if (this.#journal.get(change.name) === undefined) {
-      this.#journal.expect(change.name);
-      await this.#journal.store(change);
-    }
-    return this.#journal.outcome(change.name);
-  }
-
-  async #receive<Value>(
-    wait: StepChange,
-    values: StepValues<Value>,
-    open: Set<Key>,
-  ): Promise<SignalOutcome<Value>> {
-    const { client, queue, id } = this.#init;
-    const { name, kind } = wait;
-    for (let record = await this.#wait(wait); ; record = await this.#journal.outcome(name)) {
-      if (!open.delete(name) || record.state === "abandoned") {
-        this.#journal.fail(
-          `the wait "${decodeKey(name)}" is awaited after it has lost a race and a later wait for the same signal ` +
-            "has taken its place; await the later wait, or use the first one in every race",
-        );
-      }
-      if (record.state === "timed-out") return { timedOut: true };
-      const isAccepted = record.attempts > 0;
-      try {
-        const value = values.decode(record.output, id);
-        // This is stored before any later step, so a later release cannot drop a value that has been acted on.
-        if (!isAccepted) this.#journal.store({ name, kind, state: "completed" }).catch(() => {});
-        return { timedOut: false, value };
-      } catch (error) {
-        if (isAccepted) {
-          const message =
-            "a signal that the job has received no longer fits its schema; let the schema accept the former values too";
-          this.#journal.fail(message, error);
-        }
-        client.context.log.warn("a signal does not fit its schema, and was dropped", {
-          queue: queue.name,
-          id,
-          error,
-        });
-        open.add(name);
-        this.#journal.expect(name);
-        const dropped = `a signal was dropped: ${error}`
-          .slice(0, queueLimits.errorLength)
-          .toWellFormed();
-        await this.#journal.store({ ...wait, rejects: record.sequence, error: dropped });
-      }
-    }
-  }
-
-  async #runStep<Value>(plan: StepPlan<Value>): Promise<Value> {
-    const journal = this.#journal;
-    const known = journal.get(plan.key);
-    let record =
-      known === undefined || hasOnlyBegun(known) ? known : await journal.outcome(plan.key);
-    while (record === undefined || record.state === "waiting") {
-      if (this.#hasHandlerEnded) return new Promise(() => {});
-      journal.expect(plan.key);
-      const attempt =
-        plan.hasCompensation && (record === undefined || !hasOnlyBegun(record))
-          ? this.#announceAndAttempt(plan, record)
-          : this.#attempt(plan, record);
-      this.#attempts.add(attempt);
-      try {
-        await journal.busy(attempt);
-      } finally {
-        this.#attempts.delete(attempt);
-      }
-      record = await journal.outcome(plan.key);
-    }
-    // The first run also gets a decoded copy, so that it cannot behave differently from a later run.
-    if (record.state === "completed") return this.decodeResult(record.output) as Value;
-    const { error, attempts } = record;
-    const doubt = record.isInDoubt ? ", but may have had an effect" : "";
-    const message = `the step "${plan.name}" has failed${doubt}: ${error.split("\n", 1)[0]}`;
-    const failure = new MosaikError("STEP_FAILED", message, {
-      cause: error,
-      data: { step: plan.name, attempts, error },
-    });
-    this.noteFailure(failure, plan.key);
-    throw failure;
+  #hasStepsToWaitFor(): boolean {
+    for (const step of this.#open) if (step.isAttempting || this.#mustEnd(step)) return true;
+    return false;
   }
 
   /**
-   * If the job fails or is cancelled during the attempt, only this record shows that there may be
-   * something to undo.
+   * Whether a step gets further attempts although the handler has returned. Nobody wants the result of a step that has
+   * lost a race, unless the step may have had an effect. A step that was never awaited has lost nothing.
    */
-  async #announceAndAttempt<Value>(
-    plan: StepPlan<Value>,
-    before: SeenRecord | undefined,
-  ): Promise<void> {
-    const { key: name, kind } = plan;
-    const past = before && { attempts: before.attempts, error: before.error };
-    await this.#journal.store({ name, kind, state: "waiting", hasCompensation: true, ...past });
-    return this.#attempt(plan, before);
+  #mustEnd({ isListenedTo, isInDoubt }: OpenStep): boolean {
+    return this.#handlerEnd === "returned" && (!isListenedTo || isInDoubt);
+  }
+
+  async #runStep<Value>(step: OpenStep<Value>, key: Key): Promise<Value> {
+    const journal = this.#journal;
+    const isNested = this.callingStep !== undefined;
+    let record = journal.get(key);
+    step.isInDoubt = step.hasCompensation && record !== undefined && isInDoubt(record);
+    this.#open.add(step);
+    try {
+      if (record !== undefined && !hasOnlyBegun(record)) record = await journal.stepOutcome(key);
+      while (record === undefined || record.state === "waiting") {
+        if (!isNested && this.#handlerEnd !== undefined && !this.#mustEnd(step))
+          await journal.untilEnded();
+        if (!isNested && journal.mustHandOver) await journal.handOver();
+        journal.forget(key);
+        // It is asked for now, so that no later outcome can be handed out before it.
+        const outcome = journal.stepOutcome(key);
+        outcome.catch(() => {});
+        await journal.busy(this.#attempt(step, key, record));
+        record = await outcome;
+        if (!isNested && this.#init.replaysEveryStep) journal.leave();
+      }
+      return this.#settle(step, key, record) as Value; // it is the copy of what the function has returned
+    } finally {
+      this.#open.delete(step);
+      this.#onProgress?.();
+    }
+  }
+
+  /** The first run also gets a decoded result or error, so that it cannot behave differently from a later run. */
+  #settle(step: OpenStep, key: Key, record: SeenRecord): unknown {
+    const { state, output, error, attempts } = record;
+    if (state === "completed") return this.decodeResult(output);
+    const cause = output === null ? undefined : decodeError(output);
+    const [firstLine] = error.split("\n", 1);
+    if (record.isInDoubt && this.#journal.ending === undefined) {
+      // A fallback could have the same effect a second time, and nobody would undo the first.
+      const message = `the step "${step.name}" has failed, but may have had an effect that must be undone: ${firstLine}`;
+      this.#journal.fail(message, cause);
+    }
+    const failure = new MosaikError(
+      "STEP_FAILED",
+      `the step "${step.name}" has failed: ${firstLine}`,
+      {
+        cause,
+        data: { step: step.name, attempts },
+      },
+    );
+    this.noteFailure(failure, key);
+    if (!step.isListenedTo) this.#unheard.set(step, failure);
+    // A helper function that the handler has left behind would pass it on to nobody, and crash the process.
+    if (this.#handlerEnd !== undefined) ignoreRejectionsWith(failure);
+    throw failure;
   }
 
   /** Calls the function of a step, and stores the outcome. */
-  async #attempt<Value>(plan: StepPlan<Value>, before: SeenRecord | undefined): Promise<void> {
-    const { client, id, span: runSpan } = this.#init;
-    const { clock, tracer } = client.context;
-    const number = (before?.attempts ?? 0) + 1;
-    const attempt: Attempt = {
-      number,
-      startedMs: clock.monotonic(),
-      isInDoubt: plan.hasCompensation && before !== undefined && isInDoubt(before),
-      committed: undefined,
-    };
-    const span = runSpan?.run(() => tracer?.start(stepSpan(this.#init.queue.name, plan.name)));
-    span?.set(jobIdAttribute, id);
-    span?.set("mosaik.step.name", plan.name);
-    span?.set("mosaik.step.attempt", number);
-    let result: Value;
-    this.#running++;
+  async #attempt(step: OpenStep, key: Key, before: SeenRecord | undefined): Promise<void> {
+    step.isAttempting = true;
     try {
-      currentStep ??= createAsyncVariable();
-      result = await currentStep.run({ token: this.#init.token, name: plan.name }, () =>
-        inSpan(span, () => plan.run(this.#forFunction(plan, attempt))),
+      if (step.hasCompensation && (before === undefined || !hasOnlyBegun(before))) {
+        // If the job fails or is cancelled during the attempt, only this record shows that there may be something to undo.
+        const { attempts, postponements, error } = before ?? {};
+        const begun = {
+          name: key,
+          kind: step.kind,
+          state: "waiting",
+          hasCompensation: true,
+        } as const;
+        await this.#journal.store({ ...begun, attempts, postponements, error });
+      }
+      const attempt: Attempt = {
+        step,
+        key,
+        before,
+        number: (before?.attempts ?? 0) + 1,
+        startedMs: this.#init.client.context.clock.monotonic(),
+        controller: undefined,
+        committed: undefined,
+      };
+      await this.#call(attempt).then(
+        (result) => this.#storeResult(attempt, result),
+        (thrown) => this.#storeFailure(attempt, thrown),
       );
-    } catch (thrown) {
-      this.#running--;
-      return this.#storeFailure(plan, attempt, thrown);
+    } finally {
+      step.isAttempting = false;
+      this.#onProgress?.();
     }
-    this.#running--;
+  }
+
+  async #call(attempt: Attempt): Promise<unknown> {
+    const { client, queue, id, scope } = this.#init;
+    const { step, number } = attempt;
+    const { tracer } = client.context;
+    const span = this.#init.span()?.run(() => tracer?.start(stepSpan(queue.name, step.name)));
+    span?.set(jobIdAttribute, id);
+    span?.set("mosaik.step.name", step.name);
+    span?.set("mosaik.step.attempt", number);
+    this.#running.add(attempt);
+    try {
+      return await inSpan(span, () => {
+        const run = () =>
+          callAs({ scope, step: step.name }, () => step.run(this.#forFunction(attempt)));
+        return step.timeoutMs === undefined ? run() : this.#within(step.timeoutMs, attempt, run);
+      });
+    } finally {
+      this.#running.delete(attempt);
+    }
+  }
+
+  /** A function that ignores its signal goes on, but its attempt has failed. */
+  #within(timeoutMs: number, attempt: Attempt, run: () => unknown): Promise<unknown> {
+    const { step } = attempt;
+    const { promise, resolve, reject } = Promise.withResolvers<unknown>();
+    const timer = this.#init.client.context.clock.after(timeoutMs, () => {
+      const message = `the step "${step.name}" ran for longer than its timeoutMs of ${timeoutMs} ms`;
+      const error = new MosaikError("TIMEOUT", message);
+      step.isInDoubt = step.hasCompensation;
+      reject(error);
+      controllerOf(attempt).abort(error);
+    });
+    new Promise((ran) => ran(run())).then(resolve, reject);
+    return promise.finally(() => timer.cancel());
+  }
+
+  async #storeResult(attempt: Attempt, result: unknown): Promise<void> {
     let output: Uint8Array;
     try {
-      output = this.#results.encode(result, id);
+      output = this.#results.encode(result, this.#init.id);
     } catch (cause) {
-      return this.#refuseResult(plan, attempt, cause);
+      return this.#refuseResult(attempt, cause);
     }
-    if (attempt.committed === undefined) {
-      return this.#journal.store(this.#completion(plan, attempt, output));
-    }
+    if (attempt.committed === undefined)
+      return this.#journal.store(this.#completion(attempt, output));
     if (result !== undefined && !equalBytes(output, attempt.committed)) {
       this.#journal.fail(
-        `the step "${plan.name}" has returned another value than its transaction, whose value is the recorded result; ` +
+        `the step "${attempt.step.name}" has returned another value than its transaction, whose value is the recorded result; ` +
           "compute the result inside the transaction, or after the step",
       );
     }
-    this.#journal.refresh();
+    return this.#journal.refresh();
   }
 
-  async #storeFailure(plan: StepPlan<unknown>, attempt: Attempt, thrown: unknown): Promise<void> {
+  async #storeFailure(attempt: Attempt, thrown: unknown): Promise<void> {
     const { client, queue, id } = this.#init;
     const { log, random } = client.context;
+    const { step, number, before } = attempt;
     this.#journal.throwIfEnded();
     if (attempt.committed !== undefined) {
-      const message = `the step "${plan.name}" has thrown after its transaction had completed it; move what follows the transaction into a step of its own`;
+      if (attempt.controller?.signal.aborted) return this.#journal.refresh(); // it has timed out too late to matter
+      const message = `the step "${step.name}" has thrown after its transaction had completed it; move what follows the transaction into a step of its own`;
       this.#journal.fail(message, thrown);
     }
-    const backoffMs = isPermanent(thrown)
-      ? undefined
-      : retryDelayMs(plan.settings, attempt.number, random);
-    const dueInMs =
-      backoffMs === undefined
-        ? undefined
-        : (requestedPostponement(thrown, client.time().wallMs)?.delayMs ?? backoffMs);
+    // Only a permanent error is an answer to a request that was interrupted.
+    if (isPermanent(thrown)) step.isInDoubt = false;
+    const later = requestedPostponement(thrown, client.time().wallMs);
+    const postponements = before?.postponements ?? 0;
+    const isFree = later !== undefined && postponements < postponementsMax;
+    const backoffMs = isPermanent(thrown) ? undefined : retryDelayMs(step.settings, number, random);
+    const dueInMs = isFree || backoffMs !== undefined ? (later?.delayMs ?? backoffMs) : undefined;
     const facts = {
       queue: queue.name,
       id,
-      step: plan.name,
-      attempt: attempt.number,
+      step: step.name,
+      attempt: number,
       error: inspectable(thrown),
     };
     if (dueInMs === undefined) log.warn("a step has failed for good", facts);
+    else if (isFree) log.info("a step was postponed", { ...facts, retryInMs: dueInMs });
     else log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });
     await this.#journal.store({
-      ...this.#ended(plan, attempt),
+      ...this.#ended(attempt),
+      ...(isFree && { attempts: number - 1, postponements: postponements + 1 }),
       error: describeFailure(thrown),
-      // Only a permanent error is an answer to the request that was interrupted.
-      ...(attempt.isInDoubt && !isPermanent(thrown) && { isInDoubt: true }),
-      ...(dueInMs === undefined ? { state: "failed" } : { state: "waiting", dueInMs }),
+      isInDoubt: step.isInDoubt,
+      pauseMs: later?.pausesQueue ? later.delayMs : undefined,
+      ...(dueInMs === undefined
+        ? { state: "failed", output: encodeError(thrown) }
+        : { state: "waiting", dueInMs }),
     });
-    // The run may end before this outcome is handed out, if a parallel step has failed first.
-    if (dueInMs === undefined) this.#unhandled.push(plan.key);
   }
 
-  #ended({ key, kind, hasCompensation }: StepPlan<unknown>, { number, startedMs }: Attempt) {
-    const tookMs = Math.round(this.#init.client.context.clock.monotonic() - startedMs);
+  #ended({ step, key, before, number, startedMs }: Attempt) {
     return {
       name: key,
-      kind,
+      kind: step.kind,
       attempts: number,
-      tookMs,
-      ...(hasCompensation && { hasCompensation }),
+      postponements: before?.postponements,
+      tookMs: Math.round(this.#init.client.context.clock.monotonic() - startedMs),
+      hasCompensation: step.hasCompensation,
     };
   }
 
-  #completion(plan: StepPlan<unknown>, attempt: Attempt, output: Uint8Array): StepChange {
-    return { ...this.#ended(plan, attempt), state: "completed", output };
+  #completion(attempt: Attempt, output: Uint8Array): StepChange {
+    return { ...this.#ended(attempt), state: "completed", output, after: attempt.step.after };
   }
 
   /** Another attempt would repeat the work of the step, and then fail in the same way. So the job fails at once. */
-  async #refuseResult(plan: StepPlan<unknown>, attempt: Attempt, cause: unknown): Promise<void> {
-    const message = unstorableResult(plan.name);
-    if (plan.hasCompensation && attempt.committed === undefined) {
+  async #refuseResult(attempt: Attempt, cause: unknown): Promise<void> {
+    const message = unstorableResult(attempt.step.name);
+    if (attempt.step.hasCompensation && attempt.committed === undefined) {
       // The step has had its effect. Without this record it would count as interrupted, and run again.
       const error = describeFailure(new PermanentError(message, { cause }));
       await this.#journal.store({
-        ...this.#ended(plan, attempt),
+        ...this.#ended(attempt),
         state: "failed",
         error,
         isInDoubt: true,
@@ -495,7 +551,7 @@ export class Steps {
   }
 
   /** If this throws, the transaction is not committed, so the step has had no effect. */
-  #encodeForCommit({ name }: StepPlan<unknown>, result: unknown): Uint8Array {
+  #encodeForCommit({ name }: OpenStep, result: unknown): Uint8Array {
     try {
       return this.#results.encode(result, this.#init.id);
     } catch (cause) {
@@ -504,32 +560,42 @@ export class Steps {
     }
   }
 
-  #forFunction(plan: StepPlan<unknown>, attempt: Attempt): Step {
+  #forFunction(attempt: Attempt): Step {
     const { queue, id, journalNumber } = this.#init;
+    const generation = attempt.before?.generation ?? this.#journal.generation;
     return {
       attempt: attempt.number,
-      idempotencyKey: `${queue.name}:${id}:${journalNumber}:${plan.name}`,
-      signal: this.#controller.signal,
-      transaction: (callback, options) => this.#transact(plan, attempt, callback, options),
+      get idempotencyKey() {
+        const parts = [queue.name, id, journalNumber, generation, attempt.step.name];
+        // 128 bits are 32 characters, which even the strictest providers accept.
+        return encodeHex(sha256(encodeUtf8(JSON.stringify(parts))).subarray(0, 16));
+      },
+      get signal() {
+        return controllerOf(attempt).signal;
+      },
+      transaction: (callback, options) => this.#transact(attempt, callback, options),
     };
   }
 
   async #transact<Value>(
-    plan: StepPlan<unknown>,
     attempt: Attempt,
     callback: (tx: Transaction) => Value | PromiseLike<Value>,
     options: TransactionOptions | undefined,
   ): Promise<Value> {
-    const { client, queue, key: id, token } = this.#init;
+    const { client, queue, key: id } = this.#init;
+    const throwIfOver = (): void => {
+      this.#journal.throwIfEnded();
+      attempt.controller?.signal.throwIfAborted();
+    };
     let output: Uint8Array | undefined;
     try {
-      this.#journal.throwIfEnded();
+      throwIfOver();
       const value = await runTransaction(client, callback, options, (value) => {
         // After a timeout the fence still passes, until the data nodes have heard of the failure.
-        this.#journal.throwIfEnded();
-        output = this.#encodeForCommit(plan, value);
-        const change = this.#completion(plan, attempt, output);
-        return [call(queue, commitStep, { id, token, change })];
+        throwIfOver();
+        output = this.#encodeForCommit(attempt.step, value);
+        const change = this.#completion(attempt, output);
+        return [call(queue, commitStep, { id, token: this.#init.token(), change })];
       });
       attempt.committed = output;
       return value;
@@ -539,6 +605,11 @@ export class Steps {
       throw error;
     }
   }
+}
+
+function controllerOf(attempt: Attempt): AbortController {
+  attempt.controller ??= new AbortController();
+  return attempt.controller;
 }
 
 /** True if a step has begun an attempt, and has stored nothing since. */
@@ -553,14 +624,6 @@ export function isInDoubt(record: SeenRecord): boolean {
 
 function unstorableResult(step: string): string {
   return `the result of the step "${step}" cannot be stored; return plain data of at most 256 KiB, such as an id`;
-}
-
-/** Rounds a duration up. A duration that was computed from a point in time may be negative. */
-function readDuration(what: string, ms: number): number {
-  if (Number.isFinite(ms) && ms <= queueLimits.durationMs) return Math.max(0, Math.ceil(ms));
-  throw new RangeError(
-    `${what} must be a number of milliseconds of at most 100 years, got ${String(ms)}`,
-  );
 }
 
 /** An error, its chain of causes, and the errors of each `AggregateError` among them. */

@@ -1,4 +1,3 @@
-import { decodeUtf8 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { decodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
@@ -16,19 +15,26 @@ export async function readTimeline(
   client: KeyspaceClient,
   queue: CollectionRef,
   id: string,
+  earlier: boolean,
   signal: AbortSignal | undefined,
 ): Promise<JobStep[]> {
   const key = encodeJobId(id);
   const records: (readonly [Key, StepRecord])[] = [];
   let last: StepPage | undefined;
   for (let start: Key | undefined = ""; start !== undefined; start = last.next) {
-    const page: StepPage | null = await client.run(call(queue, listSteps, { id: key, start }), {
-      signal,
-    });
+    const page: StepPage | null = await client.run(
+      call(queue, listSteps, { id: key, start, earlier }),
+      {
+        signal,
+      },
+    );
     if (page === null) return [];
-    // The job was replaced between two pages.
-    if (last !== undefined && page.journal !== last.journal) {
-      return readTimeline(client, queue, id, signal);
+    // The job was replaced or restarted between two pages.
+    if (
+      last !== undefined &&
+      (page.journal !== last.journal || page.generation !== last.generation)
+    ) {
+      return readTimeline(client, queue, id, earlier, signal);
     }
     records.push(...page.records);
     last = page;
@@ -37,7 +43,11 @@ export async function readTimeline(
   return records
     .sort(([, a], [, b]) => a.number - b.number)
     .map(([name, record]) => {
-      const step = describeStep(String(decodeKey(name)), record, last?.hasEnded === true);
+      const step = describeStep(
+        timelineName(name, record),
+        record,
+        earlier || last?.hasEnded === true,
+      );
       if (record.state === "failed") return step;
       if (record.kind === "child" && record.target !== null) {
         if (decodeChild(record.target).queue.codec !== results.codecId) return step;
@@ -50,8 +60,14 @@ export async function readTimeline(
     });
 }
 
+/** The name under which a record is listed. A signal that no wait has received has only the name of its definition. */
+export function timelineName(key: Key, { signals }: StepRecord): string {
+  const name = decodeKey(key);
+  return typeof name === "string" ? name : signals.join("");
+}
+
 function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): JobStep {
-  const { kind, startedAt, target } = record;
+  const { kind, startedAt, target, signals } = record;
   const state = record.state === "waiting" && hasJobEnded ? "abandoned" : record.state;
   return {
     name,
@@ -63,7 +79,7 @@ function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): J
     attempts: kind === "signal" || kind === "child" ? 0 : record.attempts,
     result: undefined,
     error: record.error || undefined,
-    ...(kind === "signal" && target !== null && { signal: decodeUtf8(target) }),
+    ...(kind === "signal" && { signals }),
     ...(kind === "child" && target !== null && { child: childJob(target) }),
   };
 }

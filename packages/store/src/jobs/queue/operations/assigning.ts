@@ -2,12 +2,13 @@ import { reserveRetryMs } from "../../../config.ts";
 import { counterKey, type Key, keyAfter, readCounter } from "../../../engine/table.ts";
 import { isOverdue } from "./deadlines.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
-import { type JobRecord, readJobValue } from "./job-record.ts";
+import { isParked, type JobRecord, readJobValue, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { type JobAssignment, postDelivery } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { countStart, forgetStarts, rateLimitedUntil } from "./rate-limit.ts";
 import { mayGetJobs, workerForSuspect } from "./rescuing.ts";
+import type { WorkerRecord } from "./workers.ts";
 
 /** What one write has given to the workers so far. */
 interface HandedOut {
@@ -40,14 +41,15 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
   let plainStart = start;
   while (head.counts.waiting > 0) {
     const free = nextWorker(queue);
-    if (free === undefined) return;
-    const { slots, assigned, turnJobs } = workers.get(free);
-    const limit = Math.min(turnJobs, slots - assigned);
+    if (free === undefined && head.woken === 0) return;
+    const limit = free === undefined ? 1 : jobsInTurn(workers.get(free));
     if (plainStart < start) plainStart = start;
     const plain = readBacklog(plainStart, limit);
     let hasFound = false;
     for (const key of head.keys.waiting === 0 ? plain : queue.keys.inTurns(plain, start, limit)) {
       hasFound = true;
+      const rank = readCounter(key, 1);
+      if (free === undefined && rank !== ranks.parked) return;
       if (!mayStartAnother(queue, handedOut)) return;
       const id = idInIndex(key);
       const job = queue.indexedJob(id);
@@ -55,7 +57,11 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
       if (job.flow?.hasParent && queue.family.isDoomed(job)) return queue.wakeBy(queue.context.now);
       // The same goes for the jobs whose deadlines have come together.
       if (isOverdue(job, queue.context.now)) return queue.wakeBy(queue.context.now);
-      const rank = readCounter(key, 1);
+      if (free === undefined || rank === ranks.parked) {
+        if (!continueParked(queue, handedOut, id, job)) return;
+        if (job.key === null) plainStart = keyAfter(key);
+        break;
+      }
       const isSuspect = rank < ranks.firstPriority;
       const number = isSuspect ? workerForSuspect(queue, job) : free;
       // Suspects that no worker can take must not hold up the other jobs.
@@ -68,6 +74,26 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
     }
     if (!hasFound) return;
   }
+}
+
+function jobsInTurn({ slots, assigned, turnJobs }: WorkerRecord): number {
+  return Math.min(turnJobs, slots - assigned);
+}
+
+/**
+ * Gives a job back to the worker that has its handler. If that worker has no free slot, the job gets the next one, so
+ * that it holds up nobody here. Returns false if the worker cannot have any more jobs.
+ */
+function continueParked(queue: QueueWrite, handedOut: HandedOut, id: Key, job: JobRecord): boolean {
+  const worker = queue.workers.find(job.worker);
+  if (worker === undefined) {
+    // The handler is gone with its worker. The next write finds the job in its ordinary place.
+    queue.move(id, job, { ...job, ...withoutRun });
+    queue.wakeBy(queue.context.now);
+    handedOut.jobs++;
+  } else if (worker.assigned >= queueLimits.concurrency) return false;
+  else handOut(handedOut, job.worker, startRun(queue, id, job, job.worker));
+  return true;
 }
 
 /** The free worker whose turn it is. Those that may get no jobs for now are passed over. */
@@ -131,6 +157,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     worker,
     token,
     holdsKey,
+    flow: flow?.isParked ? { ...flow, isParked: false } : flow,
   });
   const startBy = atMs + queue.workers.get(worker).startWithinMs;
   const hasKeyRate = queue.keys.takeTurn(job, token, startBy);
@@ -145,7 +172,8 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     waitedMs: atMs - job.atMs,
     isRateLimited: hasKeyRate || hasQueueRate,
     journal: flow?.journal ?? job.order,
-    hasRecords: flow !== null && flow.records > 0,
+    hasRecords: flow !== null && flow.nextNumber > 0,
+    continues: isParked(job) ? job.token : 0,
     value: readJobValue(queue.table, id, job),
     trace: job.trace,
   };

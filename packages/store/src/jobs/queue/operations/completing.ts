@@ -6,10 +6,11 @@ import {
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
+import type { Suspension } from "../../workflow/operations/journals.ts";
 import {
+  journalChangeLayout,
   type StepReceipt,
   type StepReport,
-  stepChangeLayout,
   stepReceiptLayout,
 } from "../../workflow/operations/step-report.ts";
 import { change } from "./change.ts";
@@ -20,12 +21,10 @@ import {
   errorTextLayout,
   outputLayout,
   runFields,
-  stepNameLayout,
 } from "./fields.ts";
 import { storeError } from "./job-errors.ts";
 import { deleteOutput } from "./job-output.ts";
 import { type JobRecord, withoutRun } from "./job-record.ts";
-import { queueLimits } from "./limits.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { confirmStart, type StartedRun, withdrawStart } from "./rate-limit.ts";
@@ -48,8 +47,8 @@ export type Report = { readonly id: Key; readonly token: number } & (
       readonly retryInMs: number | null;
       /** How long the whole queue has to wait. */
       readonly pauseMs?: number | undefined;
-      /** The failed steps that have caused it, which a retry of the dead letter runs again. */
-      readonly blamed?: readonly Key[] | undefined;
+      /** The sequence of the earliest failed step that the error leads back to. A retry continues there. */
+      readonly failedAt?: number | undefined;
     }
   /** The handler was told to wait. It does not count as an attempt. */
   | {
@@ -58,8 +57,8 @@ export type Report = { readonly id: Key; readonly token: number } & (
       readonly delayMs: number;
       readonly pausesQueue: boolean;
     }
-  /** The handler only waits, and has seen the outcomes of its journal up to `sequence`. */
-  | { readonly kind: "suspended"; readonly sequence: number }
+  /** The handler only waits. This may be reported again, for as long as no other run has started. */
+  | ({ readonly kind: "suspended" } & Suspension)
   /** The handler was never called, or its job was taken away. It does not count as an attempt. */
   | { readonly kind: "returned"; readonly startBy: number }
   /** The release of this worker cannot run the job. It counts neither as an attempt nor as a failure. */
@@ -74,7 +73,7 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
     pauseMs: layout.optional(durationLayout),
-    blamed: layout.optional(layout.list(stepNameLayout, queueLimits.blamedSteps)),
+    failedAt: layout.optional(layout.uint(1)),
   },
   postponed: {
     ...runFields,
@@ -82,7 +81,12 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     delayMs: durationLayout,
     pausesQueue: layout.flag,
   },
-  suspended: { ...runFields, sequence: counterLayout },
+  suspended: {
+    ...runFields,
+    sequence: counterLayout,
+    isParked: layout.flag,
+    wakeInMs: layout.nullable(durationLayout),
+  },
   returned: { ...runFields, startBy: counterLayout },
   declined: { ...runFields, reason: errorTextLayout },
 });
@@ -115,7 +119,7 @@ export const reportRuns: WriteOperation<
     state: workerStateLayout,
     started: batchOf(layout.tuple(counterLayout, counterLayout)),
     reports: batchOf(reportLayout),
-    steps: batchOf(layout.struct({ ...runFields, change: layout.optional(stepChangeLayout) })),
+    steps: batchOf(layout.struct({ ...runFields, change: layout.optional(journalChangeLayout) })),
   }),
   output: layout.struct({
     isRegistered: layout.flag,
@@ -192,14 +196,16 @@ function applyReport(
 ): boolean {
   const { token, kind } = report;
   if (job === undefined) {
+    if (kind === "progress") return false;
     // A revoked run may have started, so it still counts against the rate limits.
-    if (kind === "progress" || !isRunRevoked(queue.table, worker, token)) return false;
+    const hasSlot = isRunRevoked(queue.table, worker, token);
     deleteNotice(queue.table, worker, token);
-    return true;
+    if (kind === "suspended" && report.isParked) queue.dismiss({ worker, token });
+    return hasSlot;
   }
   if (job.state !== "running") {
     // A run whose lease has ended has done the work all the same. That counts until another run has started.
-    if (kind === "completed") changeJob(queue, job, report);
+    if (kind === "completed" || kind === "suspended") changeJob(queue, job, report);
     return false;
   }
   changeJob(queue, job, report);
@@ -249,15 +255,18 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
         isResuming: true,
       });
     case "suspended":
-      return queue.journals.suspend(id, report.sequence);
+      return queue.journals.suspend(id, report);
     case "failed": {
-      const { error, retryInMs, blamed } = report;
-      if (blamed !== undefined) queue.journals.blame(job, blamed);
+      const { error, retryInMs, failedAt = Number.POSITIVE_INFINITY } = report;
       if (report.pauseMs !== undefined) queue.pauseUntil(atMs + report.pauseMs);
+      const flow = job.flow && {
+        ...job.flow,
+        movedOnAfter: Math.min(job.flow.movedOnAfter, failedAt - 1),
+      };
       const next =
         retryInMs === null ? ({ state: "failed", atMs } as const) : queue.dueIn(retryInMs);
       const failed = { ...storeError(queue.table, job, error, atMs), failures: job.failures + 1 };
-      return queue.move(id, job, { ...failed, ...withoutRun, ...next });
+      return queue.move(id, job, { ...failed, ...withoutRun, ...next, flow });
     }
   }
 }

@@ -33,7 +33,7 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import { hasEnded, type JobRecord, type JobState } from "./job-record.ts";
+import { hasEnded, isParked, type JobRecord, type JobState } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 
 /** The prefix of the index of each state. */
@@ -48,13 +48,16 @@ export const indexPrefixes: Readonly<Record<JobState, Key>> = {
 };
 
 /**
- * The ranks at the front of the waiting jobs. `suspect`: the job has lost so many runs that it may be what kills its
+ * The ranks at the front of the waiting jobs. `parked`: its handler waits in the memory of a worker, and may hold
+ * resources there. `suspect`: the job has lost so many runs that it may be what kills its
  * workers. `lastRun`: one more lost run makes it a dead letter. The other jobs follow by their priorities.
  */
-export const ranks = { lastRun: 0, suspect: 1, firstPriority: 2 } as const;
+export const ranks = { parked: 0, lastRun: 1, suspect: 2, firstPriority: 3 } as const;
 
 /** The rank of a job while it is waiting. Lower ranks start first. */
-export function rankOf({ losses, priority }: JobRecord): number {
+export function rankOf(job: JobRecord): number {
+  const { losses, priority } = job;
+  if (isParked(job)) return ranks.parked;
   if (losses >= queueLimits.losses - 1) return ranks.lastRun;
   if (losses >= queueLimits.suspectLosses) return ranks.suspect;
   return ranks.firstPriority + queueLimits.priority - priority;

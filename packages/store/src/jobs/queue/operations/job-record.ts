@@ -89,7 +89,7 @@ export interface JobRecord {
   readonly losses: number;
   /** The number of its runs that a `RetryLaterError` has ended at no cost. */
   readonly postponements: number;
-  /** The worker and the token of its latest run; 0 if there was none, or if that run has reported its end. */
+  /** The worker and the token of its latest run; 0 if there was none, or if that run has ended without being suspended. */
   readonly worker: number;
   readonly token: number;
   /** The last error, and the number of errors so far. */
@@ -118,14 +118,16 @@ export interface JobWithOutput extends JobRecord {
 
 /** What a job with steps knows about its journal. */
 export interface Flow {
-  /** The number under which its entries are stored. At first it is the order of the job. */
+  /** The number under which its entries are stored. It is the order of the job. */
   readonly journal: number;
-  /** The number of its records, and the bytes that count against its limit. */
+  /** The number of its steps and waits, and the bytes that count against its limit. */
   readonly records: number;
   readonly bytes: number;
+  /** The number that its next record gets. */
+  readonly nextNumber: number;
   /** The sequence of its latest outcome. */
   readonly sequence: number;
-  /** The number of signals that have arrived early. */
+  /** The number of signals that no wait has received. */
   readonly signals: number;
   /** While the job is sleeping, the time at which it wakes; 0 if only an event can wake it. */
   readonly wakeAt: number;
@@ -138,6 +140,21 @@ export interface Flow {
   readonly ending: "failed" | "cancelled" | null;
   /** Whether a compensation has been recorded. */
   readonly hasUndone: boolean;
+  /** Whether the handler of its suspended run is still in the memory of its worker, where the job has to continue. */
+  readonly isParked: boolean;
+  /** A step has completed that began after the outcomes up to this sequence, so a retry keeps the failures among them. */
+  readonly movedOnAfter: number;
+  /** Its sequence when it was last retried. The next run gives the failures since `movedOnAfter` new attempts. */
+  readonly retriedAfter: number;
+  /** The number of its restarts. */
+  readonly generation: number;
+  /** While a restart is under way, the number of the first record that it discards. */
+  readonly restartFrom: number | null;
+}
+
+/** Whether a job sleeps, or waits to continue, while its handler is in the memory of its last worker. */
+export function isParked({ state, flow, token }: JobRecord): boolean {
+  return flow?.isParked === true && token !== 0 && state !== "running";
 }
 
 /** The fields of a job that no run may report on. */
@@ -159,6 +176,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   journal: counterLayout,
   records: counterLayout,
   bytes: counterLayout,
+  nextNumber: counterLayout,
   sequence: counterLayout,
   signals: counterLayout,
   wakeAt: counterLayout,
@@ -167,6 +185,11 @@ const flowLayout: Layout<Flow> = layout.struct({
   compensations: counterLayout,
   ending: layout.oneOf([null, "failed", "cancelled"]),
   hasUndone: layout.flag,
+  isParked: layout.flag,
+  movedOnAfter: counterLayout,
+  retriedAfter: counterLayout,
+  generation: counterLayout,
+  restartFrom: layout.nullable(counterLayout),
 });
 
 const jobFields = {

@@ -26,6 +26,8 @@ export const queueLimits: {
   readonly durationMs: number;
   /** The most jobs that one worker runs at a time. */
   readonly concurrency: number;
+  /** The most handlers that wait in the memory of one worker for the next attempt of a step. It then takes no new jobs. */
+  readonly parkedHandlers: number;
   /** The most jobs that one operation adds, changes, starts, wakes or removes. A timer continues with the rest. */
   readonly batchJobs: number;
   /** One operation stops starting jobs once it has handed out this many bytes of values. */
@@ -50,12 +52,10 @@ export const queueLimits: {
   readonly journalBytes: number;
   /** The most signals that a job keeps until it waits for them. */
   readonly keptSignals: number;
-  /** The most failed steps that one retry of a job runs again. */
-  readonly blamedSteps: number;
+  /** The most signals in one `run.race`. */
+  readonly racedSignals: number;
   /** The most waits of one job that end together because their time has come. Its run asks for the rest. */
   readonly dueWaits: number;
-  /** The most waits of one job that move behind a new wait, because their signals have arrived later than its signal. */
-  readonly overtakenWaits: number;
   /** The most ancestors of a child that are checked for an unfinished cancellation before the child starts. */
   readonly checkedAncestors: number;
   /** The most entries of journals that one operation deletes. A timer continues with the rest. */
@@ -73,6 +73,7 @@ export const queueLimits: {
   priority: 1e15,
   durationMs: 100 * 365 * 86_400_000,
   concurrency: 1_000,
+  parkedHandlers: 1_000,
   batchJobs: 256,
   startedBytes: 1_024 * KiB,
   unconfirmedBytes: 1_024 * KiB,
@@ -82,12 +83,11 @@ export const queueLimits: {
   suspectRetryMs: 1_000,
   timeoutMs: 2 ** 31 - 1,
   stepNameLength: 200,
-  steps: 10_000,
+  steps: 25_000,
   journalBytes: 16 * 1_024 * KiB,
   keptSignals: 1_000,
-  blamedSteps: 32,
+  racedSignals: 32,
   dueWaits: 32,
-  overtakenWaits: 256,
   checkedAncestors: 16,
   sweptEntries: 4_096,
 };

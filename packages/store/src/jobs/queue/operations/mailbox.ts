@@ -41,6 +41,8 @@ export interface JobAssignment {
   /** The number of the job's journal, and whether that has records, which the run must read first. */
   readonly journal: number;
   readonly hasRecords: boolean;
+  /** The token of the parked run that this one continues; 0 if there is none. */
+  readonly continues: number;
   readonly value: Uint8Array;
   readonly trace: Uint8Array | null;
 }
@@ -57,9 +59,9 @@ export interface JobDelivery {
 
 /**
  * News about a run. `revoked`: its job was cancelled, replaced or removed. `overdue`: its job has failed at its deadline.
- * `touched`: its journal has a new outcome.
+ * `dismissed`: either of these for a parked run, which has no slot. `touched`: its journal has a new outcome.
  */
-type RunNotice = "revoked" | "overdue" | "touched";
+type RunNotice = "revoked" | "overdue" | "dismissed" | "touched";
 
 /** An entry of a mailbox. */
 type Mail =
@@ -84,6 +86,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         isRateLimited: layout.flag,
         journal: counterLayout,
         hasRecords: layout.flag,
+        continues: counterLayout,
         value: jobValueLayout,
         trace: layout.nullable(layout.bytes()),
       }),
@@ -91,6 +94,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
   },
   revoked: { token: counterLayout },
   overdue: { token: counterLayout },
+  dismissed: { token: counterLayout },
   touched: { token: counterLayout },
 });
 
@@ -116,10 +120,11 @@ export function openMailbox(table: Table, worker: number): void {
   table.put(mailboxPrefix(worker), layout.encode(mailLayout, { kind: "registered" }));
 }
 
-/** Deletes a mailbox. It has at most a delivery and a notice for each slot. */
+/** Deletes a mailbox. It has at most a delivery and a notice for each slot, and a notice for each parked run. */
 export function deleteMailbox(table: Table, worker: number): void {
   const range = prefixRange(mailboxPrefix(worker));
-  for (const [key] of take(table, range, 1 + 2 * queueLimits.concurrency)) table.delete(key);
+  const entriesMax = 1 + 3 * queueLimits.concurrency + 2 * queueLimits.parkedHandlers;
+  for (const [key] of take(table, range, entriesMax)) table.delete(key);
 }
 
 /** Sends jobs to a worker. */
@@ -139,7 +144,11 @@ export function deleteDeliveries(table: Table, worker: number, knownToken: numbe
 }
 
 /** Tells the worker of a running job about its run. */
-export function postNotice(table: Table, { worker, token }: JobRecord, kind: RunNotice): void {
+export function postNotice(
+  table: Table,
+  { worker, token }: Pick<JobRecord, "worker" | "token">,
+  kind: RunNotice,
+): void {
   table.put(noticeKey(worker, token), layout.encode(mailLayout, { kind, token }));
 }
 

@@ -1,11 +1,13 @@
+import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
+import { wasUndone } from "../../workflow/operations/compensation.ts";
 import { checkRoom } from "./adding.ts";
 import { change } from "./change.ts";
 import { deadlineFrom } from "./deadlines.ts";
 import { batchOf, counterLayout } from "./fields.ts";
-import { hasEnded, withoutRun } from "./job-record.ts";
+import { hasEnded, type JobRecord, withoutRun } from "./job-record.ts";
 import { type QueueMode, queueModeLayout } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -16,23 +18,36 @@ export interface JobSelection {
   readonly capacity?: number | undefined;
   /** Whether cancelling or removing leaves out the jobs whose end would let other jobs start. */
   readonly sparesBlocking?: boolean | undefined;
+  /** Whether a retry fails, instead of leaving out a job that cannot continue. */
+  readonly isStrict?: boolean | undefined;
 }
 
 const selectionLayout: Layout<JobSelection> = layout.struct({
   ids: batchOf(keyLayout),
   capacity: layout.optional(counterLayout),
   sparesBlocking: layout.optional(layout.flag),
+  isStrict: layout.optional(layout.flag),
 });
 
-/** Lets dead letters and cancelled jobs wait again, and returns their number. */
+/**
+ * Lets dead letters and cancelled jobs wait again, and returns their number. A job that cannot continue is left out, so
+ * that it does not keep the others from being retried.
+ */
 export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
   name: "queue.retry",
   needs: "manage",
   allowance: "always",
   input: selectionLayout,
   output: counterLayout,
-  run: (table, { ids, capacity }: JobSelection, context) =>
-    change(table, context, (queue) => ids.filter((id) => retryJob(queue, id, capacity)).length),
+  run: (table, { ids, capacity, isStrict }: JobSelection, context) =>
+    change(
+      table,
+      context,
+      (queue) =>
+        ids.filter(
+          (id) => (isStrict || !mustRestart(queue.job(id))) && retryJob(queue, id, capacity),
+        ).length,
+    ),
 });
 
 /** Ends the delay of jobs, and returns the number of those that were delayed. */
@@ -93,15 +108,21 @@ export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite({
 /**
  * Lets a dead letter or a cancelled job wait again, and returns false for any other job.
  *
- * @throws `REJECTED` if the queue is full.
+ * @throws `REJECTED` if the queue is full, or if the job cannot continue.
  */
 export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefined): boolean {
   const job = queue.job(id);
   if (job?.state !== "failed" && job?.state !== "cancelled") return false;
+  if (mustRestart(job)) {
+    const why = wasUndone(job)
+      ? "its steps were undone by their compensations"
+      : "a restart of it was interrupted";
+    const message = `the job cannot continue, because ${why}; call restart() to start it over`;
+    throw new MosaikError("REJECTED", message, { data: { reason: "undone" } });
+  }
   checkRoom(queue, capacity);
-  const flow = queue.journals.forRetry(job);
-  if (flow !== null && flow.ending === null && flow.journal === job.flow?.journal)
-    queue.family.keepChildren(job);
+  const flow = job.flow && { ...job.flow, retriedAfter: job.flow.sequence };
+  if (flow?.ending === null) queue.family.keepChildren(job);
   queue.move(id, job, {
     ...job,
     ...withoutRun,
@@ -115,6 +136,11 @@ export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefine
     flow,
   });
   return true;
+}
+
+/** Whether a job has lost steps that it would have to build on. */
+export function mustRestart(job: JobRecord | undefined): boolean {
+  return job?.flow != null && (wasUndone(job) || job.flow.restartFrom !== null);
 }
 
 /** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps. Returns false if none applies. */

@@ -1,5 +1,5 @@
 import { storeError } from "./job-errors.ts";
-import { withoutRun } from "./job-record.ts";
+import { isParked, withoutRun } from "./job-record.ts";
 import { postNotice } from "./mailbox.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -12,6 +12,7 @@ export function failOverdueJobs(queue: QueueWrite): void {
     PLANTED: if (globalThis.plantedBug === "deadline-spares-runs" && job.state === "running")
       continue;
     if (job.state === "running") postNotice(table, job, "overdue");
+    else if (isParked(job)) queue.dismiss(job);
     const error = `the job did not end within its deadlineMs of ${job.deadline?.ms} ms, and was ${job.state} at the deadline`;
     const failed = storeError(table, job, error, context.now);
     queue.move(id, job, { ...failed, ...withoutRun, state: "failed", atMs: context.now });

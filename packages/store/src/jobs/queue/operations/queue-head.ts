@@ -63,6 +63,8 @@ export interface QueueHead {
   /** The stuck handlers of all workers, and those among them that have been stuck for a minute. */
   stuck: number;
   longStuck: number;
+  /** The number of waiting jobs that are parked. They continue even if no worker takes new jobs. */
+  woken: number;
   /** The number of runs that count against the rate limit. */
   recentStarts: number;
   /** When the timer expires; 0 if it is not set. */
@@ -120,6 +122,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   lastWorker: counterLayout,
   stuck: counterLayout,
   longStuck: counterLayout,
+  woken: counterLayout,
   recentStarts: counterLayout,
   wakeAt: counterLayout,
   pausedUntil: counterLayout,
@@ -160,6 +163,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     lastWorker: 0,
     stuck: 0,
     longStuck: 0,
+    woken: 0,
     recentStarts: 0,
     wakeAt: 0,
     pausedUntil: 0,

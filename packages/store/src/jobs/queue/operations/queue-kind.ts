@@ -3,6 +3,7 @@ import { need } from "../../../engine/rights.ts";
 import { isWithin, prefixRange } from "../../../engine/table.ts";
 import { dropSchedulesOf } from "../../schedule/firing-operations.ts";
 import { startChild, tellRelatives } from "../../workflow/operations/family-operations.ts";
+import { restartJob } from "../../workflow/operations/restarting.ts";
 import {
   commitStep,
   listSteps,
@@ -30,6 +31,7 @@ export const queueKind: Kind = {
     addJob,
     addJobs,
     retryJobs,
+    restartJob,
     promoteJobs,
     cancelJobs,
     removeJobs,

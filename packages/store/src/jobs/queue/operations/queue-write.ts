@@ -20,6 +20,7 @@ import { deleteOutput, storeJob } from "./job-output.ts";
 import {
   type EndState,
   hasEnded,
+  isParked,
   type JobRecord,
   readJobRecord,
   withoutRun,
@@ -45,7 +46,7 @@ import { QueueWorkers } from "./workers.ts";
  *
  * 1. A job is in exactly one state, and in the index and the count of that state.
  * 2. Each run has a new token, and only the latest run of a job can change it. A completed job never runs again.
- * 3. A worker is never given more jobs than it has slots. A slot stays taken until the worker reports that it is free.
+ * 3. A worker is never given more new jobs than it has slots. A slot stays taken until the worker reports that it is free.
  * 4. After each write, either no waiting job can start, or the timer is set.
  * 5. The work of a write does not depend on the number of jobs or workers in the queue.
  */
@@ -244,6 +245,7 @@ export class QueueWrite {
     const { state, key, atMs } = job;
     this.#changedJobs.set(id, job);
     this.head.counts[state]++;
+    if (state === "waiting" && isParked(job)) this.head.woken++;
     if (key !== null) this.keys.enter(key, id, job);
     if (state !== "waiting") this.index.add(indexKey(id, job));
     else if (key === null) this.backlog.add(id, job);
@@ -255,6 +257,7 @@ export class QueueWrite {
   #leave(id: Key, job: JobRecord): void {
     const { state, key } = job;
     this.head.counts[state]--;
+    if (state === "waiting" && isParked(job)) this.head.woken--;
     // A progress or a result belongs to the state that the job is leaving.
     deleteOutput(this.table, id, job);
     if (key !== null) this.keys.leave(key, id, job);
@@ -265,5 +268,11 @@ export class QueueWrite {
   /** Takes a running job from its worker. The run keeps its slot, because the handler may take a while to stop. */
   #revoke(job: JobRecord): void {
     if (job.state === "running") postNotice(this.table, job, "revoked");
+    else if (isParked(job)) this.dismiss(job);
+  }
+
+  /** Tells a worker that a parked handler of it will never continue. */
+  dismiss(run: Pick<JobRecord, "worker" | "token">): void {
+    if (this.workers.find(run.worker) !== undefined) postNotice(this.table, run, "dismissed");
   }
 }

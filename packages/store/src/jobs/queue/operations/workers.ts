@@ -168,7 +168,7 @@ export class QueueWorkers {
       // Assignments that queue up on a slow link would all arrive too late to start, and be returned again and again.
       worker.unconfirmedBytes += value.length;
       if (worker.unconfirmedBytes >= queueLimits.unconfirmedBytes) worker.awaitedToken = token;
-      if (rank >= ranks.firstPriority) return;
+      if (rank !== ranks.suspect && rank !== ranks.lastRun) return;
       worker.suspectToken = token;
       worker.isReserved = rank === ranks.lastRun;
     });

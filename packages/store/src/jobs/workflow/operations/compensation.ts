@@ -83,7 +83,7 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
   return { ...job, ...cause, state: flow.ending, output: null, flow: { ...flow, ending: null } };
 }
 
-/** True if the steps of a job were undone, so that a retry must not build on their results. */
-export function startsOver({ flow }: JobRecord): boolean {
+/** True if the steps of a job were undone, so that it can start over, but cannot continue. */
+export function wasUndone({ flow }: JobRecord): boolean {
   return flow !== null && flow.ending === null && flow.hasUndone;
 }

@@ -13,19 +13,13 @@ import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/op
 import { change } from "../../queue/operations/change.ts";
 import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
 import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
-import { retryJob } from "../../queue/operations/managing.ts";
+import { mustRestart, retryJob } from "../../queue/operations/managing.ts";
 import { readQueueHead } from "../../queue/operations/queue-head.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { heldJob } from "../../queue/operations/workers.ts";
 import { isCompensating } from "./compensation.ts";
-import {
-  decodeChild,
-  type FamilyLink,
-  type JobRef,
-  readLink,
-  relativeLayout,
-} from "./family-layout.ts";
+import { decodeChild, type FamilyLink, readLink, relativeLayout } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
 import { readStepRecord } from "./step-layout.ts";
 
@@ -91,11 +85,24 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
       journal: flowOf(held).journal,
       name,
     });
+    // A parent that was replaced or restarted meets the children that it had before.
+    const isLeftOver = (link: FamilyLink): boolean => {
+      if (link.parent.queue.name !== parent.queue.name || link.parent.id !== id) return false;
+      const isOwn = link.journal === flowOf(held).journal;
+      return !isOwn || link.name === name || readStepRecord(table, held, link.name) === undefined;
+    };
     const link = change(childTable, context, (children) => {
-      if (earlier !== undefined && children.job(earlier.id)?.order === earlier.order) {
-        return linkTo(earlier.id, takeUp(children, earlier.id, job.capacity));
+      const kept = earlier && children.job(earlier.id);
+      if (earlier !== undefined && kept?.order === earlier.order) {
+        if (!mustRestart(kept))
+          return linkTo(earlier.id, takeUp(children, earlier.id, job.capacity));
+        // A child whose steps were undone has nothing to go on with, so a new job takes its place.
+        return linkTo(
+          earlier.id,
+          add(children, childTable, { ...job, id: earlier.id }, isLeftOver),
+        );
       }
-      return linkTo(job.id, add(children, childTable, job, parent, flowOf(held).journal));
+      return linkTo(job.id, add(children, childTable, job, isLeftOver));
     });
     change(table, context, (parents) => parents.family.becomeParent(link));
     // This comes last, because a child that has completed already tells its parent so at once.
@@ -117,18 +124,13 @@ function add(
   children: QueueWrite,
   table: Table,
   job: NewJob,
-  parent: JobRef,
-  journal: number,
+  isLeftOver: (link: FamilyLink) => boolean,
 ): JobRecord {
   const existing = children.job(job.id);
-  // A parent that was replaced, or that starts over after its compensations, meets the children that it had before.
   const link = existing && readLink(table, existing);
-  const isLeftOver =
-    link?.parent.queue.name === parent.queue.name &&
-    link.parent.id === parent.id &&
-    link.journal !== journal;
-  if (existing !== undefined && isLeftOver) refuseIfUnfinished(existing);
-  if (enqueue(children, { ...job, replace: isLeftOver })) return storedJob(children, job.id);
+  const replace = link !== undefined && isLeftOver(link);
+  if (existing !== undefined && replace) refuseIfUnfinished(existing);
+  if (enqueue(children, { ...job, replace })) return storedJob(children, job.id);
   const message =
     "the queue of the child has another job with its id, which this parent has not started or has started under " +
     "another name; remove that job, leave the id out, or make it from run.id and the name of the child";

@@ -49,7 +49,7 @@ export interface FamilyRelay {
 }
 
 /** What a {@link Family} needs of the write that it is a part of. */
-export interface FamilyHost extends Omit<JournalHost, "move"> {
+export interface FamilyHost extends Pick<JournalHost, "job" | "change" | "wakeBy"> {
   readonly journals: Journals;
   cancel(id: Key): boolean;
 }

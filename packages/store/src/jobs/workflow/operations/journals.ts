@@ -10,25 +10,41 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
+import { neverMs } from "../../queue/operations/job-index.ts";
 import { type Flow, hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { postNotice } from "../../queue/operations/mailbox.ts";
 import { noValue, queueKeys } from "../../queue/operations/queue-keys.ts";
-import { startsOver } from "./compensation.ts";
+import { isCompensating } from "./compensation.ts";
 import {
   journalPrefix,
   readStepRecord,
   type StepKind,
   type StepRecord,
   sectionPrefix,
-  signalPrefix,
+  signalKey,
   stepLayout,
 } from "./step-layout.ts";
-import type { StepChange, StepReceipt, StepReport } from "./step-report.ts";
+import type {
+  Amendment,
+  JournalChange,
+  StepChange,
+  StepReceipt,
+  StepReport,
+} from "./step-report.ts";
 
 /** How a wait has ended. */
-export type WaitOutcome = Pick<StepRecord, "state"> &
-  Partial<Pick<StepRecord, "output" | "error" | "target" | "arrival" | "dueAt">>;
+export type WaitOutcome = Pick<StepRecord, "state"> & Partial<StepRecord>;
+
+/** How a run has left its job. */
+export interface Suspension {
+  /** The run has seen the outcomes up to this sequence. */
+  readonly sequence: number;
+  /** Whether the handler stays in the memory of its worker, so that the job has to continue there. */
+  readonly isParked: boolean;
+  /** When the job wakes even if none of its waits has ended, in milliseconds from now. */
+  readonly wakeInMs: number | null;
+}
 
 /** What {@link Journals} need of the write that they are a part of. */
 export interface JournalHost {
@@ -37,6 +53,7 @@ export interface JournalHost {
   change(id: Key, job: JobRecord): void;
   move(id: Key, before: JobRecord, after: JobRecord): void;
   wakeBy(atMs: number): void;
+  pauseUntil(atMs: number): void;
 }
 
 /**
@@ -44,7 +61,8 @@ export interface JournalHost {
  *
  * 1. A record ends once, and gets the next sequence of its job then. Waits that are due end before anything else does.
  * 2. A job sleeps only if its last run has seen every outcome, and the next outcome wakes it.
- * 3. The waits whose signals no run has accepted yet are in the order in which those signals have arrived.
+ * 3. A signal gets the next sequence when it arrives, and stays until a run gives it to a wait. Only a run knows which
+ *    waits its handler has, and which values it can read.
  */
 export class Journals {
   readonly #table: Table;
@@ -52,8 +70,6 @@ export class Journals {
   readonly #host: JournalHost;
   /** The number of entries of discarded journals that this write may still delete. */
   #deletionsLeft = queueLimits.sweptEntries;
-  /** The waits of each job that have not looked for an early signal yet. */
-  readonly #opened = new Map<Key, Set<Key>>();
 
   constructor(table: Table, context: WriteContext, host: JournalHost) {
     this.#table = table;
@@ -72,15 +88,8 @@ export class Journals {
    */
   report(worker: number, reports: readonly StepReport[]): (StepReceipt | null)[] {
     const receipts = reports.map((): StepReceipt | null => null);
-    for (const [id, ofJob] of Map.groupBy(reports.entries(), ([, report]) => report.id)) {
+    for (const ofJob of Map.groupBy(reports.entries(), ([, report]) => report.id).values()) {
       for (const [at, report] of ofJob) receipts[at] = this.#report(worker, report);
-      this.#takeEarlySignals(id);
-      // The receipt for a wait has to tell the run about the early signals that have been taken since.
-      for (const [at, { change }] of ofJob) {
-        const receipt = receipts[at];
-        if (receipt?.length === 2 && change?.kind === "signal")
-          receipts[at] = [receipt[0], this.#flow(id).sequence];
-      }
       if (this.#context.isBudgetLow()) break;
     }
     return receipts;
@@ -89,24 +98,18 @@ export class Journals {
   #report(worker: number, { id, token, change }: StepReport): StepReceipt {
     const job = this.#host.job(id);
     PLANTED: if (globalThis.plantedBug === "unfenced-record" && job !== undefined)
-      return this.#record(id, change);
+      return this.record(id, change);
     // Like a result, the step of a run whose lease has ended counts until another run has started.
     if (job === undefined || job.token !== token || job.worker !== worker) return ["stale"];
-    return this.#record(id, change);
+    return this.record(id, change);
   }
 
-  /** Stores the outcome of an attempt, or begins a wait. The caller has checked that the run holds the job. */
-  record(id: Key, change: StepChange): StepReceipt {
-    const receipt = this.#record(id, change);
-    this.#takeEarlySignals(id);
-    return receipt;
-  }
-
-  #record(id: Key, change: StepChange | undefined): StepReceipt {
-    // Consecutive waits for signals take their early signals together, and before any of them can time out.
-    if (change?.kind !== "signal") this.#takeEarlySignals(id);
-    if (!this.#opened.has(id)) this.#endDue(id);
-    const outcome = change === undefined ? "ignored" : this.#apply(id, change);
+  /** Stores what a run says about a step or a wait. The caller has checked that the run holds the job. */
+  record(id: Key, change: JournalChange | undefined): StepReceipt {
+    this.#endDue(id);
+    let outcome: "stored" | "ignored" | "full" = "ignored";
+    if (change !== undefined && "action" in change) this.#amend(id, change);
+    else if (change !== undefined) outcome = this.#apply(id, change);
     return outcome === "full" ? [outcome] : [outcome, this.#flow(id).sequence];
   }
 
@@ -123,7 +126,11 @@ export class Journals {
         output: null,
         error: "",
       });
-    } else if (this.#apply(id, { name, ...begun }) === "full") return false;
+    } else {
+      if (this.#apply(id, { name, ...begun }, target) === "full") return false;
+      // A new child may be the fallback for a step that has failed.
+      this.#changeFlow(id, { movedOnAfter: this.#flow(id).sequence });
+    }
     this.#changeFlow(id, { hasChildren: true });
     return true;
   }
@@ -150,50 +157,51 @@ export class Journals {
   }
 
   /**
-   * Gives a signal to a wait, or keeps it for a later one. Returns false if there is no such job, or it has ended.
+   * Keeps a signal for a job, and lets the job know. Returns false if there is no such job, or if it has ended or is
+   * undoing its steps.
    *
+   * @param isValidated - whether the sender has checked the value against a schema.
    * @throws `REJECTED` if the job cannot keep any more.
    */
-  signal(id: Key, signal: Uint8Array, value: Uint8Array): boolean {
+  signal(id: Key, signal: string, value: Uint8Array, isValidated = true): boolean {
     const job = this.#host.job(id);
-    if (job === undefined || hasEnded(job.state)) return false;
-    const { signals, bytes, sequence } = this.#flow(id);
+    if (job === undefined || hasEnded(job.state) || isCompensating(job)) return false;
+    const { signals, bytes } = this.#flow(id);
     if (bytes + value.byteLength > queueLimits.journalBytes) {
       const message = `the steps and signals of the job would exceed ${queueLimits.journalBytes} bytes; send a reference in place of the value`;
       throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
     }
-    this.#endDue(id);
-    const name = this.#newestWaiter(id, signal);
-    const arrival = this.#context.nextToken();
-    if (name !== undefined) {
-      this.#end(id, name, this.#indexed(id, name), { state: "completed", output: value, arrival });
-    } else if (signals < queueLimits.keptSignals) {
-      this.#keepSignal(id, signal, arrival, value);
-    } else {
+    if (signals >= queueLimits.keptSignals) {
       const message = `the job has ${signals} signals that it has not waited for yet, and keeps no more; try again later`;
       throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
     }
-    if (this.#flow(id).sequence > sequence) this.#notify(id);
+    this.#endDue(id);
+    const arrival = this.#flow(id).sequence + 1;
+    this.#keepSignal(id, { signals: [signal], output: value, arrival }, isValidated);
+    this.#notify(id);
     return true;
   }
 
-  /** Ends a run that has nothing to do but wait, and has seen the outcomes up to `sequence`. */
-  suspend(id: Key, sequence: number): void {
+  /** Lets a job sleep whose run has nothing to do but wait. A run that has done so may say it again in another way. */
+  suspend(id: Key, { sequence, isParked, wakeInMs }: Suspension): void {
     this.#endDue(id);
+    const { now } = this.#context;
     const job = this.#job(id);
     const flow = this.#flow(id);
     const [timer] = take(this.#table, prefixRange(sectionPrefix(flow.journal, "timer")), 1);
-    const wakeAt = timer === undefined ? 0 : readCounter(timer[0], timeOffset);
+    const dueAt = timer === undefined ? neverMs : readCounter(timer[0], timeOffset);
+    const wakeAt = wakeInMs === null ? dueAt : Math.min(dueAt, now + wakeInMs);
+    // What has happened while the report was on its way would otherwise wake nobody.
+    const isAwake = job.state === "waiting" || flow.sequence > sequence || wakeInMs === 0;
+    const state = isAwake ? "waiting" : "sleeping";
+    // The job keeps its worker and its token, by which the run can come back to it.
     this.#host.move(id, job, {
       ...job,
-      // What has happened while the report was on its way would otherwise wake nobody.
-      state: flow.sequence > sequence ? "waiting" : "sleeping",
-      atMs: this.#context.now,
-      worker: 0,
-      token: 0,
+      state,
+      atMs: state === job.state ? job.atMs : now,
       output: null,
       isResuming: true,
-      flow: { ...flow, wakeAt },
+      flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked },
     });
   }
 
@@ -218,45 +226,17 @@ export class Journals {
     return hasEndedAny;
   }
 
-  /** Notes the failed steps that have made a job a dead letter. */
-  blame({ flow }: JobRecord, names: readonly Key[]): void {
-    if (flow === null) return;
-    for (const name of names)
-      this.#table.put(sectionPrefix(flow.journal, "blamed") + name, noValue);
-  }
-
-  /**
-   * Forgets the failed steps that have made a job a dead letter, and returns the flow with which it is retried. A failure
-   * that the handler has dealt with stays, because the steps after it depend on it. A job whose steps were undone gets a
-   * new journal.
-   */
-  forRetry(job: JobRecord): Flow | null {
-    if (job.flow === null) return null;
-    if (startsOver(job)) {
-      this.discard(job);
-      return { ...emptyFlow, journal: this.#context.nextToken(), hasParent: job.flow.hasParent };
-    }
-    const { journal, ending } = job.flow;
-    let { bytes, compensations } = job.flow;
-    const prefix = sectionPrefix(journal, "blamed");
-    // Steps may have been blamed for the failure, and then compensations for the dead letter.
-    for (const [key] of take(this.#table, prefixRange(prefix), 2 * queueLimits.blamedSteps)) {
-      this.#table.delete(key);
-      const name = key.slice(prefix.length);
-      const step = this.read(job, name);
-      if (step?.state !== "failed") continue;
-      // Once some steps may have been undone, the job can only go on undoing the others. A step that is in doubt has
-      // to be finished for that.
-      if (ending !== null && step.kind !== "compensation" && !step.isInDoubt) continue;
-      if (step.kind === "child") this.#store(journal, name, step, { ...step, attempts: 0 });
-      if (!hasAttempts(step.kind)) continue;
-      PLANTED: if (globalThis.plantedBug === "retry-keeps-failure" && step.kind === "step")
-        continue;
-      compensations += Number(step.hasCompensation) - mayNeedUndoing(step);
-      const reset = { ...step, state: "waiting", sequence: 0, endedAt: 0, attempts: 0 } as const;
-      bytes += this.#store(journal, name, step, { ...reset, dueAt: this.#context.now });
-    }
-    return { ...job.flow, bytes, compensations };
+  /** Moves a record to the earlier timeline of a job that is being restarted. A signal that it has received is kept. */
+  retire(id: Key, name: Key, step: StepRecord): void {
+    this.#replace(id, name, step, undefined);
+    const { journal, records, compensations } = this.#flow(id);
+    const key = sectionPrefix(journal, "earlier") + counterKey(step.number) + name;
+    this.#table.put(key, layout.encode(stepLayout, step));
+    this.#changeFlow(id, {
+      records: records - 1,
+      compensations: compensations - mayNeedUndoing(step),
+    });
+    if (step.kind === "signal" && step.state === "completed") this.#keepSignal(id, step, true);
   }
 
   /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */
@@ -287,15 +267,24 @@ export class Journals {
     return false;
   }
 
-  #apply(id: Key, change: StepChange): "stored" | "ignored" | "full" {
-    const { name, kind, state, attempts = 0, output = null, error = "" } = change;
+  #apply(
+    id: Key,
+    change: StepChange,
+    target: Uint8Array | null = null,
+  ): "stored" | "ignored" | "full" {
+    const {
+      name,
+      kind,
+      state,
+      attempts = 0,
+      postponements = 0,
+      output = null,
+      error = "",
+    } = change;
     const { now } = this.#context;
     const job = this.#job(id);
     const flow = this.#flow(id);
     const before = this.read(job, name);
-    if (state === "abandoned")
-      return before?.kind === "signal" ? this.#abandon(id, name, before) : "ignored";
-    if (before?.kind === "signal") return this.#judgeSignal(id, before, change);
     // A child that was to be started again has been refused. Its record still names the earlier child, if any.
     const isRefusal = kind === "child" && before?.kind === "child" && before.attempts === 0;
     // The attempt that was due has begun.
@@ -311,24 +300,29 @@ export class Journals {
       isRefusal ||
       (before.state === "waiting" &&
         hasAttempts(before.kind) &&
-        (state === "completed" || attempts > before.attempts || hasBegun));
+        (state === "completed" ||
+          attempts + postponements > before.attempts + before.postponements ||
+          hasBegun));
     if (!isNews) return "ignored";
     const isWaiting = state === "waiting";
     const step: StepRecord = {
       kind,
       state,
-      number: before?.number ?? flow.records,
+      number: before?.number ?? flow.nextNumber,
       sequence: isWaiting ? 0 : flow.sequence + 1,
       startedAt: before?.startedAt ?? Math.max(0, now - (change.tookMs ?? 0)),
       endedAt: isWaiting ? 0 : now,
       dueAt: isWaiting && change.dueInMs !== undefined ? now + change.dueInMs : 0,
       attempts,
+      postponements,
+      generation: before?.generation ?? flow.generation,
       hasCompensation: change.hasCompensation === true,
       isInDoubt: change.isInDoubt === true,
       arrival: 0,
       output,
       error,
-      target: isRefusal ? before.target : (change.target ?? null),
+      target: isRefusal ? before.target : target,
+      signals: change.signals ?? [],
     };
     const records = flow.records + Number(before === undefined);
     const bytes = flow.bytes + sizeOf(name, step) - sizeOf(name, before);
@@ -337,104 +331,131 @@ export class Journals {
     if (records > room * queueLimits.steps || bytes > room * queueLimits.journalBytes)
       return "full";
     this.#store(flow.journal, name, before, step);
+    if (change.pauseMs !== undefined) this.#host.pauseUntil(now + change.pauseMs);
     const sequence = Math.max(flow.sequence, step.sequence);
     // A job that makes progress is not what kills its workers, and over months it may lose many of them.
     const losses = job.state === "running" && state === "completed" ? 0 : job.losses;
     const compensations = flow.compensations + mayNeedUndoing(step) - mayNeedUndoing(before);
     const hasUndone = flow.hasUndone || kind === "compensation";
+    const nextNumber = Math.max(flow.nextNumber, step.number + 1);
+    const after = kind === "step" && state === "completed" ? (change.after ?? 0) : 0;
+    const movedOnAfter = Math.max(flow.movedOnAfter, Math.min(after, sequence));
     this.#host.change(id, {
       ...job,
       losses,
-      flow: { ...flow, records, bytes, sequence, compensations, hasUndone },
+      flow: {
+        ...flow,
+        records,
+        nextNumber,
+        bytes,
+        sequence,
+        compensations,
+        hasUndone,
+        movedOnAfter,
+      },
     });
-    if (isWaiting && kind === "signal") this.#open(id, name);
     return "stored";
   }
 
-  /** Only a run has the schema of a signal, so it says whether the value that a wait has got is valid. */
-  #judgeSignal(id: Key, step: StepRecord, change: StepChange): "ignored" {
-    const { name, state, rejects, error = "" } = change;
-    if (step.state !== "completed" || step.attempts > 0) return "ignored";
-    if (state === "completed") this.#replace(id, name, step, { ...step, attempts: 1 });
-    else if (rejects === step.sequence) {
-      const reopened: StepRecord = {
-        ...step,
-        state: "waiting",
-        sequence: 0,
-        endedAt: 0,
-        output: null,
-        arrival: 0,
-        error,
-      };
-      this.#replace(id, name, step, reopened);
-      this.#open(id, name);
+  /** An amendment that does not fit its record has been applied before, and is ignored. */
+  #amend(id: Key, amendment: Amendment): void {
+    const name = amendment.action === "drop" ? signalKey(amendment.arrival) : amendment.name;
+    const step = this.read(this.#job(id), name);
+    if (step === undefined) return;
+    const hasSignal = step.kind === "signal" && step.state === "completed";
+    switch (amendment.action) {
+      case "receive":
+        return this.#receive(id, name, step, amendment);
+      case "drop":
+        if (step.state !== "unreceived") return;
+        this.#replace(id, name, step, { ...step, state: "failed", error: amendment.error });
+        return this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
+      case "doubt":
+        if (hasSignal) this.#replace(id, name, step, { ...step, isInDoubt: true });
+        return;
+      case "confirm":
+        if (hasSignal) this.#replace(id, name, step, { ...step, isInDoubt: false, attempts: 1 });
+        return;
+      case "abandon":
+        if (!hasSignal) return;
+        this.#end(id, name, step, {
+          state: "abandoned",
+          output: null,
+          arrival: 0,
+          isInDoubt: false,
+        });
+        PLANTED: if (globalThis.plantedBug === "loser-swallows") return;
+        return this.#keepSignal(id, step, true);
+      case "reset":
+        if (step.state === "failed") this.#reset(id, name, step);
+        return;
     }
-    return "ignored";
   }
 
-  /** Ends a wait that has lost a race. A signal that it has got goes back to its old place among the early signals. */
-  #abandon(id: Key, name: Key, step: StepRecord): "ignored" {
-    const { state, attempts, target, output, arrival } = step;
-    const isUnused = state === "waiting" || (state === "completed" && attempts === 0);
-    if (!isUnused || target === null) return "ignored";
-    this.#end(id, name, step, { state: "abandoned", output: null, arrival: 0 });
-    if (output === null) return "ignored";
-    PLANTED: if (globalThis.plantedBug === "loser-swallows") return "ignored";
-    this.#keepSignal(id, target, arrival, output);
-    const waiter = this.#newestWaiter(id, target);
-    if (waiter !== undefined) this.#open(id, waiter);
-    return "ignored";
+  /** A wait that has timed out can still receive a signal that had arrived in time. */
+  #receive(
+    id: Key,
+    name: Key,
+    wait: StepRecord,
+    { arrival, sequence }: { readonly arrival: number; readonly sequence: number },
+  ): void {
+    const signal = this.read(this.#job(id), signalKey(arrival));
+    const isOpen =
+      wait.kind === "signal" && (wait.state === "waiting" || wait.state === "timed-out");
+    if (!isOpen || signal?.state !== "unreceived") return;
+    const { output, signals } = signal;
+    this.#replace(id, signalKey(arrival), signal, undefined);
+    this.#replace(id, name, wait, {
+      ...wait,
+      state: "completed",
+      sequence: Math.max(arrival, sequence),
+      endedAt: Math.max(wait.startedAt, signal.endedAt),
+      arrival,
+      output,
+      signals,
+    });
+    this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
   }
 
-  #keepSignal(id: Key, signal: Uint8Array, arrival: number, value: Uint8Array): void {
-    const { journal, signals, bytes } = this.#flow(id);
-    this.#table.put(signalPrefix(journal, "inbox", signal) + counterKey(arrival), value);
-    this.#changeFlow(id, { signals: signals + 1, bytes: bytes + value.byteLength });
+  #reset(id: Key, name: Key, step: StepRecord): void {
+    if (step.kind === "child") return this.#replace(id, name, step, { ...step, attempts: 0 });
+    PLANTED: if (globalThis.plantedBug === "retry-keeps-failure" && step.kind === "step") return;
+    if (!hasAttempts(step.kind)) return;
+    const added = Number(step.hasCompensation) - mayNeedUndoing(step);
+    this.#changeFlow(id, { compensations: this.#flow(id).compensations + added });
+    const due = { state: "waiting", dueAt: this.#context.now, output: null } as const;
+    this.#end(id, name, step, { ...due, attempts: 0, postponements: 0 });
   }
 
-  /** An older wait may have lost a race, and would swallow a signal that the handler is waiting for now. */
-  #newestWaiter(id: Key, signal: Uint8Array): Key | undefined {
-    const range = prefixRange(signalPrefix(this.#flow(id).journal, "waiter", signal));
-    const [waiter] = take(this.#table, { ...range, reverse: true }, 1);
-    return waiter && layout.decode(keyLayout, waiter[1].value);
-  }
-
-  /** Notes a wait for {@link #takeEarlySignals}. */
-  #open(id: Key, name: Key): void {
-    this.#opened.set(id, (this.#opened.get(id) ?? new Set<Key>()).add(name));
-  }
-
-  /** Gives new waits the signals that have come before them, in such an order that the earliest signal wins a race. */
-  #takeEarlySignals(id: Key): void {
-    const names = this.#opened.get(id);
-    if (names === undefined) return;
-    this.#opened.delete(id);
-    const taken: { name: Key; step: StepRecord; output: Uint8Array | null; arrival: number }[] = [];
-    for (const name of names) {
-      const step = this.#indexed(id, name);
-      if (step.state !== "waiting" || step.target === null) continue;
-      const { journal, signals, bytes } = this.#flow(id);
-      const prefix = signalPrefix(journal, "inbox", step.target);
-      const [early] = take(this.#table, prefixRange(prefix), 1);
-      if (early === undefined) continue;
-      const [key, { value }] = early;
-      this.#table.delete(key);
-      this.#changeFlow(id, { signals: signals - 1, bytes: bytes - value.byteLength });
-      taken.push({ name, step, output: value, arrival: readCounter(key, prefix.length) });
-    }
-    if (taken.length === 0) return;
-    // An older wait may hold a later signal, for example because a loop uses that wait in every race. It ends once more,
-    // or it would win against the earlier signal. Runs hand out no signal while they begin a wait, so none has seen it.
-    const unaccepted = sectionPrefix(this.#flow(id).journal, "unaccepted");
-    const start = unaccepted + counterKey(Math.min(...taken.map(({ arrival }) => arrival)));
-    const later = { ...prefixRange(unaccepted), start };
-    for (const [, { value }] of take(this.#table, later, queueLimits.overtakenWaits)) {
-      const name = layout.decode(keyLayout, value);
-      const step = this.#indexed(id, name);
-      taken.push({ name, step, output: step.output, arrival: step.arrival });
-    }
-    for (const { name, step, output, arrival } of taken.sort((a, b) => a.arrival - b.arrival))
-      this.#end(id, name, step, { state: "completed", output, arrival });
+  /** A signal that comes back keeps its arrival, and so its place among the other signals. */
+  #keepSignal(
+    id: Key,
+    { signals, output, arrival }: Pick<StepRecord, "signals" | "output" | "arrival">,
+    isValidated: boolean,
+  ): void {
+    const { now } = this.#context;
+    const flow = this.#flow(id);
+    const sequence = flow.sequence + 1;
+    this.#changeFlow(id, { sequence, signals: flow.signals + 1, nextNumber: flow.nextNumber + 1 });
+    this.#replace(id, signalKey(arrival), undefined, {
+      kind: "signal",
+      state: "unreceived",
+      number: flow.nextNumber,
+      sequence,
+      startedAt: now,
+      endedAt: now,
+      dueAt: 0,
+      attempts: Number(isValidated),
+      postponements: 0,
+      generation: flow.generation,
+      hasCompensation: false,
+      isInDoubt: false,
+      arrival,
+      output,
+      error: "",
+      target: null,
+      signals,
+    });
   }
 
   /** Ends the waits of a job whose time has come, in the order of their times. */
@@ -468,16 +489,30 @@ export class Journals {
     }
   }
 
-  #replace(id: Key, name: Key, before: StepRecord, after: StepRecord): void {
+  #replace(
+    id: Key,
+    name: Key,
+    before: StepRecord | undefined,
+    after: StepRecord | undefined,
+  ): void {
     const { journal, bytes } = this.#flow(id);
     this.#changeFlow(id, { bytes: bytes + this.#store(journal, name, before, after) });
   }
 
-  /** Stores a record with its index entries, and returns the number of bytes by which the journal has grown. */
-  #store(journal: number, name: Key, before: StepRecord | undefined, after: StepRecord): number {
-    for (const [key] of indexEntries(journal, name, before)) this.#table.delete(key);
-    for (const [key, value] of indexEntries(journal, name, after)) this.#table.put(key, value);
-    this.#table.put(sectionPrefix(journal, "step") + name, layout.encode(stepLayout, after));
+  /** Stores or deletes a record with its index entry, and returns the number of bytes by which the journal has grown. */
+  #store(
+    journal: number,
+    name: Key,
+    before: StepRecord | undefined,
+    after: StepRecord | undefined,
+  ): number {
+    const [oldKey] = (before && indexEntry(journal, name, before)) ?? [];
+    if (oldKey !== undefined) this.#table.delete(oldKey);
+    const entry = after && indexEntry(journal, name, after);
+    if (entry !== undefined) this.#table.put(...entry);
+    const key = sectionPrefix(journal, "step") + name;
+    if (after === undefined) this.#table.delete(key);
+    else this.#table.put(key, layout.encode(stepLayout, after));
     return sizeOf(name, after) - sizeOf(name, before);
   }
 
@@ -513,6 +548,7 @@ export function flowOf({ flow, order }: JobRecord): Flow {
 const emptyFlow: Flow = {
   journal: 0,
   records: 0,
+  nextNumber: 0,
   bytes: 0,
   sequence: 0,
   signals: 0,
@@ -522,6 +558,11 @@ const emptyFlow: Flow = {
   compensations: 0,
   ending: null,
   hasUndone: false,
+  isParked: false,
+  movedOnAfter: 0,
+  retriedAfter: 0,
+  generation: 0,
+  restartFrom: null,
 };
 
 /** 1 if a record counts among the `compensations` of its job, and otherwise 0. */
@@ -535,24 +576,23 @@ function hasAttempts(kind: StepKind): boolean {
 }
 
 function sizeOf(name: Key, step: StepRecord | undefined): number {
-  return step === undefined ? 0 : name.length + (step.output?.byteLength ?? 0) + step.error.length;
+  if (step === undefined) return 0;
+  const { output, error, signals } = step;
+  return name.length + (output?.byteLength ?? 0) + error.length + signals.join("").length;
 }
 
-/** The entries by which a record is found while it waits, or holds a signal that no run has accepted. */
-function indexEntries(journal: number, name: Key, step: StepRecord | undefined) {
-  const entries: [Key, Uint8Array][] = [];
-  if (step === undefined) return entries;
-  if (step.arrival > 0 && step.attempts === 0) {
-    const key = sectionPrefix(journal, "unaccepted") + counterKey(step.arrival);
-    entries.push([key, layout.encode(keyLayout, name)]);
+/** The entry by which a record is found: by its time while it waits, and then by its sequence. */
+function indexEntry(
+  journal: number,
+  name: Key,
+  { kind, state, sequence, dueAt }: StepRecord,
+): readonly [Key, Uint8Array] | undefined {
+  if (sequence === 0) {
+    return dueAt > 0
+      ? [sectionPrefix(journal, "timer") + counterKey(dueAt) + name, noValue]
+      : undefined;
   }
-  if (step.sequence > 0) return entries;
-  if (step.dueAt > 0) {
-    entries.push([sectionPrefix(journal, "timer") + counterKey(step.dueAt) + name, noValue]);
-  }
-  if (step.kind === "signal" && step.target !== null) {
-    const key = signalPrefix(journal, "waiter", step.target) + counterKey(step.number);
-    entries.push([key, layout.encode(keyLayout, name)]);
-  }
-  return entries;
+  // A wait that has received a signal has no sequence of its own, and its run knows of it anyway.
+  if (kind === "signal" && state === "completed") return undefined;
+  return [sectionPrefix(journal, "outcome") + counterKey(sequence), layout.encode(keyLayout, name)];
 }

@@ -4,19 +4,27 @@
  *
  * | rest of the key | value |
  * |---|---|
- * | `s` name | the {@link StepRecord} |
+ * | `s` name | the {@link StepRecord} of a step or a wait |
+ * | `s` arrival | the {@link StepRecord} of a signal that no wait has received |
+ * | `o` sequence | the name of the record that has this sequence, so that a run can read only what is new |
  * | `t` time, name | nothing: the index of the records that wait for a time |
- * | `w` signal, number | the name of a record that waits for the signal |
- * | `i` signal, token | the value of a signal that has arrived early |
- * | `u` token | the name of a record that has got that signal, which no run has accepted yet |
- * | `b` name | nothing: a failed step that has made the job a dead letter, and that a retry runs again |
+ * | `e` number, name | a {@link StepRecord} that a restart has discarded |
  * | `c` | why the job is undoing its steps; see compensation.ts |
  *
  * @module
  */
 
+import { invariant } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
-import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../../engine/table.ts";
+import { encodeKey } from "../../../encoding/key-format.ts";
+import { keyLayout } from "../../../engine/operation.ts";
+import {
+  counterKey,
+  counterKeyBytes,
+  type Key,
+  prefixRange,
+  type ReadonlyTable,
+} from "../../../engine/table.ts";
 import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
 import type { JobRecord } from "../../queue/operations/job-record.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
@@ -29,28 +37,37 @@ export const stepKinds: readonly StepKind[] = ["step", "sleep", "signal", "child
 
 /**
  * The state of a record. A step that is `waiting` has failed and has attempts left, or has a compensation and has begun.
- * A wait for a signal is `abandoned` if it has lost a race, and a later wait has taken its place.
+ * A wait for a signal is `abandoned` if it has lost a race, and a later wait has taken over its signal. A signal that no
+ * wait has taken is `unreceived`, or `failed` if it was dropped.
  */
-type RecordState = "waiting" | "completed" | "failed" | "timed-out" | "abandoned";
+export type StepState =
+  | "waiting"
+  | "completed"
+  | "failed"
+  | "timed-out"
+  | "abandoned"
+  | "unreceived";
 
-const recordStates: readonly RecordState[] = [
+/** All states of records. */
+export const stepStates: readonly StepState[] = [
   "waiting",
   "completed",
   "failed",
   "timed-out",
   "abandoned",
+  "unreceived",
 ];
 
-/** A step or a wait of a job. */
+/** A step or a wait of a job, or a signal that it has not received. */
 export interface StepRecord {
   readonly kind: StepKind;
-  readonly state: RecordState;
+  readonly state: StepState;
   /** Its place in the order in which the records of its job were first stored. */
   readonly number: number;
   /**
    * Its place in the order in which they have ended, from 1; 0 while it waits. A step also gets one when its next attempt
-   * is due. Every run sees the outcomes in this order, so a race has the same winner each time. Until a run has accepted
-   * its signal, a wait gets a new place whenever another wait takes a signal that has arrived earlier.
+   * is due. Every run sees the outcomes in this order, so a race has the same winner each time. A wait that receives a
+   * signal shares the place of that signal, or of the latest outcome that the handler had got by then.
    */
   readonly sequence: number;
   readonly startedAt: number;
@@ -59,32 +76,33 @@ export interface StepRecord {
   /** When a sleep ends, a wait times out, or the next attempt of a step is due; 0 if there is no such time. */
   readonly dueAt: number;
   /**
-   * The attempts of a step that have ended. For a signal it is 1 once a run has accepted the value. For a child it is 1,
-   * or 0 if the next run is to start it again.
+   * The attempts of a step that have ended. For a child it is 1, or 0 if the next run is to start it again. For a signal
+   * it is 1 if its sender has validated it, and for a wait it is 1 if a replay has shown that the handler needs its signal.
    */
   readonly attempts: number;
+  /** How often a step has asked to be retried later, which costs it no attempt. */
+  readonly postponements: number;
+  /** The number of restarts of the job before this record was first stored. It is a part of the idempotency key. */
+  readonly generation: number;
   readonly hasCompensation: boolean;
-  /** The place of its signal in the order in which the signals have arrived; 0 if it has none. */
+  /** The sequence that its signal got when it arrived; 0 if it has none. */
   readonly arrival: number;
-  /** Whether a step with a compensation may have had an effect, although it has no result to undo. */
+  /**
+   * Whether a step with a compensation may have had an effect, although it has no result to undo; or whether a wait may
+   * have lost a race before it received its signal.
+   */
   readonly isInDoubt: boolean;
-  /** The result of a step, the value of a signal, or the error with which a child was refused. */
+  /** The result of a step, the value of a signal, or the encoded error of a failed step or a refused child. */
   readonly output: Uint8Array | null;
   /** The last error. */
   readonly error: string;
-  /** What it waits for: the name of a signal in UTF-8, or an encoded child. */
+  /** The encoded child that it waits for. */
   readonly target: Uint8Array | null;
+  /** The names of the signals that it waits for, or the name of the signal that it holds. */
+  readonly signals: readonly string[];
 }
 
-const sections = {
-  step: "s",
-  timer: "t",
-  waiter: "w",
-  inbox: "i",
-  unaccepted: "u",
-  blamed: "b",
-  cause: "c",
-} as const;
+const sections = { step: "s", outcome: "o", timer: "t", earlier: "e", cause: "c" } as const;
 
 /** The prefix of all entries of a journal. */
 export function journalPrefix(journal: number): Key {
@@ -96,33 +114,30 @@ export function sectionPrefix(journal: number, section: keyof typeof sections): 
   return journalPrefix(journal) + sections[section];
 }
 
-/** The prefix of the waits for a signal, or of its early values. The length keeps it from being a prefix of another's. */
-export function signalPrefix(
-  journal: number,
-  section: "waiter" | "inbox",
-  signal: Uint8Array,
-): Key {
-  return (
-    sectionPrefix(journal, section) + counterKey(signal.length) + String.fromCharCode(...signal)
-  );
+/** The name of the record of a signal that no wait has received. It is a number, so no step can have it. */
+export function signalKey(arrival: number): Key {
+  return encodeKey(arrival);
 }
 
 /** The layout of a {@link StepRecord}. */
 export const stepLayout: Layout<StepRecord> = layout.struct({
   kind: layout.oneOf(stepKinds),
-  state: layout.oneOf(recordStates),
+  state: layout.oneOf(stepStates),
   number: counterLayout,
   sequence: counterLayout,
   startedAt: counterLayout,
   endedAt: counterLayout,
   dueAt: counterLayout,
   attempts: counterLayout,
+  postponements: counterLayout,
+  generation: counterLayout,
   hasCompensation: layout.flag,
   isInDoubt: layout.flag,
   arrival: counterLayout,
   output: layout.nullable(layout.bytes()),
   error: errorTextLayout,
   target: layout.nullable(layout.bytes()),
+  signals: layout.list(layout.text()),
 });
 
 /** The record of a job with an encoded name. */
@@ -135,15 +150,51 @@ export function readStepRecord(
   return entry ? layout.decode(stepLayout, entry.value) : undefined;
 }
 
-/** The records of a job with their encoded names, sorted by name, from the name `start` on. */
+/** A record with its name, and its place in the section from which it was read. */
+export type ListedRecord = readonly [name: Key, record: StepRecord, place: Key];
+
+/** The records of a job, sorted by name, from the place `start` on. */
 export function* readStepRecords(
   table: ReadonlyTable,
-  { flow }: JobRecord,
+  job: JobRecord,
   start: Key = "",
-): Generator<readonly [name: Key, record: StepRecord]> {
-  if (flow === null) return;
-  const prefix = sectionPrefix(flow.journal, "step");
-  for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start })) {
-    yield [key.slice(prefix.length), layout.decode(stepLayout, entry.value)];
+): Generator<ListedRecord> {
+  for (const [name, value] of scanSection(table, job, "step", start))
+    yield [name, layout.decode(stepLayout, value), name];
+}
+
+/** The records that restarts have discarded, in the order of their numbers, from the place `start` on. */
+export function* readEarlierRecords(
+  table: ReadonlyTable,
+  job: JobRecord,
+  start: Key,
+): Generator<ListedRecord> {
+  for (const [place, value] of scanSection(table, job, "earlier", start))
+    yield [place.slice(counterKeyBytes), layout.decode(stepLayout, value), place];
+}
+
+/** The records that have a sequence of their own, in that order, from the place `start` on. */
+export function* readOutcomes(
+  table: ReadonlyTable,
+  job: JobRecord,
+  start: Key,
+): Generator<ListedRecord> {
+  for (const [place, value] of scanSection(table, job, "outcome", start)) {
+    const name = layout.decode(keyLayout, value);
+    const record = readStepRecord(table, job, name);
+    invariant(record !== undefined, "the indexes of a journal list only records that it has");
+    yield [name, record, place];
   }
+}
+
+function* scanSection(
+  table: ReadonlyTable,
+  { flow }: JobRecord,
+  section: keyof typeof sections,
+  start: Key,
+): Generator<readonly [rest: Key, value: Uint8Array]> {
+  if (flow === null) return;
+  const prefix = sectionPrefix(flow.journal, section);
+  for (const [key, entry] of table.scan({ ...prefixRange(prefix), start: prefix + start }))
+    yield [key.slice(prefix.length), entry.value];
 }

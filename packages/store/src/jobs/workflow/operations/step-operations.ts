@@ -1,4 +1,4 @@
-import { encodeUtf8, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { pageBytesMax, pageEntriesMax } from "../../../config.ts";
 import {
@@ -8,14 +8,22 @@ import {
   type ReadOperation,
   type WriteOperation,
 } from "../../../engine/operation.ts";
-import { type Key, keyAfter, type ReadonlyTable } from "../../../engine/table.ts";
+import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../engine/table.ts";
 import { change } from "../../queue/operations/change.ts";
 import { counterLayout, outputLayout, runFields } from "../../queue/operations/fields.ts";
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";
-import { readStepRecords, type StepRecord, stepLayout } from "./step-layout.ts";
+import { flowOf } from "./journals.ts";
+import {
+  type ListedRecord,
+  readEarlierRecords,
+  readOutcomes,
+  readStepRecords,
+  type StepRecord,
+  stepLayout,
+} from "./step-layout.ts";
 import {
   type StepChange,
   type StepReceipt,
@@ -23,12 +31,16 @@ import {
   stepReceiptLayout,
 } from "./step-report.ts";
 
-/** Some records of a journal, sorted by name. If more may follow, `next` is the `start` of the next page. */
+/** Some records of a journal. If more may follow, `next` is the `start` of the next page. */
 export interface StepPage {
   readonly records: readonly (readonly [name: Key, record: StepRecord])[];
   /** The number of the journal, and the sequence of its latest outcome. */
   readonly journal: number;
   readonly sequence: number;
+  /** The number of restarts of the job. */
+  readonly generation: number;
+  /** The failures with a sequence in this range, including its ends, get new attempts, because the job was retried. */
+  readonly retried: readonly [first: number, last: number];
   /** Whether the job has ended, so that nothing waits any more. */
   readonly hasEnded: boolean;
   readonly now: number;
@@ -41,6 +53,8 @@ const stepPageLayout: Layout<StepPage> = layout.struct({
   records: layout.list(layout.tuple(keyLayout, stepLayout)),
   journal: counterLayout,
   sequence: counterLayout,
+  generation: counterLayout,
+  retried: layout.tuple(counterLayout, counterLayout),
   hasEnded: layout.flag,
   now: counterLayout,
   ending: layout.optional(endingLayout),
@@ -75,9 +89,14 @@ export const commitStep: WriteOperation<
   },
 });
 
-/** Sends a signal to a job, and returns false if there is no such job or it has ended. An empty value is `undefined`. */
+/** Sends a signal to a job, and returns false if the job can no longer receive one. An empty value is `undefined`. */
 export const signalJob: WriteOperation<
-  { readonly id: Key; readonly signal: string; readonly value: Uint8Array },
+  {
+    readonly id: Key;
+    readonly signal: string;
+    readonly value: Uint8Array;
+    readonly isValidated: boolean;
+  },
   boolean
 > = defineWrite({
   name: "queue.signal",
@@ -87,10 +106,11 @@ export const signalJob: WriteOperation<
     id: keyLayout,
     signal: layout.checked(layout.text(queueLimits.stepNameLength), (name) => name !== ""),
     value: outputLayout,
+    isValidated: layout.flag,
   }),
   output: layout.flag,
-  run: (table, { id, signal, value }, context) =>
-    change(table, context, (queue) => queue.journals.signal(id, encodeUtf8(signal), value)),
+  run: (table, { id, signal, value, isValidated }, context) =>
+    change(table, context, (queue) => queue.journals.signal(id, signal, value, isValidated)),
 });
 
 /** Reads the journal for a run that holds its job. With `after`, it has only the outcomes with a higher sequence. */
@@ -102,48 +122,58 @@ export const readSteps: ReadOperation<
   needs: "work",
   input: layout.struct({ ...runFields, start: keyLayout, after: layout.nullable(counterLayout) }),
   output: stepPageLayout,
-  run: (table, input, { peer, now }) =>
-    readStepPage(table, heldJob(table, input, peer), input.start, input.after ?? -1, now),
+  run: (table, { start, after, ...run }, { peer, now }) => {
+    const job = heldJob(table, run, peer);
+    const records =
+      after === null
+        ? readStepRecords(table, job, start)
+        : readOutcomes(table, job, start || keyAfter(counterKey(after)));
+    return readStepPage(table, job, records, now);
+  },
 });
 
-/** Reads the journal of any job. Returns `null` if there is no such job. */
-export const listSteps: ReadOperation<{ readonly id: Key; readonly start: Key }, StepPage | null> =
-  defineRead({
-    name: "queue.steps",
-    needs: "read",
-    input: layout.struct({ id: keyLayout, start: keyLayout }),
-    output: layout.nullable(stepPageLayout),
-    run: (table, { id, start }, { now }) => {
-      const job = readJobRecord(table, id);
-      return job ? readStepPage(table, job, start, -1, now) : null;
-    },
-  });
+/** Reads the journal of any job, or what its restarts have discarded. Returns `null` if there is no such job. */
+export const listSteps: ReadOperation<
+  { readonly id: Key; readonly start: Key; readonly earlier: boolean },
+  StepPage | null
+> = defineRead({
+  name: "queue.steps",
+  needs: "read",
+  input: layout.struct({ id: keyLayout, start: keyLayout, earlier: layout.flag }),
+  output: layout.nullable(stepPageLayout),
+  run: (table, { id, start, earlier }, { now }) => {
+    const job = readJobRecord(table, id);
+    if (job === undefined) return null;
+    const read = earlier ? readEarlierRecords : readStepRecords;
+    return readStepPage(table, job, read(table, job, start), now);
+  },
+});
 
 function readStepPage(
   table: ReadonlyTable,
   job: JobRecord,
-  start: Key,
-  after: number,
+  listed: Iterable<ListedRecord>,
   now: number,
 ): StepPage {
   const records: [Key, StepRecord][] = [];
-  const { journal = job.order, sequence = 0 } = job.flow ?? {};
-  const ending = readEnding(table, job);
+  const { journal, sequence, generation, movedOnAfter, retriedAfter } = flowOf(job);
   const page = {
     records,
     journal,
     sequence,
+    generation,
+    retried: [movedOnAfter + 1, retriedAfter] as const,
     hasEnded: hasEnded(job.state),
     now,
-    ending,
+    ending: readEnding(table, job),
   };
-  if (sequence <= after) return page;
   let bytes = 0;
-  let left = pageEntriesMax;
-  for (const [name, step] of readStepRecords(table, job, start)) {
-    if (step.sequence > after) records.push([name, step]);
-    bytes += name.length + (step.output?.byteLength ?? 0) + 3 * step.error.length;
-    if (--left <= 0 || bytes >= pageBytesMax) return { ...page, next: keyAfter(name) };
+  for (const [name, step, place] of listed) {
+    records.push([name, step]);
+    bytes += name.length + (step.output?.byteLength ?? 0);
+    bytes += 3 * (step.error.length + step.signals.join("").length);
+    if (records.length >= pageEntriesMax || bytes >= pageBytesMax)
+      return { ...page, next: keyAfter(place) };
   }
   return page;
 }

@@ -14,29 +14,50 @@ import { type StepKind, stepKinds } from "./step-layout.ts";
 export interface StepChange {
   readonly name: Key;
   readonly kind: StepKind;
-  /**
-   * `waiting` begins a wait, the pause after a failed attempt, or an attempt of a step with a compensation. For a
-   * signal, `completed` accepts its value, and `abandoned` gives it back.
-   */
-  readonly state: "waiting" | "completed" | "failed" | "abandoned";
+  /** `waiting` begins a wait, the pause after a failed attempt, or an attempt of a step with a compensation. */
+  readonly state: "waiting" | "completed" | "failed";
   /** The number of the attempt that has ended, and how long it took. */
   readonly attempts?: number | undefined;
   readonly tookMs?: number | undefined;
+  readonly postponements?: number | undefined;
   readonly dueInMs?: number | undefined;
+  /** How long the whole queue has to wait. */
+  readonly pauseMs?: number | undefined;
   readonly output?: Uint8Array | undefined;
   readonly error?: string | undefined;
-  readonly target?: Uint8Array | undefined;
+  readonly signals?: readonly string[] | undefined;
   readonly hasCompensation?: boolean | undefined;
   readonly isInDoubt?: boolean | undefined;
-  /** The sequence of a signal whose value the run cannot read. The value is dropped, and the wait goes on. */
-  readonly rejects?: number | undefined;
+  /** The sequence of the latest outcome that the handler had got when it began this step. */
+  readonly after?: number | undefined;
 }
+
+/** A change of a record that exists. */
+export type Amendment =
+  /** Gives a signal to a wait, whose outcome it becomes at the place `sequence`. */
+  | {
+      readonly action: "receive";
+      readonly name: Key;
+      readonly arrival: number;
+      readonly sequence: number;
+    }
+  /** Drops a signal that fits no schema. */
+  | { readonly action: "drop"; readonly arrival: number; readonly error: string }
+  /** A wait with a signal may have lost a race (`doubt`), has not (`confirm`), or has and gives it back (`abandon`). */
+  | { readonly action: "doubt"; readonly name: Key }
+  | { readonly action: "confirm"; readonly name: Key }
+  | { readonly action: "abandon"; readonly name: Key }
+  /** Gives a failed step or child all of its attempts again. */
+  | { readonly action: "reset"; readonly name: Key };
+
+/** What a run can store in the journal of its job. */
+export type JournalChange = StepChange | Amendment;
 
 /** A change with the run that makes it. Without a change, the run only asks to end the waits that are due. */
 export interface StepReport {
   readonly id: Key;
   readonly token: number;
-  readonly change?: StepChange | undefined;
+  readonly change?: JournalChange | undefined;
 }
 
 /**
@@ -53,19 +74,40 @@ export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
   layout.struct({
     name: stepNameLayout,
     kind: layout.oneOf(stepKinds),
-    state: layout.oneOf(["waiting", "completed", "failed", "abandoned"]),
+    state: layout.oneOf(["waiting", "completed", "failed"]),
     attempts: layout.optional(counterLayout),
     tookMs: layout.optional(durationLayout),
+    postponements: layout.optional(counterLayout),
     dueInMs: layout.optional(durationLayout),
+    pauseMs: layout.optional(durationLayout),
     output: layout.optional(outputLayout),
     error: layout.optional(errorTextLayout),
-    target: layout.optional(layout.bytes(3 * queueLimits.stepNameLength)),
+    signals: layout.optional(
+      layout.list(layout.text(queueLimits.stepNameLength), queueLimits.racedSignals),
+    ),
     hasCompensation: layout.optional(layout.flag),
     isInDoubt: layout.optional(layout.flag),
-    rejects: layout.optional(counterLayout),
+    after: layout.optional(counterLayout),
   }),
-  ({ kind, state, output, target }) =>
-    kind !== "child" || (state === "failed" && output !== undefined && target === undefined),
+  ({ kind, state, output }) => kind !== "child" || (state === "failed" && output !== undefined),
+);
+
+const named = { name: stepNameLayout };
+
+const amendmentLayout: Layout<Amendment> = layout.variant("action", {
+  receive: { ...named, arrival: counterLayout, sequence: counterLayout },
+  drop: { arrival: counterLayout, error: errorTextLayout },
+  doubt: named,
+  confirm: named,
+  abandon: named,
+  reset: named,
+});
+
+/** The layout of a {@link JournalChange}. */
+export const journalChangeLayout: Layout<JournalChange> = layout.either(
+  amendmentLayout,
+  stepChangeLayout,
+  (change) => "action" in change,
 );
 
 /** The layout of a {@link StepReceipt}. */

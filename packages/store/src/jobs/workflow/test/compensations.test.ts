@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import type { Cluster } from "../../../../test/cluster.ts";
 import { defineQueue, defineSignal, type JobRun, PermanentError, type Queue } from "../../index.ts";
-import { hang, type NumberOptions, numbers, withQueue } from "../../test/setup.ts";
+import { hang, type NumberOptions, nextDecline, numbers, withQueue } from "../../test/setup.ts";
 
 /** Runs a step that notes in a log when it runs, and when it is undone. */
 function book(run: JobRun, log: string[], name: string, undo: () => unknown = () => {}) {
@@ -283,7 +283,7 @@ it("a compensation that fails is retried, lets the others run, and is all that a
     expect(log).toEqual(["flight", "hotel", "undo flight 7", "undo hotel 7"]);
   }));
 
-it("a retry after the compensations starts over, with new idempotency keys and new children", () =>
+it("a job that was undone refuses a retry, and restarts with new idempotency keys and new children", () =>
   withQueue({}, async (queue, cluster) => {
     const Labels = defineQueue("labels", { schema: z.number() });
     (await (await cluster.client()).open(Labels)).work((n) => n);
@@ -299,7 +299,10 @@ it("a retry after the compensations starts over, with new idempotency keys and n
     });
     const job = await queue.add(1);
     await until(queue, cluster, job.id, "failed");
-    await queue.retry(job.id);
+    await expect(queue.retry(job.id)).rejects.toThrow(/steps were undone.*restart\(\)/);
+    expect(await queue.retryMany([job.id])).toBe(0);
+    await expect(queue.restart(job.id, { fromStep: "label" })).rejects.toThrow(/without fromStep/);
+    expect(await queue.restart(job.id)).toEqual({ discarded: ["charge", "label", "undo:charge"] });
     expect(await queue.waitFor(job.id)).toBe(2);
     expect(new Set(keys).size).toBe(2);
   }));
@@ -383,22 +386,24 @@ async function cancelAfterDeploy(
   const job = await queue.add(1);
   await until(queue, cluster, job.id, "sleeping");
   await old.close();
-  queue.work((_, run) => release(run).then(() => run.sleep("wait", 1e9)));
+  const worker = queue.work((_, run) => release(run).then(() => run.sleep("wait", 1e9)));
+  const declined = nextDecline(worker);
+  declined.catch(() => {});
   await queue.cancel(job.id);
-  return queue.waitFor(job);
+  return { job, worker, declined };
 }
 
 it("steps that a later release has added are skipped on the way to a compensation", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    const ended = cancelAfterDeploy(queue, cluster, log, async (run) => {
+    const { job } = await cancelAfterDeploy(queue, cluster, log, async (run) => {
       await book(run, log, "flight");
       await book(run, log, "insurance");
       await run.sleep("pause", 1_000);
       await book(run, log, "hotel");
       await book(run, log, "car");
     });
-    await expect(ended).rejects.toMatchObject({ code: "JOB_CANCELLED" });
+    await expect(queue.waitFor(job)).rejects.toMatchObject({ code: "JOB_CANCELLED" });
     expect(log).toEqual(undone);
   }));
 
@@ -418,23 +423,27 @@ it.each<[string, (run: JobRun) => Promise<unknown>, RegExp]>([
     (run) => run.waitForSignal(defineSignal("go", { schema: z.number() })),
     /"hotel".*stopped at "go"/,
   ],
-])("the dead letter says why a release that %s does not reach a compensation", (_, added, error) =>
+])("a release that %s before a step to undo declines the job, and says why", (_, added, error) =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    const ended = cancelAfterDeploy(queue, cluster, log, async (run) => {
+    const { declined } = await cancelAfterDeploy(queue, cluster, log, async (run) => {
       await book(run, log, "flight");
       await added(run);
       await book(run, log, "hotel");
     });
-    await expect(ended).rejects.toThrow(error);
+    expect(await declined).toMatch(error);
     expect(log).toEqual(["flight", "hotel", "undo flight 7"]);
   }),
 );
 
-it("a compensation that a later release has removed makes a dead letter that says so", () =>
+it("a step that a release has removed is undone after its rollback, without a command", () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
-    const ended = cancelAfterDeploy(queue, cluster, log, (run) => book(run, log, "flight"));
-    await expect(ended).rejects.toThrow(/"hotel".*did not reach/);
-    expect(log).toEqual(["flight", "hotel", "undo flight 7"]);
+    const release = (run: JobRun) => book(run, log, "flight");
+    const { job, worker, declined } = await cancelAfterDeploy(queue, cluster, log, release);
+    expect(await declined).toMatch(/"hotel".*did not reach/);
+    await worker.close();
+    queue.work((_, run) => release(run).then(() => book(run, log, "hotel")));
+    await expect(queue.waitFor(job)).rejects.toMatchObject({ code: "JOB_CANCELLED" });
+    expect(log).toEqual(["flight", "hotel", "undo flight 7", "undo hotel 7"]);
   }));

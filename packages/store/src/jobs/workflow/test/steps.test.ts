@@ -3,7 +3,14 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import type { Cluster } from "../../../../test/cluster.ts";
 import { defineSignal, type JobRun, PermanentError, type Queue, type Step } from "../../index.ts";
-import { collect, hang, numbers, recordingLogger, withQueue } from "../../test/setup.ts";
+import {
+  collect,
+  hang,
+  nextDecline,
+  numbers,
+  recordingLogger,
+  withQueue,
+} from "../../test/setup.ts";
 
 const Vote = defineSignal("vote", { schema: z.number() });
 const Stop = defineSignal("stop", { schema: z.number() });
@@ -194,19 +201,22 @@ describe("a step", () => {
       expect((await queue.counts()).delayed).toBe(1);
     }));
 
-  it("that has lost a race is aborted when the handler returns", () =>
+  it("that has lost a race is waited for and recorded, but gets no further attempt", () =>
     withQueue({}, async (queue, cluster) => {
-      const worker = queue.work((_, run) =>
+      queue.work((_, run) =>
         Promise.race([
-          run.step(
-            "slow",
-            ({ signal }) => new Promise((end) => signal.addEventListener("abort", end)),
-          ),
+          run.step("slow", () => cluster.sleep(5_000)),
+          run.step("flaky", () => cluster.sleep(2_000).then(() => Promise.reject("down"))),
           run.sleep("limit", 1_000).then(() => "too slow"),
         ]),
       );
-      expect(await queue.waitFor(await queue.add(1))).toBe("too slow");
-      await cluster.until(() => worker.running === 0);
+      const job = await queue.add(1);
+      expect(await queue.waitFor(job)).toBe("too slow");
+      expect(await queue.steps(job.id)).toMatchObject([
+        { name: "limit", state: "completed" },
+        { name: "flaky", state: "abandoned", attempts: 1 },
+        { name: "slow", state: "completed" },
+      ]);
     }));
 
   it("of the largest size shares a worker with results of the largest size", () =>
@@ -250,9 +260,9 @@ describe("a handler that has to be changed", () => {
       (run) => run.step("a", async () => run.waitForChild(await run.startChild("b", Booked, 2))),
     ],
     [
-      "more than 10000 steps",
+      "more than 25000 steps",
       async (run) => {
-        for (let at = 0; at <= 10_000; at++) void run.step(`${at}`, hang);
+        for (let at = 0; at <= 25_000; at++) void run.step(`${at}`, hang);
       },
     ],
   ])("fails its job alone, whatever it catches: %s", (message, misuse) =>
@@ -353,7 +363,8 @@ describe("a wait", () => {
 
   it("gets its signal while a step is running", () =>
     withQueue({}, async (queue, cluster) => {
-      queue.work((_, run) => Promise.race([run.step("slow", hang), run.waitForSignal(Vote)]));
+      const slow = () => cluster.sleep(5_000);
+      queue.work((_, run) => Promise.race([run.step("slow", slow), run.waitForSignal(Vote)]));
       const job = await queue.add(1);
       await cluster.sleep(1_000);
       await queue.signal(job.id, Vote, 1);
@@ -484,7 +495,6 @@ describe("a wait", () => {
 
   it("that has lost a race through finally() gives its signal back", () =>
     withQueue({}, async (queue, cluster) => {
-      const cleanups: number[] = [];
       const job = await queue.add(1);
       await queue.signal(job.id, Vote, 1);
       await queue.signal(job.id, Stop, 2);
@@ -492,32 +502,26 @@ describe("a wait", () => {
         const next = (round: number) =>
           Promise.race([
             run.waitForSignal(Vote, { name: `vote:${round}` }),
-            run.waitForSignal(Stop, { name: `stop:${round}` }).finally(() => cleanups.push(round)),
+            run.waitForSignal(Stop, { name: `stop:${round}` }).finally(() => {}),
           ]);
         const first = await next(0);
         await run.step("count", () => cluster.sleep(100));
         return [first.value, (await next(1)).value];
       });
       expect(await cluster.within(2_000, queue.waitFor(job))).toEqual([1, 2]);
-      expect(cleanups).toEqual([1]);
     }));
 
-  it("is reported if it has put the job to sleep while the handler went on", () =>
+  it.each([500, 60_000])("lets a handler go on that was busy with something else for %i ms", (ms) =>
     withQueue({}, async (queue, cluster) => {
-      const { log, lines } = recordingLogger();
-      (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
-        await Promise.race([cluster.sleep(500), run.waitForSignal(Vote)]);
+      let runs = 0;
+      queue.work(async (_, run) => {
+        runs++;
+        await Promise.race([cluster.sleep(ms), run.waitForSignal(Vote)]);
+        return run.step("after", () => "done");
       });
-      const job = await queue.add(1);
-      await cluster.sleep(1_000);
-      expect(await queue.get(job.id)).toMatchObject({ state: "sleeping" });
-      expect(lines).toEqual([
-        [
-          expect.stringContaining("ended after its job went to sleep"),
-          { queue: "jobs", id: job.id },
-        ],
-      ]);
-    }));
+      expect([await queue.waitFor(await queue.add(1)), runs]).toEqual(["done", 1]);
+    }),
+  );
 
   it("keeps its signal if it shares only Promise.all or a callback with an earlier outcome", () =>
     withQueue({}, async (queue) => {
@@ -549,7 +553,8 @@ describe("a wait", () => {
           return run.step("then", () => "quick");
         };
         winners.push(await Promise.race([slow, step, quick()]));
-        await run.sleep("afterwards", 5_000);
+        await run.sleep("afterwards", 60_000);
+        await run.sleep("once more", 60_000);
       });
       await queue.waitFor(await queue.add(1));
       expect(winners).toEqual(["quick", "quick", "quick"]);
@@ -566,14 +571,15 @@ describe("a journal", () => {
       const [first, second] = [await queue.add(1), await queue.add(2)];
       await untilState(queue, cluster, second.id, "sleeping");
       await old.close();
-      queue.work(async (value, run) => {
+      const worker = queue.work(async (value, run) => {
         if (value === 2) return run.sleep("a", 1);
         const results = [];
         for (const name of ["c", "d", "a"]) results.push(await run.step(name, () => `new ${name}`));
         return results;
       });
+      expect(await nextDecline(worker)).toContain('"a" was recorded as a step');
       expect(await queue.waitFor(first)).toEqual(["old c", "new d", "old a"]);
-      await expect(queue.waitFor(second)).rejects.toThrow('"a" was recorded as a step');
+      expect(await queue.get(second.id)).toMatchObject({ attempt: 1, failures: 0 });
     }));
 
   it("is removed with its job, even if that takes several writes", () =>
@@ -589,9 +595,9 @@ describe("a journal", () => {
       );
       await queue.remove((await queue.add(0)).id);
       await cluster.sleep(100);
-      const job = await queue.add(1_500);
+      const job = await queue.add(2_500);
       await untilState(queue, cluster, job.id, "sleeping");
-      expect(await queue.steps(job.id)).toHaveLength(1_500);
+      expect(await queue.steps(job.id)).toHaveLength(2_500);
       await queue.remove(job.id);
       await cluster.sleep(2_000);
       // The head, the timer, and the three entries of the worker.

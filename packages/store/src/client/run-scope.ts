@@ -1,0 +1,51 @@
+import { type AsyncVariable, createAsyncVariable } from "@mosaik/primitives";
+
+/**
+ * What a run of a job shares with the code that its handler calls, such as `node.lock` and `worker.close`. Sockets and
+ * timers inherit it and may live long, so it holds no lasting reference to the run.
+ */
+export class RunScope {
+  /** The worker that is waiting for the handler; `undefined` once it no longer is. */
+  worker: object | undefined;
+  /** Is called once, when the handler next releases a lock. */
+  onUnlock: (() => void) | undefined;
+  #locks: string[] | undefined;
+
+  /** The name of a lock that the handler holds or is waiting for, outside its steps. */
+  get lock(): string | undefined {
+    return this.#locks?.[0];
+  }
+
+  /** Notes a lock, and returns the function to call when it is released or refused. */
+  addLock(name: string): () => void {
+    this.#locks ??= [];
+    const locks = this.#locks;
+    locks.push(name);
+    return () => {
+      locks.splice(locks.indexOf(name), 1);
+      const { onUnlock } = this;
+      this.onUnlock = undefined;
+      onUnlock?.();
+    };
+  }
+}
+
+/** The run, and the name of its step if there is one, whose function has led to the running code. */
+export interface Caller {
+  readonly scope: RunScope;
+  readonly step?: string;
+}
+
+/** It is created when it is first needed, because in Node 22 such a variable slows down every promise. */
+let callers: AsyncVariable<Caller> | undefined;
+
+/** Calls a handler or the function of a step. */
+export function callAs<Result>(caller: Caller, run: () => Result): Result {
+  callers ??= createAsyncVariable();
+  return callers.run(caller, run);
+}
+
+/** Who has led to the running code; `undefined` outside jobs. */
+export function currentCaller(): Caller | undefined {
+  return callers?.getStore();
+}

@@ -1,0 +1,88 @@
+import { invariant } from "@mosaik/primitives";
+import type { Key } from "../../engine/table.ts";
+import type { StepRecord } from "./operations/step-layout.ts";
+
+/** What a run needs to know of a record. */
+export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt">;
+
+/** The place of an outcome in the order in which every run hands them out. */
+export type Place = Pick<StepRecord, "sequence" | "arrival">;
+
+/** Whether one outcome is handed out before another. Only waits with signals share their sequences. */
+export function comesBefore(a: Place, b: Place): boolean {
+  return (a.sequence - b.sequence || a.arrival - b.arrival) < 0;
+}
+
+type Asker = "step" | "wait";
+
+/** The records that a run knows, and the outcomes that its handler has asked for. No call looks at all of them. */
+export class Outcomes {
+  readonly records: Map<Key, SeenRecord> = new Map();
+  readonly #asked: Record<Asker, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
+    step: new Map(),
+    wait: new Map(),
+  };
+  /** The outcomes that are known and asked for, with the earliest at the end. Some may be out of date. */
+  #ready: { readonly name: Key; readonly record: SeenRecord }[] = [];
+  #isSorted = true;
+
+  learn(name: Key, record: SeenRecord): void {
+    this.records.set(name, record);
+    if (this.#askerOf(name) !== undefined) this.#noteIfEnded(name);
+  }
+
+  /** Returns a promise of a record, which {@link handOutNext} resolves. */
+  ask(name: Key, asker: Asker): Promise<SeenRecord> {
+    const outcome = Promise.withResolvers<SeenRecord>();
+    this.#asked[asker].set(name, outcome);
+    this.#noteIfEnded(name);
+    return outcome.promise;
+  }
+
+  isAsked(asker: Asker): boolean {
+    return this.#asked[asker].size > 0;
+  }
+
+  /** The earliest outcome that was asked for, unless its sequence is above a limit. */
+  next(sequenceMax: number): SeenRecord | undefined {
+    if (!this.#isSorted) this.#ready.sort((a, b) => (comesBefore(a.record, b.record) ? 1 : -1));
+    this.#isSorted = true;
+    for (let last = this.#ready.at(-1); last !== undefined; last = this.#ready.at(-1)) {
+      const { name, record } = last;
+      if (this.records.get(name) === record && this.#askerOf(name) !== undefined)
+        return record.sequence <= sequenceMax ? record : undefined;
+      this.#ready.pop();
+    }
+    return undefined;
+  }
+
+  /** Resolves the promise of the outcome that {@link next} has just returned. */
+  handOutNext(): void {
+    const next = this.#ready.pop();
+    const asked = next && this.#askerOf(next.name);
+    invariant(next !== undefined && asked !== undefined, "the next outcome was asked for");
+    asked.get(next.name)?.resolve(next.record);
+    asked.delete(next.name);
+  }
+
+  /** Forgets what was asked for, and returns the functions that reject those promises. */
+  drop(asker: Asker): ((reason: unknown) => void)[] {
+    const rejections = [...this.#asked[asker].values()].map(({ reject }) => reject);
+    this.#asked[asker].clear();
+    return rejections;
+  }
+
+  #askerOf(name: Key) {
+    const { step, wait } = this.#asked;
+    if (step.has(name)) return step;
+    return wait.has(name) ? wait : undefined;
+  }
+
+  #noteIfEnded(name: Key): void {
+    const record = this.records.get(name);
+    if (record === undefined || record.sequence === 0) return;
+    const last = this.#ready.at(-1);
+    if (last !== undefined && !comesBefore(record, last.record)) this.#isSorted = false;
+    this.#ready.push({ name, record });
+  }
+}

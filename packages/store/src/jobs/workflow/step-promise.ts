@@ -1,0 +1,48 @@
+/**
+ * The promise of a step or a wait. It tells its run whenever somebody listens to it, which `await`, `Promise.race` and
+ * their relatives all do by calling `then`.
+ */
+export class StepPromise<Value> extends Promise<Value> {
+  #onListen: (() => void) | undefined;
+
+  /** What `then` returns is an ordinary promise. */
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  /** Follows a promise, and calls `onListen` whenever somebody listens to the result. */
+  static of<Value>(source: Promise<Value>, onListen: () => void): Promise<Value> {
+    const promise = new StepPromise<Value>((resolve, reject) => source.then(resolve, reject));
+    // The run reports a failure that nobody listens to, so it must not also crash the process.
+    promise.catch(() => {});
+    promise.#onListen = onListen;
+    return promise;
+  }
+
+  /**
+   * Lets `mosaik/testing` follow this promise without counting as a listener. Calls `onListen` whenever somebody listens
+   * to it, and returns a plain promise of the same outcome.
+   */
+  [Symbol.for("mosaik.follow")](onListen: () => void): Promise<Value> {
+    const own = this.#onListen;
+    this.#onListen = () => {
+      own?.();
+      onListen();
+    };
+    return Promise.prototype.then.call(this) as Promise<Value>; // `call` forgets the type of the value
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: it is a promise
+  override then<Fulfilled = Value, Rejected = never>(
+    fulfilled?: ((value: Value) => Fulfilled | PromiseLike<Fulfilled>) | null,
+    rejected?: ((reason: unknown) => Rejected | PromiseLike<Rejected>) | null,
+  ): Promise<Fulfilled | Rejected> {
+    this.#onListen?.();
+    return super.then(fulfilled, rejected);
+  }
+}
+
+/** A promise that never settles. Whatever awaits only such promises is collected as garbage. */
+export function never(): Promise<never> {
+  return new Promise(() => {});
+}
