@@ -1,4 +1,4 @@
-import type { JobStatus } from "../../index.ts";
+import type { JobStatus, WorkerEvent } from "../../index.ts";
 import type { Behaviour, JobChange } from "./plan.ts";
 
 /** The value of a job. Ids are used again and again, but each call of `add` has its own serial number. */
@@ -28,6 +28,7 @@ export interface Addition extends Task {
   id: string | undefined;
   readonly key: string | undefined;
   readonly attempts: number;
+  readonly deadlineMs: number | undefined;
   readonly replaces: boolean;
   readonly notBeforeMs: number;
   /** Whether the call has resolved with a new job. */
@@ -50,6 +51,9 @@ export interface WorkerFacts {
   hasStoodStill: boolean;
   /** The number of warnings that name a failed attempt with its reason. */
   failuresLogged: number;
+  /** What `worker.events()` has yielded, and whether that iteration has ended. */
+  readonly events: WorkerEvent[];
+  hasEventsEnded: boolean;
 }
 
 /** A call of a handler. */
@@ -62,7 +66,7 @@ export interface RunFacts extends Task {
   abortCode: string | undefined;
   returnedMs: number | undefined;
   /** How the handler has ended, unless its signal had aborted before. */
-  outcome: "returned" | "threw" | undefined;
+  outcome: "returned" | "threw" | "postponed" | undefined;
 }
 
 /** A change of a job as a watch has shown it. Without `after`, the job was removed. */
@@ -131,6 +135,22 @@ export class Journal {
     );
   }
 }
+
+/** Whether a step counts a failed or a lost run. */
+export const isFailureOrLoss = ({ before, after }: Step): boolean =>
+  before !== undefined &&
+  after !== undefined &&
+  after.failures + after.losses > before.failures + before.losses;
+
+/** Whether a step is the postponement of a job. */
+export const isPostponement = ({ before, after }: Step): boolean =>
+  before !== undefined && after !== undefined && after.postponements > before.postponements;
+
+/** Whether a step makes a dead letter, and names the deadline as the reason. */
+export const isDeadlineFailure = ({ before, after }: Step): boolean =>
+  before?.state !== "failed" &&
+  after?.state === "failed" &&
+  after.error?.includes("deadlineMs") === true;
 
 /** The text by which the error of a job is recognised. */
 export const reasonOf = (serial: number): string => `reason of job ${serial}`;

@@ -1,8 +1,18 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
 import type { JobState } from "../../index.ts";
-import { type Journal, type RunFacts, reasonOf, type Step } from "./journal.ts";
+import { checkEvents } from "./event-model.ts";
+import {
+  isDeadlineFailure,
+  isFailureOrLoss,
+  isPostponement,
+  type Journal,
+  type RunFacts,
+  reasonOf,
+  type Step,
+} from "./journal.ts";
 import { checkKeys, isStart } from "./key-model.ts";
 import { type Plan, settings } from "./plan.ts";
+import { checkDeadlines, checkPauses } from "./time-model.ts";
 
 /** The limits that the README states. */
 const lossesMax = 5;
@@ -21,6 +31,9 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkAdditions(journal),
     ...checkOrder(journal),
     ...checkWrites(journal),
+    ...checkPauses(journal),
+    ...checkDeadlines(journal),
+    ...checkEvents(journal),
     ...(plan.keys === undefined ? [] : checkKeys(journal, plan.keys)),
   ];
 }
@@ -63,6 +76,9 @@ function problemOf(step: Step, journal: Journal): string | undefined {
     return journal.wasAsked("retry", step) ? undefined : "nobody has retried it";
   if (after.state === "cancelled")
     return journal.wasAsked("cancel", step) ? undefined : "nobody has cancelled it";
+  // `checkDeadlines` judges the time.
+  if (isDeadlineFailure(step))
+    return added.deadlineMs === undefined ? "it has no deadline" : undefined;
   if (
     before?.state === "delayed" &&
     after.atMs < before.atMs &&
@@ -75,6 +91,12 @@ function problemOf(step: Step, journal: Journal): string | undefined {
   if (after.state === "completed") {
     const isOwn = run?.outcome === "returned" && after.result?.token === run.token;
     return isOwn ? undefined : "its result is not that of its latest run";
+  }
+  if (isPostponement(step)) {
+    if (run?.outcome !== "postponed") return "its latest run has not asked for that";
+    if (isFailureOrLoss(step)) return "its postponement has counted as a failure";
+    const expected = added.behaviour === "pauses" ? "waiting" : "delayed";
+    return after.state === expected ? undefined : `it should be ${expected}`;
   }
   if (after.failures <= before.failures) {
     return after.state === "failed" && after.losses !== lossesMax
@@ -105,9 +127,8 @@ function lastStepOf(run: RunFacts, journal: Journal): Step | undefined {
 }
 
 /** Whether a step is a failure, a loss or a retry, which are the only reasons for another attempt. */
-function allowsAttempt({ before, after }: Step): boolean {
-  if (before === undefined || after === undefined) return false;
-  return isEnded(before.state) || after.failures + after.losses > before.failures + before.losses;
+function allowsAttempt(step: Step): boolean {
+  return isFailureOrLoss(step) || (isEnded(step.before?.state) && step.after !== undefined);
 }
 
 function isRunning(job: Step["after"], attempt: number): boolean {
@@ -121,7 +142,10 @@ function* checkRuns(journal: Journal): Generator<string> {
     if (tokens.has(run.token)) yield `the token of ${nameOf(run)} was used before`;
     tokens.add(run.token);
     const earlier = journal.runOf(run.serial, run.attempt, run.token);
-    if (earlier !== undefined && !earlier.worker.isClosing) yield `${nameOf(run)} started twice`;
+    const earlierEnd = earlier && lastStepOf(earlier, journal);
+    const wasPostponed = earlierEnd !== undefined && isPostponement(earlierEnd);
+    if (earlier !== undefined && !earlier.worker.isClosing && !wasPostponed)
+      yield `${nameOf(run)} started twice`;
     if (journal.runOf(run.serial, run.attempt + 1, run.token) !== undefined)
       yield `the token has not risen after ${nameOf(run)}`;
     const past = journal.stepsOf(run.serial).filter(({ version }) => version < run.token);
@@ -132,6 +156,8 @@ function* checkRuns(journal: Journal): Generator<string> {
       yield `${nameOf(run)} was not assigned, or has never ended`;
       continue;
     }
+    if (isDeadlineFailure(lastStep) && run.abortCode === "JOB_CANCELLED")
+      yield `${nameOf(run)} was told of a cancellation instead of its deadline`;
     const lateMs = run.startedMs - lastStep.seenMs;
     if (lateMs > staleStartMs) yield `${nameOf(run)} started ${lateMs} ms after it was taken away`;
     const { hasStoodStill } = run.worker;

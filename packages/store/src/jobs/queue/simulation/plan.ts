@@ -8,7 +8,9 @@ export const behaviours = [
   "flaky",
   "throws",
   "permanent",
+  /** It postpones its first runs, and with them perhaps the whole queue. */
   "later",
+  "pauses",
   /** It succeeds with a result that cannot be stored, or that the node which waits for it cannot read. */
   "unstorable",
   "unreadable",
@@ -66,6 +68,8 @@ export interface Plan {
   /** Whether the seed begins with many quick jobs, after which the workers ask for longer turns. */
   readonly hasRush: boolean;
   readonly keys: KeyPlan | undefined;
+  /** Whether some jobs have deadlines. */
+  readonly hasDeadlines: boolean;
 }
 
 /** The settings that all seeds share, in milliseconds unless they are counts. */
@@ -76,6 +80,9 @@ export const settings = {
   /** A seed with keys begins with this many quick jobs of one key, and then gives the other keys three each. */
   crowdJobs: 8,
   attempts: 3,
+  /** A job that postpones itself does so in this many runs, which its attempts would not allow. */
+  postponedRuns: 4,
+  postponeMs: 400,
   timeoutMs: 2_500,
   closeMs: 500,
   shortLeaseMs: 1_500,
@@ -103,5 +110,6 @@ export function planOf(dice: Dice): Plan {
           rate: dice.chance(0.3) ? { jobs: dice.between(1, 3), perMs: 500 } : undefined,
         }
       : undefined,
+    hasDeadlines: dice.chance(0.35),
   };
 }

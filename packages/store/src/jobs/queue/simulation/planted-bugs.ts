@@ -41,4 +41,26 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the concurrency of a key is off by one",
     needs: ({ keys }) => keys !== undefined,
   },
+  {
+    name: "postponing-counts",
+    bug: "a RetryLaterError costs an attempt",
+    needs: ({ behaviours }) => behaviours.includes("later"),
+  },
+  {
+    name: "pause-ignored",
+    bug: "jobs start while a RetryLaterError has paused their queue",
+    needs: ({ behaviours }) => behaviours.includes("pauses"),
+  },
+  {
+    name: "stale-run-completes",
+    bug: "a worker emits completed for a result that was refused",
+    needs: ({ changes }, { faults }) =>
+      changes.includes("cancel") &&
+      (faults.includes("deafen") || faults.includes("isolate-client")),
+  },
+  {
+    name: "deadline-spares-runs",
+    bug: "a job that is running outlives its deadline",
+    needs: ({ hasDeadlines, behaviours }) => hasDeadlines && behaviours.includes("slow"),
+  },
 ];

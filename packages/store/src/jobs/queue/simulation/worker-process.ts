@@ -81,12 +81,15 @@ export class WorkerProcess implements Program {
       isClosing: false,
       hasStoodStill: false,
       failuresLogged: 0,
+      events: [],
+      hasEventsEnded: false,
     };
     journal.workers.push(this.facts);
     this.#trace(`works with ${JSON.stringify(this.facts)}`);
     const queue = defineJobs(plan).createHandle(process.node.data.client);
     this.#worker = queue.work((task, run) => this.#handle(task, run), { concurrency, leaseMs });
     void this.#restartWhenStuck();
+    void this.#recordEvents();
   }
 
   async close(): Promise<void> {
@@ -117,6 +120,11 @@ export class WorkerProcess implements Program {
     const { sim, dice } = this.#stage;
     const { isAlive, machine } = this.#process;
     if (isAlive) void sim.inflict(how, { victim: machine, ms: dice.between(0, 400) });
+  }
+
+  async #recordEvents(): Promise<void> {
+    for await (const event of this.#worker.events()) this.facts.events.push(event);
+    this.facts.hasEventsEnded = true;
   }
 
   /** Replaces a process whose slots have all been stuck for two seconds, as a liveness probe would. */
@@ -156,7 +164,7 @@ export class WorkerProcess implements Program {
       if (!signal.aborted) facts.outcome = "returned";
       return outcome;
     } catch (error) {
-      if (!signal.aborted) facts.outcome = "threw";
+      if (!signal.aborted) facts.outcome = error instanceof RetryLaterError ? "postponed" : "threw";
       throw error;
     } finally {
       facts.returnedMs = sim.now;
@@ -164,7 +172,7 @@ export class WorkerProcess implements Program {
   }
 
   async #behave({ serial, behaviour }: Task, run: JobRun): Promise<Outcome> {
-    const { sim, plan, dice } = this.#stage;
+    const { sim, plan, journal, dice } = this.#stage;
     const { clock, machine } = this.#process;
     const outcome = { serial, token: run.token, isReadable: behaviour !== "unreadable" };
     const reason = reasonOf(serial);
@@ -183,7 +191,12 @@ export class WorkerProcess implements Program {
       case "permanent":
         throw new PermanentError(reason);
       case "later":
-        throw new RetryLaterError(reason, { delayMs: 400 });
+      case "pauses": {
+        const runs = journal.runs.filter((other) => other.serial === serial).length;
+        if (runs > settings.postponedRuns) return outcome;
+        const pauseQueue = behaviour === "pauses";
+        throw new RetryLaterError(reason, { delayMs: settings.postponeMs, pauseQueue });
+      }
       case "unstorable":
         return Object.assign(outcome, {
           extra: dice.chance(0.5) ? "x".repeat(270_000) : outcome,

@@ -11,6 +11,9 @@ import {
 import { collect } from "../../test/setup.ts";
 import {
   type Addition,
+  isDeadlineFailure,
+  isFailureOrLoss,
+  isPostponement,
   Journal,
   type Outcome,
   priorityOf,
@@ -170,6 +173,8 @@ class Story implements WorkloadRun {
       "lostRuns",
       steps.filter(({ before, after }) => before && after && after.losses > before.losses).length,
     );
+    sim.count("postponements", steps.filter(isPostponement).length);
+    sim.count("missedDeadlines", steps.filter(isDeadlineFailure).length);
     sim.count("fencedWrites", writes.length);
     journal.isCalm = sim.faults.every(
       (fault) => calmFaults.includes(fault.name) || !affects(fault, this.#machines),
@@ -203,7 +208,7 @@ class Story implements WorkloadRun {
     behaviours = this.#stage.plan.behaviours,
     keys = this.#stage.plan.keys?.names,
   ): Promise<void> {
-    const { sim, journal, dice } = this.#stage;
+    const { sim, plan, journal, dice } = this.#stage;
     const serial = journal.additions.length;
     let [behaviour = "quick"] = dice.sample(behaviours, 1);
     // Each of these costs five processes, which is most of the time of a seed.
@@ -213,12 +218,14 @@ class Story implements WorkloadRun {
     const [key] = keys === undefined ? [] : dice.sample(keys, 1);
     const delayMs = dice.chance(0.2) ? 1_500 : 0;
     const ownAttempts = dice.chance(0.3) ? dice.between(1, 2) : undefined;
+    const deadlineMs = plan.hasDeadlines && dice.chance(0.6) ? dice.between(20, 2_500) : undefined;
     const addition: Addition = {
       serial,
       behaviour,
       id,
       key,
       attempts: ownAttempts ?? settings.attempts,
+      deadlineMs,
       replaces: replace,
       notBeforeMs: sim.now + delayMs,
       isAcknowledged: false,
@@ -228,7 +235,15 @@ class Story implements WorkloadRun {
     sim.trace(`add ${JSON.stringify(addition)}`);
     const takesTurns = keys !== undefined && id === `job ${serial}` && dice.chance(0.9);
     const priority = takesTurns ? sharedPriority : priorityOf(serial, dice.between(0, 2));
-    const options = { id, key, priority, delayMs, replace, retry: { attempts: ownAttempts } };
+    const options = {
+      id,
+      key,
+      priority,
+      delayMs,
+      deadlineMs,
+      replace,
+      retry: { attempts: ownAttempts },
+    };
     const job = await queue
       .add({ serial, behaviour }, options)
       .catch((error) => this.#failed("add", error));
@@ -322,10 +337,7 @@ class Story implements WorkloadRun {
         violations.push(`${job.id} is not plain data`);
       const failed = journal
         .stepsOf(job.value?.serial ?? -1)
-        .filter(
-          ({ before, after }) =>
-            before && after && after.failures + after.losses > before.failures + before.losses,
-        )
+        .filter((step) => isDeadlineFailure(step) || isFailureOrLoss(step))
         .map(({ before }) => before?.attempt);
       const kept = (await queue.errors(job.id)).map(({ attempt }) => attempt);
       if (!isDeepStrictEqual(kept, failed.slice(-20)))

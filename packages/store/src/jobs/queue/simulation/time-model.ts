@@ -1,0 +1,49 @@
+// What a queue promises about pauses and deadlines. All times are those of the data nodes, as the jobs show them.
+import { isDeadlineFailure, isPostponement, type Journal, type Step } from "./journal.ts";
+import { isStart } from "./key-model.ts";
+import { settings } from "./plan.ts";
+
+/** How late a job may fail while the data nodes work, in milliseconds. */
+const lateMsMax = 100;
+
+/** No job starts while a job has paused the queue. */
+export function* checkPauses(journal: Journal): Generator<string> {
+  let untilMs = 0;
+  for (const step of journal.steps) {
+    const { serial, after } = step;
+    if (after === undefined) continue;
+    if (isPostponement(step) && journal.additions[serial]?.behaviour === "pauses")
+      untilMs = after.atMs + settings.postponeMs;
+    if (isStart(step) && after.atMs < untilMs)
+      yield `job ${serial} started ${untilMs - after.atMs} ms before the end of a pause`;
+  }
+}
+
+/** A job fails at its deadline and not before, and nothing else happens to it after that time. */
+export function* checkDeadlines(journal: Journal): Generator<string> {
+  for (const { serial, deadlineMs } of journal.additions) {
+    if (deadlineMs === undefined) continue;
+    let deadlineAt = 0;
+    for (const step of journal.stepsOf(serial)) {
+      const { after } = step;
+      if (after === undefined) continue;
+      if (startsClock(step)) deadlineAt = after.atMs + deadlineMs;
+      const lateMs = after.atMs - deadlineAt;
+      if (isDeadlineFailure(step)) {
+        if (lateMs < 0 || (journal.isCalm && lateMs > lateMsMax))
+          yield `job ${serial} failed ${lateMs} ms after its deadline`;
+      } else if (after.state !== "delayed" && lateMs >= 0) {
+        // The time of a delayed job lies in the future.
+        yield `job ${serial} became ${after.state} ${lateMs} ms after its deadline`;
+      }
+    }
+  }
+}
+
+/** Whether a job was added, was retried, or was promoted before its first run. */
+function startsClock({ before, after }: Step): boolean {
+  if (before === undefined || before.state === "failed" || before.state === "cancelled")
+    return true;
+  const isEarly = after !== undefined && after.state !== "cancelled" && after.atMs < before.atMs;
+  return before.state === "delayed" && before.attempt === 0 && isEarly;
+}
