@@ -74,8 +74,9 @@ export function QueueJobs(props: {
   const {
     queue,
     peer,
-    status: { mode, workers, counts },
+    status: { mode, pausedUntilMs, workers, counts },
   } = props;
+  const isRunning = mode === "running" && pausedUntilMs === undefined;
   const state = useSignal<(typeof states)[number]>("failed");
   const start = useSignal("");
   const prefix = useSignal("");
@@ -135,6 +136,8 @@ export function QueueJobs(props: {
       </header>
       <p class="hint">
         The queue is {mode} and has {formatCount(workers)} {workers === 1 ? "worker" : "workers"}.
+        {pausedUntilMs !== undefined &&
+          ` A job has asked it to start nothing until ${formatDateTime(pausedUntilMs)}.`}
       </p>
       <SectionStatus section={listed} />
       {listed.state === "ready" && (
@@ -175,10 +178,10 @@ export function QueueJobs(props: {
         <ActionButton
           peer={peer}
           action={ChangeQueueAction}
-          input={change(mode === "running" ? "pause" : "resume")}
-          label={mode === "running" ? "Pause" : "Resume"}
+          input={change(isRunning ? "pause" : "resume")}
+          label={isRunning ? "Pause" : "Resume"}
           question={
-            mode === "running"
+            isRunning
               ? "No more jobs will start until the queue is resumed. Continue?"
               : "The queue will accept and start jobs again. Continue?"
           }

@@ -35,7 +35,9 @@ const columns: readonly Column<QueueRow>[] = [
       </Link>
     ),
   },
-  textColumn("mode", "Mode", ({ mode }) => mode),
+  textColumn("mode", "Mode", ({ mode, pausedUntilMs }) =>
+    pausedUntilMs === undefined ? mode : `${mode}, held by a job`,
+  ),
   countColumn("workers", "Workers", ({ workers }) => workers),
   countColumn("waiting", "Waiting", ({ counts }) => counts.waiting),
   countColumn(

@@ -95,6 +95,8 @@ const collection = v.object({
   queue: v.optional(
     v.object({
       mode: v.picklist(["running", "paused", "draining"]),
+      /** When the pause ends that a job has asked for, in milliseconds since 1970. */
+      pausedUntilMs: v.optional(count),
       workers: count,
       counts: v.object({
         waiting: count,

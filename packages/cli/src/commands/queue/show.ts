@@ -11,7 +11,7 @@ import { pagesOf } from "../data/paced.ts";
 
 type QueueStatus = NonNullable<CollectionReport["queue"]>;
 type QueueRow = QueueStatus["counts"] &
-  Pick<QueueStatus, "mode" | "workers"> & { readonly name: string };
+  Pick<QueueStatus, "mode" | "pausedUntilMs" | "workers"> & { readonly name: string };
 
 /** The number of jobs that are listed without `--limit`. */
 const jobsDefault = 64;
@@ -33,7 +33,13 @@ export async function listQueues(environment: Environment, options: ListFlags): 
     name: "queues",
     columns: queueColumns,
     rowOf: ({ name, queue }) =>
-      queue && { name, mode: queue.mode, workers: queue.workers, ...queue.counts },
+      queue && {
+        name,
+        mode: queue.mode,
+        pausedUntilMs: queue.pausedUntilMs,
+        workers: queue.workers,
+        ...queue.counts,
+      },
   });
 }
 
@@ -49,8 +55,12 @@ const queueColumns: readonly Column<QueueRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   {
     title: "MODE",
-    of: ({ mode }) => mode,
-    style: ({ mode }) => (mode === "running" ? "green" : "yellow"),
+    of: ({ mode, pausedUntilMs }) =>
+      pausedUntilMs === undefined
+        ? mode
+        : `${mode}, held until ${new Date(pausedUntilMs).toISOString()}`,
+    style: ({ mode, pausedUntilMs }) =>
+      mode === "running" && pausedUntilMs === undefined ? "green" : "yellow",
   },
   ...(["workers", "waiting", "delayed", "running", "sleeping", "completed"] as const).map(
     countColumn,
