@@ -3,6 +3,8 @@
  * hour. The longest backoff is short, because it is how long work may lie idle after the outage has ended.
  */
 export const retryDefaults = { attempts: 45, backoffMs: 1_000, backoffMaxMs: 120_000 } as const;
+/** However few attempts a job has, it gets this many runs to compensate, so that one timeout does not leave its steps in effect. */
+export const compensationAttemptsMin = 5;
 /** The largest fraction that is taken off a retry delay, so that jobs that failed together do not return together. */
 export const retryJitter = 0.2;
 

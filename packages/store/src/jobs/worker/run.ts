@@ -12,7 +12,7 @@ import { queueMetrics } from "../../diagnostics/metrics.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { runTransaction } from "../../transaction/transaction.ts";
-import { lullMs, retryDefaults } from "../config.ts";
+import { compensationAttemptsMin, lullMs, retryDefaults } from "../config.ts";
 import {
   describeFailure,
   isPermanent,
@@ -450,9 +450,10 @@ export class Run<Value> {
     const later = isFinal ? undefined : requestedPostponement(thrown, client.time().wallMs);
     if (later !== undefined && postponements < postponementsMax)
       return this.#postpone(thrown, later);
-    // Even a job with a single attempt gets several tries to compensate, so that one timeout does
-    // not leave its steps in effect.
-    const attempts = Math.max(this.#settings.attempts ?? 0, retryDefaults.attempts);
+    const attempts = Math.max(
+      this.#settings.attempts ?? retryDefaults.attempts,
+      compensationAttemptsMin,
+    );
     const settings = this.#isCompensating ? { ...this.#settings, attempts } : this.#settings;
     const backoffMs = isFinal ? undefined : retryDelayMs(settings, failures + 1, random);
     const retryInMs = backoffMs === undefined ? undefined : (later?.delayMs ?? backoffMs);
