@@ -355,3 +355,16 @@ test("bad arguments are refused", async () => {
   await node.close();
   await expect(node.advance(1)).rejects.toThrow("after the node or cluster was closed");
 });
+
+test("by default a job and a step outlast an outage of an hour, and continue within two minutes of its end", async () => {
+  await using node = await createTestNode();
+  const calls = await node.open(defineQueue("calls", { schema: z.boolean() }));
+  const endMs = node.now() + 3_600_000;
+  const request = () => {
+    if (node.now() < endMs) throw new Error("503");
+  };
+  calls.work((isStep, run) => (isStep ? run.step("request", request) : request()));
+  await calls.addMany([{ value: false }, { value: true }]);
+  await node.advance(3_600_000 + 121_000);
+  expect(await calls.counts()).toMatchObject({ completed: 2 });
+});

@@ -111,6 +111,7 @@ it("a job is a plain object, and its id makes it unique", () =>
       attempt: 1,
       failures: 0,
       losses: 0,
+      postponements: 0,
       compensating: false,
       atMs: expect.any(Number),
       version: expect.any(Number),

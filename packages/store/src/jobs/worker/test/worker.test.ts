@@ -7,13 +7,7 @@ import type { ChangeListener } from "../../../client/subscriptions.ts";
 import { pageBytesMax } from "../../../config.ts";
 import { queueMetrics } from "../../../diagnostics/metrics.ts";
 import { describeFailure } from "../../failure.ts";
-import {
-  defineQueue,
-  type JobHandler,
-  type JobRun,
-  PermanentError,
-  RetryLaterError,
-} from "../../index.ts";
+import { defineQueue, type JobHandler, type JobRun, PermanentError } from "../../index.ts";
 import {
   collect,
   hang,
@@ -73,21 +67,6 @@ it("a job has its own attempts, backoff and timeout, and keeps its last 20 error
     await expect(cluster.within(3_000, queue.waitFor(job))).rejects.toThrow("timeoutMs of 50 ms");
     const attempts = (await queue.errors(job.id)).map(({ attempt }) => attempt);
     expect(attempts).toEqual(Array.from({ length: 20 }, (_, at) => at + 4));
-  }));
-
-it("a handler can name the time of its next attempt, but cannot put its job off for ever", () =>
-  withQueue({ retry: { attempts: 3 } }, async (queue, cluster) => {
-    const clock = cluster.world.clock();
-    const startMs = clock.now();
-    const seconds: number[] = [];
-    queue.work((_value, { attempt }) => {
-      seconds.push(Math.round((clock.now() - startMs) / 1_000));
-      const options = attempt === 1 ? { delayMs: 7_000 } : { at: new Date(startMs + 20_000) };
-      throw new RetryLaterError("too many requests", options);
-    });
-    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("too many requests");
-    expect(seconds).toEqual([0, 7, 20]);
-    expect(() => new RetryLaterError("later", { delayMs: Number.NaN })).toThrow("delayMs must be");
   }));
 
 it("a worker emits an event at the start and at the end of each run, and measures its runs", () =>

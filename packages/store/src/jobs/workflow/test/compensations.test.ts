@@ -31,7 +31,12 @@ const undone = ["flight", "hotel", "undo hotel 7", "undo flight 7"];
 it.each<[string, NumberOptions, (run: JobRun) => unknown, RegExp]>([
   ["a step fails for good", {}, (run) => run.step("car", refuse), /no cars left/],
   ["the handler throws a PermanentError", {}, refuse, /no cars left/],
-  ["the attempts are used up", {}, () => Promise.reject(new Error("no luck")), /no luck/],
+  [
+    "the attempts are used up",
+    { retry: { attempts: 5 } },
+    () => Promise.reject(new Error("no luck")),
+    /no luck/,
+  ],
   ["every run times out", { timeoutMs: 500, retry: { attempts: 2 } }, hang, /timeoutMs/],
   ["the result cannot be stored", { result: z.string() }, () => 7, /cannot be stored/],
 ])("steps are undone in reverse order when %s", (_, options, end, error) =>
@@ -205,7 +210,7 @@ it("a step whose result is too large runs once, is reported as not undone, and i
   }));
 
 it("a job whose compensations keep timing out says that its steps were not undone", () =>
-  withQueue({ timeoutMs: 500 }, async (queue) => {
+  withQueue({ timeoutMs: 500, retry: { attempts: 5 } }, async (queue) => {
     queue.work((_, run) => book(run, [], "flight", hang).then(refuse), { concurrency: 8 });
     await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/not all steps.*were undone/);
   }));
