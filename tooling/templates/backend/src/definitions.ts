@@ -21,6 +21,5 @@ export const Quote = defineFunction("quote", {
 /** One job for each order that has to be shipped. */
 export const Shipments = defineQueue("shipments", {
   schema: z.object({ orderId: z.string() }),
-  retry: { attempts: 5 },
   timeoutMs: 20_000,
 });
