@@ -98,9 +98,10 @@ it("a job that has ended or was removed leaves no deadline behind", () =>
     await queue.addMany(["done", "cancelled", "removed"].map((id) => ({ value: 1, id })));
     await queue.cancel("cancelled");
     await queue.remove("removed");
+    await queue.add(2, { id: "removed", delayMs: 60_000 });
     queue.work(() => {});
     await cluster.sleep(6_000);
-    expect(await queue.counts()).toMatchObject({ completed: 1, cancelled: 1, failed: 0 });
+    expect(await queue.counts()).toMatchObject({ completed: 1, cancelled: 1, delayed: 1 });
   }));
 
 it("no job starts after its deadline, even if more jobs reach it together than one write can fail", () =>
