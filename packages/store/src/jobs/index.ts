@@ -50,6 +50,7 @@ export type {
   RaceOutcome,
   Restarted,
   RestartOptions,
+  RetryOptions,
   SignalOutcome,
   SignalWaitOptions,
   Step,

@@ -31,7 +31,13 @@ import {
 } from "../workflow/define-signal.ts";
 import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
 import { signalJob } from "../workflow/operations/step-operations.ts";
-import type { JobStep, ListStepsOptions, Restarted, RestartOptions } from "../workflow/step-api.ts";
+import type {
+  JobStep,
+  ListStepsOptions,
+  Restarted,
+  RestartOptions,
+  RetryOptions,
+} from "../workflow/step-api.ts";
 import { readTimeline } from "../workflow/timeline.ts";
 import { oneWrite } from "./batches.ts";
 import type { AddedJob, Job, JobOptions } from "./job.ts";
@@ -457,9 +463,14 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * await mails.retry("welcome:ann");
    * ```
    */
-  async retry(id: string, options?: WaitOptions): Promise<boolean> {
-    checkOptions("retry()", options, waitOptions);
-    const selection = { ids: [encodeJobId(id)], capacity: this.#format.capacity, isStrict: true };
+  async retry(id: string, options?: RetryOptions): Promise<boolean> {
+    checkOptions("retry()", options, { includeCaught: "boolean", ...waitOptions });
+    const selection = {
+      ids: [encodeJobId(id)],
+      capacity: this.#format.capacity,
+      isStrict: true,
+      includeCaught: options?.includeCaught,
+    };
     return (await this.#run(retryJobs, selection, options)) === 1;
   }
 

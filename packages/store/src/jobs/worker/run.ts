@@ -12,7 +12,13 @@ import { queueMetrics } from "../../diagnostics/metrics.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { runTransaction } from "../../transaction/transaction.ts";
-import { compensationAttemptsMin, lullMs, retryDefaults } from "../config.ts";
+import {
+  compensationAttemptsMin,
+  lullMs,
+  recheck,
+  replayWaitMs,
+  retryDefaults,
+} from "../config.ts";
 import {
   describeFailure,
   isPermanent,
@@ -68,7 +74,7 @@ export interface JobRunListener<Value> {
   readonly worker: object;
   /** Whether the worker can keep another handler in memory for a pause. */
   mayPark(pause: Pause): boolean;
-  /** The run has given up its slot, or has changed its mind about that. It is parked if the report says so. */
+  /** The run has given up its slot, or says anew how its job sleeps. The worker parks it if the report says so. */
   suspended(
     run: Run<Value> | undefined,
     report: Report & { readonly kind: "suspended" },
@@ -129,6 +135,16 @@ export class Run<Value> {
     return this.#assignment.token;
   }
 
+  /** Whether its handler holds a lock outside its steps. */
+  get holdsLock(): boolean {
+    return this.#scope.lock !== undefined;
+  }
+
+  /** A replay gets only half of the timeout, so that there is time left for what it finds. */
+  get #replayWaitMs(): number {
+    return Math.min(replayWaitMs, (this.#settings.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
+  }
+
   /** Calls the handler. It never rejects. */
   async execute(): Promise<void> {
     const { format, handler } = this.#init;
@@ -151,7 +167,7 @@ export class Run<Value> {
       this.#complete(result);
     } catch (thrown) {
       const { steps } = this.#workflow ?? {};
-      if (steps !== undefined) await steps.finish("threw");
+      if (steps !== undefined) await steps.finish("threw").then(() => steps.storeThrown(thrown));
       this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
     }
     this.#release();
@@ -221,8 +237,8 @@ export class Run<Value> {
     const ending = this.#workflow?.journal.ending;
     if (ending === undefined) return undefined;
     const { clock } = this.#init.client.context;
-    const { timeoutMs } = this.#settings;
-    const compensations = new Compensations({ ...this.#openWorkflow(), clock, ending, timeoutMs });
+    const waitMs = this.#replayWaitMs;
+    const compensations = new Compensations({ ...this.#openWorkflow(), clock, ending, waitMs });
     return compensations.run(handle, this.#forHandler());
   }
 
@@ -238,9 +254,11 @@ export class Run<Value> {
     const shared = { client, queue, id, scope, token: () => this.#token, span: () => this.#span };
     const journal = new Journal({
       ...shared,
+      replayWaitMs: this.#replayWaitMs,
       send: (change, confirmed) =>
         this.#listener.step({ id, token: this.#token, change }, confirmed),
       suspend: (pause) => this.#suspend(pause),
+      // Like a step in its backoff, the handler has something to do, and has to continue here.
       wake: () => this.#reportPause("backoff", 0),
       fail: (error) => this.#failAndAbort(error, true),
       decline: (reason) => this.#decline(reason),
@@ -281,30 +299,38 @@ export class Run<Value> {
     this.#span?.end();
     this.#span = undefined;
     this.#listener.emit({ kind: "suspended", id: this.#id, attempt: this.#assignment.attempt });
-    if (pause === "lull") {
+    if (pause === "lull" && this.#listener.mayPark(pause)) {
       const forMs = lullMs.least + lullMs.perRecord * (this.#workflow?.journal.records().size ?? 0);
       // If the worker is lost during the lull, nobody knows whether the handler was waiting, so the job wakes after it.
-      if (this.#reportPause(pause, 2 * forMs))
-        this.#timeout = clock.after(forMs, () => this.#reportPause("wait", null));
-    } else this.#reportPause(pause, pause === "hand-over" ? 0 : null);
+      this.#reportPause(pause, 2 * forMs);
+      this.#timeout = clock.after(forMs, () => this.#drop());
+    } else if (pause === "lull" || pause === "wait") this.#drop();
+    else this.#reportPause(pause, pause === "hand-over" ? 0 : null);
     this.#release();
   }
 
-  /** Tells the data nodes how the job sleeps, and returns whether the run is parked. */
-  #reportPause(pause: Pause, wakeInMs: number | null): boolean {
-    if (this.#isWoken) return true;
+  /** Lets the job sleep without its handler. */
+  #drop(): void {
+    const unsureForMs = this.#workflow?.journal.unsureForMs;
+    const recheckInMs = Math.max(recheck.leastMs, recheck.factor * (unsureForMs ?? 0));
+    const isSure = unsureForMs === undefined || recheckInMs > queueLimits.durationMs;
+    this.#reportPause("wait", isSure ? null : recheckInMs);
+  }
+
+  /** Tells the data nodes how the job sleeps. */
+  #reportPause(pause: Pause, wakeInMs: number | null): void {
+    if (this.#isWoken) return;
     const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
     const sequence = this.#workflow?.journal.sequence ?? 0;
     const run = { id: this.#key, token: this.#token };
     this.#timeout?.cancel();
     this.#listener.suspended(
       this,
-      { kind: "suspended", ...run, sequence, isParked, wakeInMs },
+      { kind: "suspended", ...run, sequence, isParked, holdsLock: this.holdsLock, wakeInMs },
       pause,
     );
     // A handler that awaits a step may hold something around it, so it is not dropped in silence.
     if (!isParked && (pause === "backoff" || pause === "hand-over")) this.abort(handedOver);
-    return isParked;
   }
 
   /** Takes the job from the run, unless the run has ended. Nothing is reported. */
@@ -410,22 +436,27 @@ export class Run<Value> {
       const message = "the handler has succeeded, but its result cannot be stored";
       return this.#fail(new Error(message, { cause }), true);
     }
+    if (this.#workflow !== undefined) this.#warnOfLeftovers(this.#workflow);
     this.#end();
-    this.#warnOfSignals();
     // The worker emits the event, once it knows whether the outcome was stored.
     this.#listener.report({ kind: "completed", id: this.#key, token: this.#token, output });
   }
 
-  #warnOfSignals(): void {
-    const signals = this.#workflow?.journal.signals.unreceived() ?? [];
-    if (signals.length === 0) return;
+  #warnOfLeftovers({ journal, steps }: Workflow): void {
     const { client, queue } = this.#init;
-    client.context.log.warn("a job has ended with signals that it has not received", {
-      queue: queue.name,
-      id: this.#id,
-      signals: [...new Set(signals)],
-      count: signals.length,
-    });
+    const warn = (message: string, names: readonly string[]): void => {
+      if (names.length > 0)
+        client.context.log.warn(message, { queue: queue.name, id: this.#id, names });
+    };
+    warn("a job has ended with signals that it has not received", journal.signals.unreceived());
+    warn(
+      "a job has ended without reacting to signals, which may have gone to the loser of a Promise.race; use run.race",
+      journal.signals.unheard(),
+    );
+    warn(
+      "a job has completed without its steps that were waiting for another attempt, because they lost a race or their function was not awaited",
+      steps.leftBehind(),
+    );
   }
 
   #timedOut(timeoutMs: number): void {
@@ -471,7 +502,6 @@ export class Run<Value> {
       error,
       retryInMs: retryInMs ?? null,
       pauseMs: later?.pausesQueue ? later.delayMs : undefined,
-      failedAt: retryInMs === undefined ? this.#workflow?.steps.failedAt(thrown) : undefined,
     });
     this.#listener.emit({ kind: "failed", id: this.#id, attempt, error: thrown, retryInMs });
     meter.counter(queueMetrics.failures, queue.name).add();

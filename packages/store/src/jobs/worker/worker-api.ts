@@ -78,7 +78,8 @@ export type JobHandler<Value, Result> = (value: Value, run: JobRun) => Result | 
 export interface WorkOptions {
   /**
    * The maximum number of handlers that this worker runs at the same time, from 1 to 1,000.
-   * Default: 1.
+   * Default: 1. Only a handler that holds a lock around a step can exceed it: if the step's retry
+   * gets no slot for five seconds, it runs anyway, because the other handlers may want that lock.
    */
   readonly concurrency?: number | undefined;
   /**

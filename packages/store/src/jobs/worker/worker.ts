@@ -82,7 +82,9 @@ interface PendingStep {
  *    less.
  * 3. One request is under way at a time. Reports that arise meanwhile share the next one, and are sent until they are
  *    confirmed; the queue counts each of them once.
- * 4. A parked handler has no slot. When its job wakes, it gets the next free slot before any new job does.
+ * 4. A parked handler has no slot. When its job wakes, it gets the next free slot before any new job does. If none
+ *    comes soon, the handlers in the slots may be waiting for something that it holds, so it is unwound and its job
+ *    given back. If it holds a lock, it continues without a slot instead.
  */
 export class Worker<Value> implements JobWorker {
   readonly #init: WorkerInit<Value>;
@@ -93,7 +95,7 @@ export class Worker<Value> implements JobWorker {
   readonly #parked = new Map<number, Run<Value>>();
   readonly #lulled = new Map<number, Run<Value>>();
   /** Starts the jobs that have woken while all slots were taken, in the order of their assignments. */
-  readonly #woken: (() => void)[] = [];
+  readonly #woken = new Set<{ readonly timer: Timer; start(): void }>();
   /** For each stuck handler, the timer after which its token counts among those that have been stuck for long. */
   readonly #stuckTimers = new Map<number, Timer>();
   readonly #longStuck = new Set<number>();
@@ -351,12 +353,16 @@ export class Worker<Value> implements JobWorker {
         run?.abort(reason);
       },
       dismissed: (token) => {
-        const run = this.#parked.get(token) ?? this.#lulled.get(token);
-        run?.abort(
-          new MosaikError("JOB_CANCELLED", "the job has ended, or has gone on without this run"),
-        );
+        this.#unpark(token)?.abort(dismissal());
         // Any report about the run deletes the notice.
-        const dropped = { id: "", token, sequence: 0, isParked: false, wakeInMs: null };
+        const dropped = {
+          id: "",
+          token,
+          sequence: 0,
+          isParked: false,
+          holdsLock: false,
+          wakeInMs: null,
+        };
         listener.suspended(undefined, { kind: "suspended", ...dropped }, "wait");
       },
       touched: (token) => this.#held.get(token)?.run?.refresh(),
@@ -393,7 +399,8 @@ export class Worker<Value> implements JobWorker {
     this.#held.clear();
     this.#parked.clear();
     this.#lulled.clear();
-    this.#woken.length = 0;
+    for (const { timer } of this.#woken) timer.cancel();
+    this.#woken.clear();
     for (const { run, parked } of held) (run ?? parked)?.abort(reason);
     for (const run of parked) run.abort(reason);
     return held.length;
@@ -440,6 +447,7 @@ export class Worker<Value> implements JobWorker {
       const { token, kind } = pending.report;
       if (this.#reports.get(token) !== pending || deferred.has(token)) continue;
       this.#reports.delete(token);
+      if (kind === "suspended" && refused.includes(token)) this.#unpark(token)?.abort(dismissal());
       if (kind === "completed" && this.#streams.size > 0)
         this.#emit(answeredEvent(pending, refused.includes(token)));
     }
@@ -472,19 +480,31 @@ export class Worker<Value> implements JobWorker {
     assignment: JobAssignment,
     delivery: JobDelivery,
     listener: JobRunListener<Value>,
-    hasWaited = false,
+    waited?: "for a slot" | "in vain",
   ): void {
     const { token } = assignment;
     const held = this.#held.get(token);
     // The lease and the deadline are checked for each job, because the handler before it may have blocked the process.
     if (held === undefined || !held.registration.lease.isHeld) return;
     const isWorking = this.#state === "working";
-    const hasSlot = this.#handlers.size < this.#init.concurrency;
+    const hasSlot =
+      this.#handlers.size < this.#init.concurrency ||
+      (waited === "in vain" && held.parked?.holdsLock === true);
     // The queue sends a parked job even if there is no slot. Only a rate limit cares how long it then waits for one.
     const isInTime =
-      (hasWaited && !assignment.isRateLimited) || this.#startDeadline.allows(delivery);
-    if (isWorking && isInTime && !hasSlot && assignment.continues !== 0)
-      return void this.#woken.push(() => this.#start(assignment, delivery, listener, true));
+      (waited !== undefined && (!assignment.isRateLimited || held.parked?.holdsLock === true)) ||
+      this.#startDeadline.allows(delivery);
+    if (isWorking && isInTime && !hasSlot && assignment.continues !== 0 && waited === undefined) {
+      const startAfter = (wait: "for a slot" | "in vain"): void => {
+        woken.timer.cancel();
+        this.#woken.delete(woken);
+        this.#start(assignment, delivery, listener, wait);
+      };
+      const { clock } = this.#init.client.context;
+      const timer = clock.after(queueLimits.slotWaitMs, () => startAfter("in vain"));
+      const woken = { timer, start: () => startAfter("for a slot") };
+      return void this.#woken.add(woken);
+    }
     if (!isWorking || !isInTime || !hasSlot) return this.#giveBack(token);
     if (assignment.isRateLimited) {
       this.#started.push([token, held.startBy]);
@@ -499,9 +519,10 @@ export class Worker<Value> implements JobWorker {
   }
 
   #startWoken(): void {
-    const mayStart = () =>
-      this.#state !== "working" || this.#handlers.size < this.#init.concurrency;
-    while (this.#woken.length > 0 && mayStart()) this.#woken.shift()?.();
+    for (const woken of this.#woken) {
+      if (this.#state === "working" && this.#handlers.size >= this.#init.concurrency) return;
+      woken.start();
+    }
   }
 
   #unpark(token: number): Run<Value> | undefined {
@@ -542,7 +563,7 @@ export class Worker<Value> implements JobWorker {
         this.#stuckTimers.get(token)?.cancel();
         this.#stuckTimers.delete(token);
         this.#longStuck.delete(token);
-        if (this.#woken.length > 0) microtasks.soon(() => this.#startWoken());
+        if (this.#woken.size > 0) microtasks.soon(() => this.#startWoken());
         this.#changed();
       },
     };
@@ -578,6 +599,10 @@ export class Worker<Value> implements JobWorker {
     this.#reports.set(report.token, { worker: registration.number, report, attempt, sends: 0 });
     this.#changed();
   }
+}
+
+function dismissal(): MosaikError {
+  return new MosaikError("JOB_CANCELLED", "the job has ended, or has gone on without this run");
 }
 
 function bytesOfStep({ id, change }: StepReport): number {

@@ -158,7 +158,7 @@ export class Children {
 
   async #resultOf({ id, queue }: ChildJob, { name, key, format }: Started): Promise<unknown> {
     const { journal } = this.#init;
-    const { state, output, error, target } = await journal.waitOutcome(key);
+    const { state, output, error, target } = await journal.waitOutcome(key, "child");
     try {
       if (state === "completed") return format.decodeResult(output, id);
     } catch (cause) {

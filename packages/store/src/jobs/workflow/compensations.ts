@@ -1,7 +1,7 @@
 import { type Clock, waitAtMost } from "@mosaik/primitives";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import type { Key } from "../../engine/table.ts";
-import { interruptedStepLosses, interruptedStepMs, replayWaitMs } from "../config.ts";
+import { interruptedStepLosses, interruptedStepMs } from "../config.ts";
 import { PermanentError } from "../failure.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
@@ -20,8 +20,8 @@ export interface CompensationsInit {
   readonly steps: Steps;
   readonly children: Children;
   readonly ending: Ending;
-  /** The time limit of the run, in milliseconds. */
-  readonly timeoutMs: number | undefined;
+  /** How long the handler may take to reach its next step, in milliseconds. */
+  readonly waitMs: number;
 }
 
 /**
@@ -40,7 +40,7 @@ export class Compensations {
 
   /** @throws `PermanentError` if a compensation has failed for good; the reason if the run ends first. */
   async run(handle: (run: JobRun) => unknown, run: JobRun): Promise<void> {
-    const { clock, journal, ending, timeoutMs = Number.POSITIVE_INFINITY } = this.#init;
+    const { clock, journal, ending } = this.#init;
     const wanted = new Set<string>();
     for (const [key, record] of journal.records()) {
       const name = String(decodeKey(key));
@@ -48,10 +48,7 @@ export class Compensations {
       if (isInDoubt(record)) this.#unfinished.add(name);
       if (record.state === "completed" || this.#unfinished.has(name)) wanted.add(name);
     }
-    // The replay gets only half of the timeout, so that there is time left to undo the steps that
-    // it finds.
-    const waitMs = Math.min(replayWaitMs, timeoutMs / 2);
-    const replay = new Replay({ ...this.#init, sequence: ending.sequence, wanted, waitMs });
+    const replay = new Replay({ ...this.#init, sequence: ending.sequence, wanted });
     const found = await replay.find(handle, run);
     // The interrupted step may be what caused the job's timeouts or crashes. It must not also block
     // the compensations.

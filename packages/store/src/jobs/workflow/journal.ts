@@ -24,9 +24,9 @@ import { never } from "./step-promise.ts";
 /**
  * Why a run gives up its slot.
  *
- * - `wait`: the handler has begun to wait, and can be dropped.
- * - `lull`: it has open waits, but has got an outcome since it began them. They may have lost a race, and the handler
- *   may be busy with something that the journal cannot see.
+ * - `wait`: the handler has begun to sleep, and can be dropped.
+ * - `lull`: it waits for an event, or has got an outcome since it began its waits. It stays for a while, because it may be
+ *   busy with something that the journal cannot see, or be needed again soon.
  * - `backoff`: a step waits for its next attempt, so the handler has to stay.
  * - `hand-over`: another run is to continue at once.
  */
@@ -38,6 +38,8 @@ export interface JournalInit {
   readonly queue: CollectionRef;
   readonly id: Key;
   readonly scope: RunScope;
+  /** How long a replayed handler may take to reach the step or wait that its run is looking for, in milliseconds. */
+  readonly replayWaitMs: number;
   /** The token of the run. It changes whenever the run continues after a suspension. */
   token(): number;
   /** Sends a change with the worker's next write. It may never be confirmed if the run loses its job. */
@@ -77,6 +79,11 @@ export class Journal {
   #sequence = 0;
   /** The value of `handedOut` when the handler last began to listen to a wait. */
   #listenedAt = 0;
+  /** Whether the handler has listened to a wait for a signal or a child. */
+  #hasAwaitedEvents = false;
+  /** When the latest known record has ended, by the clock of the key space. */
+  #lastEndedAt = 0;
+  #callsAfterEnd = 0;
   /** The time of the key space minus the monotonic time, as of the latest read. */
   #clockOffsetMs = 0;
   /** The monotonic times at which the records that wait for a time are due. */
@@ -115,6 +122,12 @@ export class Journal {
     return this.#head?.generation ?? 0;
   }
 
+  /** If the waits that the handler listens to may have lost a race, how long ago its latest outcome was stored. */
+  get unsureForMs(): number | undefined {
+    if (this.#listenedAt === this.handedOut) return undefined;
+    return Math.max(0, Math.round(this.#now() - this.#lastEndedAt));
+  }
+
   get hasEnded(): boolean {
     return this.#end !== undefined;
   }
@@ -130,12 +143,14 @@ export class Journal {
     this.throwIfEnded();
     const [first = 0, last = 0] = this.#head?.retried ?? [];
     const failures = [...this.records()].filter(([, record]) => {
-      const { kind, state, sequence, attempts, isInDoubt } = record;
+      const { kind, state, sequence, attempts, isInDoubt, wasThrown } = record;
       if (state !== "failed" || kind === "signal" || attempts === 0 || sequence > last)
         return false;
       // Once some steps may have been undone, the job can only go on undoing the others. A step that is in doubt has
       // to be finished for that.
-      return this.ending === undefined ? sequence >= first : kind === "compensation" || isInDoubt;
+      if (this.ending !== undefined) return kind === "compensation" || isInDoubt;
+      // A step must not run after its fallback.
+      return sequence >= first || wasThrown;
     });
     if (failures.length === 0) return;
     await Promise.all(failures.map(([name]) => this.store({ action: "reset", name })));
@@ -177,6 +192,11 @@ export class Journal {
     return key;
   }
 
+  /** Lets a name be used again, because the attempt of the step around it has failed. */
+  unclaim(name: Key): void {
+    this.#claimed.delete(name);
+  }
+
   /** The record with a name, as far as it is known. */
   get(name: Key): SeenRecord | undefined {
     return this.records().get(name);
@@ -193,6 +213,7 @@ export class Journal {
     // A read that was under way while the wait received its signal is out of date.
     if (record.state === "timed-out" && this.get(name)?.state === "completed") return;
     this.#outcomes.learn(name, record);
+    this.#lastEndedAt = Math.max(this.#lastEndedAt, record.endedAt);
     if (record.sequence > 0 || record.dueAt === 0) this.#dueAt.delete(name);
     else this.#dueAt.set(name, record.dueAt - this.#clockOffsetMs);
   }
@@ -214,7 +235,7 @@ export class Journal {
       if (state === "waiting" && dueInMs !== undefined && !this.get(name)?.sequence)
         this.#dueAt.set(name, this.#init.client.context.clock.monotonic() + dueInMs);
       if (state !== "waiting" && outcome === "stored" && sequence === this.#sequence + 1) {
-        this.learn(name, recordOf(change, sequence));
+        this.learn(name, recordOf(change, sequence, this.#now()));
         this.#sequence = sequence;
       }
     }
@@ -232,8 +253,12 @@ export class Journal {
   }
 
   /** Like {@link stepOutcome}, for a wait that the handler listens to. */
-  waitOutcome(name: Key): Promise<SeenRecord> {
+  waitOutcome(name: Key, kind: "sleep" | "signal" | "child"): Promise<SeenRecord> {
     if (this.#end !== undefined) return this.afterEnd("wait");
+    // A suspended run could not report its failure.
+    const waking = this.awake()?.catch(() => {});
+    if (waking !== undefined) return waking.then(() => this.waitOutcome(name, kind));
+    this.#hasAwaitedEvents ||= kind !== "sleep";
     const { lock } = this.#init.scope;
     if (lock !== undefined && !this.get(name)?.sequence) {
       this.fail(
@@ -304,14 +329,14 @@ export class Journal {
     this.#isLeaving = true;
   }
 
-  /** Hands the job over as soon as no step is running, so that its handler is replayed. Never resolves. */
+  /** Hands the job over as soon as no step is running, so that its handler is replayed. Rejects when the run ends. */
   handOver(): Promise<never> {
     this.#isAtBoundary = true;
     this.#turn.schedule();
     return this.untilEnded();
   }
 
-  /** Whether the next attempt of a step is left to another run. A lock would end in silence, so its steps go on here. */
+  /** Whether the next attempt of a step is left to another run. Steps under a lock go on here, or others could get between them. */
   get mustHandOver(): boolean {
     return this.#isAtBoundary || (this.#isLeaving && this.#init.scope.lock === undefined);
   }
@@ -332,7 +357,15 @@ export class Journal {
   /** What a step or a wait comes to that the handler begins after the end of its run. */
   afterEnd(kind: "step" | "wait"): Promise<never> {
     return this.untilEnded().catch((reason) =>
-      kind === "wait" && this.#end?.dropsWaits ? never() : Promise.reject(reason),
+      kind === "wait" && this.#end?.dropsWaits ? never() : this.rejectLater(reason),
+    );
+  }
+
+  /** Rejects a call that comes too late. A handler that catches every error in a loop must not block the process, or spin for ever. */
+  rejectLater(reason: unknown): Promise<never> {
+    if (++this.#callsAfterEnd > queueLimits.steps) return never();
+    return new Promise((_, reject) =>
+      this.#init.client.context.clock.after(1, () => reject(reason)),
     );
   }
 
@@ -403,8 +436,13 @@ export class Journal {
     const isIdle = this.#busy === 0 && this.#reading === undefined;
     if (this.#isAtBoundary && isIdle) return this.#suspend("hand-over");
     const next = this.#outcomes.next(this.#sequence);
-    const offer = this.#isAtBoundary ? undefined : this.signals.nextOffer();
-    if (offer !== undefined && (next === undefined || comesBefore(offer.place, next))) {
+    const offer = this.signals.nextOffer();
+    const isOfferNext =
+      offer !== undefined && (next === undefined || comesBefore(offer.place, next));
+    // The handler can no longer begin the waits that would race with these outcomes, so they are left to the next run.
+    if (this.#isAtBoundary && (isOfferNext || next?.kind === "signal" || next?.kind === "sleep"))
+      return;
+    if (isOfferNext) {
       // It is rejected only if the run has ended.
       this.holding(offer.take()).catch(() => {});
     } else if (next !== undefined) {
@@ -426,8 +464,13 @@ export class Journal {
       // The lock was taken after the waits had begun, so they have probably lost a race.
       scope.onUnlock = () => this.#turn.schedule();
       return false;
-    } else this.#suspend(this.#listenedAt === this.handedOut ? "wait" : "lull");
+    } else
+      this.#suspend(this.#hasAwaitedEvents || this.unsureForMs !== undefined ? "lull" : "wait");
     return true;
+  }
+
+  #now(): number {
+    return this.#init.client.time().wallMs;
   }
 
   #suspend(pause: Pause): void {
@@ -503,17 +546,20 @@ export class Journal {
 }
 
 /** The record that the data nodes store for a change that ends a step. */
-function recordOf(change: StepChange, sequence: number): SeenRecord {
+function recordOf(change: StepChange, sequence: number, endedAt: number): SeenRecord {
   return {
     kind: change.kind,
     state: change.state,
     sequence,
+    endedAt,
     dueAt: 0,
     attempts: change.attempts ?? 0,
     postponements: change.postponements ?? 0,
     generation: 0,
     hasCompensation: change.hasCompensation === true,
     isInDoubt: change.isInDoubt === true,
+    isVerified: false,
+    wasThrown: false,
     arrival: 0,
     output: change.output ?? null,
     error: change.error ?? "",

@@ -3,7 +3,7 @@ import type { Key } from "../../engine/table.ts";
 import type { StepRecord } from "./operations/step-layout.ts";
 
 /** What a run needs to know of a record. */
-export type SeenRecord = Omit<StepRecord, "number" | "startedAt" | "endedAt">;
+export type SeenRecord = Omit<StepRecord, "number" | "startedAt">;
 
 /** The place of an outcome in the order in which every run hands them out. */
 export type Place = Pick<StepRecord, "sequence" | "arrival">;

@@ -58,7 +58,6 @@ export class Replay {
   /** Lets the handler pass a step or a sleep that has no record. */
   readonly #skips: (() => void)[] = [];
   readonly #over = Promise.withResolvers<void>();
-  readonly #unwound = Promise.withResolvers<never>();
   readonly #turn: OncePerTurn;
   #timer: Timer | undefined;
   #isOver = false;
@@ -70,7 +69,6 @@ export class Replay {
   constructor(init: ReplayInit) {
     this.#init = init;
     this.#turn = new OncePerTurn(init.clock, () => this.#advance());
-    this.#unwound.promise.catch(() => {});
   }
 
   /** Returns the wanted steps that the handler has reached. @throws the reason if the run ends first. */
@@ -184,7 +182,10 @@ export class Replay {
 
   /** What the handler gets for a call that has no outcome. */
   #withhold(kind: StepKind | "wait"): Promise<never> {
-    return kind === "step" || kind === "child" ? this.#unwound.promise : never();
+    if (kind !== "step" && kind !== "child") return never();
+    const withheld = this.#over.promise.then(() => this.#init.journal.rejectLater(replayEnded));
+    withheld.catch(() => {});
+    return withheld;
   }
 
   /** Decides what to do when the handler has got every recorded outcome that it has asked for. */
@@ -210,7 +211,6 @@ export class Replay {
     ignoreRejectionsWith(replayEnded);
     this.#init.journal.dropWaits();
     this.#init.journal.rejectSteps(replayEnded);
-    this.#unwound.reject(replayEnded);
     this.#timer?.cancel();
     this.#over.resolve();
   }

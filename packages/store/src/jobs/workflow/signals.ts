@@ -3,13 +3,11 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { decodeKey } from "../../encoding/key-format.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import { replayWaitMs } from "../config.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { StepValues } from "./define-signal.ts";
 import type { Ending } from "./operations/compensation.ts";
 import type { JournalChange } from "./operations/step-report.ts";
 import type { Place, SeenRecord } from "./outcomes.ts";
-import { never } from "./step-promise.ts";
 
 /** What {@link Signals} need of their journal. */
 interface SignalJournal {
@@ -23,7 +21,9 @@ interface SignalJournal {
   store(change: JournalChange): Promise<void>;
   refresh(): Promise<void>;
   holding<Value>(work: Promise<Value>): Promise<Value>;
-  waitOutcome(name: Key): Promise<SeenRecord>;
+  waitOutcome(name: Key, kind: "signal"): Promise<SeenRecord>;
+  afterEnd(kind: "wait"): Promise<never>;
+  awake(): Promise<void> | undefined;
   handOver(): Promise<never>;
   fail(message: string): never;
   decline(message: string, cause?: unknown): never;
@@ -33,6 +33,7 @@ interface SignalsInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
   readonly id: Key;
+  readonly replayWaitMs: number;
   readonly journal: SignalJournal;
 }
 
@@ -41,6 +42,8 @@ export interface SignalWait {
   readonly name: Key;
   /** How to read each of its signals, by their names. */
   readonly readers: ReadonlyMap<string, StepValues<unknown>>;
+  /** The sequence of the latest outcome that the handler had got when it began this wait. */
+  readonly after: number;
   /** How many outcomes the handler had got when it last listened to this wait, and when it got that of this wait. */
   listenedAt?: number;
   handedAt?: number;
@@ -73,8 +76,9 @@ export class Signals {
   readonly #known = new Set<number>();
   /** The waits that can receive a signal, by the name of the signal and in the order in which they were begun. */
   readonly #open = new Map<string, SignalWait[]>();
-  /** The waits that the handler listens to and has not gone on from, and those that it has gone on from without them. */
+  /** The waits that the handler is listening to at present. */
   readonly #watched = new Set<SignalWait>();
+  /** The waits that may have lost a race, because the handler began something else before they had ended. */
   readonly #passed = new Set<SignalWait>();
   /** The waits whose signals this run withholds as a probe, and those that earlier probes have found to be lost. */
   #doubted: SignalWait[] = [];
@@ -95,6 +99,15 @@ export class Signals {
     return [...this.#inbox].flatMap(([name, kept]) => kept.map(() => name));
   }
 
+  /** The name of each signal that went to a wait which may have lost a race, and to which the handler has not reacted. */
+  unheard(): string[] {
+    this.wentOn();
+    return [...this.#passed].flatMap(({ name }) => {
+      const { state, isVerified, signals = [] } = this.#journal.get(name) ?? {};
+      return state === "completed" && !isVerified ? signals : [];
+    });
+  }
+
   /** Notes a signal that no wait has received. */
   arrived(signal: SeenRecord): void {
     if (this.#known.has(signal.sequence)) return;
@@ -113,7 +126,8 @@ export class Signals {
       const { listenedAt = 0, handedAt } = wait;
       if (listenedAt === handedOut) continue;
       this.#watched.delete(wait);
-      // A wait has not lost if it came first, or if the handler goes on only with a later outcome, as after `Promise.all`.
+      // The winner of a race is the first outcome after the race began. After `Promise.all`, the handler goes on as soon
+      // as it gets the last outcome, and has had all others by then.
       const isHeard = handedAt === listenedAt + 1 || (handedAt !== undefined && isReacting);
       if (!isHeard) this.#passed.add(wait);
     }
@@ -147,8 +161,8 @@ export class Signals {
     );
     for (const wait of unheard) this.#passed.delete(wait);
     const doubted = unheard.filter((wait) => {
-      const { state, attempts } = journal.get(wait.name) ?? {};
-      return isNew && state === "completed" && attempts === 0;
+      const { state, isVerified } = journal.get(wait.name) ?? {};
+      return isNew && state === "completed" && !isVerified;
     });
     return doubted.length > 0 && this.#replay("doubt", doubted);
   }
@@ -160,7 +174,7 @@ export class Signals {
 
   /** The handler has got all other outcomes. Unless it goes on soon, it is waiting for a signal that is withheld. */
   endProbeLater(): Timer {
-    return this.#init.client.context.clock.after(replayWaitMs, () => {
+    return this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
       if (this.isProbing) this.endProbe();
     });
   }
@@ -168,10 +182,13 @@ export class Signals {
   /** Notes that the handler listens to a wait, perhaps once more. */
   listened(wait: SignalWait): void {
     if (wait.isReplaced) {
-      this.#journal.fail(
+      const message =
         `the wait "${decodeKey(wait.name)}" is awaited after it has lost a race and a later wait for the same signal ` +
-          "has taken its place; await the later wait, or use the first one in every race",
-      );
+        "has taken its place; await the later wait, or use the first one in every race";
+      // A suspended run could not report its failure. The handler gets the error from the wait.
+      Promise.resolve(this.#journal.awake())
+        .then(() => this.#journal.fail(message))
+        .catch(() => {});
     }
     wait.listenedAt = this.#journal.handedOut;
     this.#passed.delete(wait);
@@ -184,11 +201,11 @@ export class Signals {
     const { state, isInDoubt } = journal.get(wait.name) ?? {};
     if (state === "abandoned") this.#abandoned.add(wait);
     else if (isInDoubt && journal.ending === undefined) this.#doubted.push(wait);
-    if (this.#abandoned.has(wait) || this.#doubted.includes(wait)) return never();
+    if (this.#abandoned.has(wait) || this.#doubted.includes(wait)) return journal.afterEnd("wait");
     if (state !== "completed")
       for (const signal of wait.readers.keys()) listIn(this.#open, signal).push(wait);
     await listening;
-    const record = await journal.waitOutcome(wait.name);
+    const record = await journal.waitOutcome(wait.name, "signal");
     wait.handedAt = journal.handedOut;
     this.#close(wait);
     if (record.state === "timed-out") return undefined;
@@ -236,7 +253,7 @@ export class Signals {
       this.#read(wait, signal);
     } catch (error) {
       // The schema of its sender has accepted the value, so there is a release that can read it.
-      if (signal.attempts > 0)
+      if (signal.isVerified)
         journal.decline(`this release cannot read the signal "${name}"`, error);
       const { client, queue, id } = this.#init;
       const facts = { queue: queue.name, id: decodeKey(id), error };
@@ -248,8 +265,14 @@ export class Signals {
     }
     this.#close(wait);
     const sequence = Math.max(arrival, journal.handedSequence);
-    await journal.store({ action: "receive", name: wait.name, arrival, sequence });
-    journal.learn(wait.name, { ...signal, state: "completed", sequence, attempts: 0 });
+    await journal.store({
+      action: "receive",
+      name: wait.name,
+      arrival,
+      sequence,
+      after: wait.after,
+    });
+    journal.learn(wait.name, { ...signal, state: "completed", sequence, isVerified: false });
   }
 
   #read({ readers }: SignalWait, { signals: [signal = ""], output }: SeenRecord): Received {

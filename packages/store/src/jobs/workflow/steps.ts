@@ -16,6 +16,7 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { callAs, currentCaller, type RunScope } from "../../client/run-scope.ts";
+import { decodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import {
@@ -94,6 +95,8 @@ interface OpenStep<Value = unknown> {
   isAttempting: boolean;
   /** Whether an attempt may have had an effect that has to be undone. */
   isInDoubt: boolean;
+  /** Whether its latest attempt in this run has failed. */
+  hasFailed: boolean;
 }
 
 /** An attempt of a step that is under way. */
@@ -124,6 +127,8 @@ export class Steps {
   readonly #failures = new Map<unknown, Key>();
   /** The errors of the steps that failed before anybody listened to them. */
   readonly #unheard = new Map<OpenStep, Error>();
+  /** The names that the running attempts have used for steps inside them, by the names of their steps. */
+  readonly #nested = new Map<string, Key[]>();
   /** The refused children that the handler has been told of since it last began a step or a wait. */
   readonly #refusals = new Map<Error, StepChange>();
   /** Defined while refusals are being stored. */
@@ -183,6 +188,7 @@ export class Steps {
       isListenedTo: false,
       isAttempting: false,
       isInDoubt: false,
+      hasFailed: false,
     };
     const onListen = (): void => {
       step.isListenedTo = true;
@@ -238,12 +244,14 @@ export class Steps {
    */
   async finish(handlerEnd: "returned" | "threw"): Promise<void> {
     const journal = this.#journal;
+    // The steps that the handler has begun while the run was suspended start first.
+    const waking = journal.awake()?.catch(() => {});
+    if (waking !== undefined) await waking;
     this.#handlerEnd ??= handlerEnd;
     ignoreRejectionsWith(handlerEnded);
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
     if (!journal.hasEnded) {
       journal.dropWaits();
-      await journal.awake()?.catch(() => {});
       if (journal.signals.isProbing && journal.signals.endProbe())
         await journal.untilEnded().catch(() => {});
     }
@@ -285,15 +293,16 @@ export class Steps {
     return this.#failures.has(thrown);
   }
 
-  /** The sequence of the earliest failed step or child that an error leads back to. */
-  failedAt(thrown: unknown): number | undefined {
-    let first: number | undefined;
-    for (const error of errorsBehind(thrown)) {
-      const key = this.#failures.get(error);
-      const sequence = key === undefined ? 0 : (this.#journal.get(key)?.sequence ?? 0);
-      if (sequence > 0) first = Math.min(first ?? sequence, sequence);
-    }
-    return first;
+  /** Stores which failed steps and children the error of the job leads back to, so that a retry runs them again. */
+  async storeThrown(thrown: unknown): Promise<void> {
+    const names = [...errorsBehind(thrown)].flatMap((error) => this.#failures.get(error) ?? []);
+    // It is rejected only if the run has ended.
+    await Promise.allSettled(names.map((name) => this.#journal.store({ action: "throw", name })));
+  }
+
+  /** The names of the steps that are left in the middle of their attempts, because the handler has returned. */
+  leftBehind(): string[] {
+    return [...this.#open].flatMap(({ name, hasFailed }) => (hasFailed ? [name] : []));
   }
 
   #start<Value>(
@@ -303,10 +312,14 @@ export class Steps {
   ): Promise<Value> {
     const journal = this.#journal;
     // A step that has outlived the handler may still need the steps inside it.
-    const isNested = this.callingStep !== undefined;
-    if (journal.hasEnded || (!isNested && (this.#handlerEnd !== undefined || journal.isAtBoundary)))
+    const outer = this.callingStep;
+    if (
+      journal.hasEnded ||
+      (outer === undefined && (this.#handlerEnd !== undefined || journal.isAtBoundary))
+    )
       return journal.afterEnd(isWait ? "wait" : "step");
     const key = journal.claim(name, kind);
+    if (outer !== undefined) this.#nested.set(outer, [...(this.#nested.get(outer) ?? []), key]);
     if (journal.signals.needsReplay(key, readers))
       return journal.afterEnd(isWait ? "wait" : "step");
     if (this.#refusals.size > 0) this.#storeRefusals();
@@ -332,7 +345,7 @@ export class Steps {
 
   /**
    * Whether a step gets further attempts although the handler has returned. Nobody wants the result of a step that has
-   * lost a race, unless the step may have had an effect. A step that was never awaited has lost nothing.
+   * lost a race, unless the step may have had an effect. A step that nobody listens to was in no race.
    */
   #mustEnd({ isListenedTo, isInDoubt }: OpenStep): boolean {
     return this.#handlerEnd === "returned" && (!isListenedTo || isInDoubt);
@@ -394,6 +407,8 @@ export class Steps {
   /** Calls the function of a step, and stores the outcome. */
   async #attempt(step: OpenStep, key: Key, before: SeenRecord | undefined): Promise<void> {
     step.isAttempting = true;
+    step.hasFailed = false;
+    this.#unclaimInside(step.name);
     try {
       if (step.hasCompensation && (before === undefined || !hasOnlyBegun(before))) {
         // If the job fails or is cancelled during the attempt, only this record shows that there may be something to undo.
@@ -423,6 +438,15 @@ export class Steps {
       step.isAttempting = false;
       this.#onProgress?.();
     }
+  }
+
+  /** Lets the next attempt of a step use the names of the steps inside it again. They return their recorded outcomes. */
+  #unclaimInside(name: string): void {
+    for (const key of this.#nested.get(name) ?? []) {
+      this.#journal.unclaim(key);
+      this.#unclaimInside(String(decodeKey(key)));
+    }
+    this.#nested.delete(name);
   }
 
   async #call(attempt: Attempt): Promise<unknown> {
@@ -488,7 +512,9 @@ export class Steps {
       const message = `the step "${step.name}" has thrown after its transaction had completed it; move what follows the transaction into a step of its own`;
       this.#journal.fail(message, thrown);
     }
-    // Only a permanent error is an answer to a request that was interrupted.
+    step.hasFailed = true;
+    // An ordinary error says nothing about an earlier attempt that was interrupted. A permanent error is the other
+    // system's final word on the request, so that attempt has had no effect either.
     if (isPermanent(thrown)) step.isInDoubt = false;
     const later = requestedPostponement(thrown, client.time().wallMs);
     const postponements = before?.postponements ?? 0;

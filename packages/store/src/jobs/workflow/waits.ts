@@ -44,7 +44,7 @@ export class Waits {
     return this.#steps.begin({ name, kind: "sleep" }, async (key, listening) => {
       this.#open({ name: key, kind: "sleep", state: "waiting", dueInMs });
       await listening;
-      await this.#journal.waitOutcome(key);
+      await this.#journal.waitOutcome(key, "sleep");
     });
   }
 
@@ -114,7 +114,7 @@ export class Waits {
       ]),
     );
     const journal = this.#journal;
-    const wait: SignalWait = { name: encodeKey(name), readers };
+    const wait: SignalWait = { name: encodeKey(name), readers, after: journal.handedSequence };
     const onListen = (): void => journal.signals.listened(wait);
     return this.#steps.begin(
       { name, kind: "signal", readers, onListen },

@@ -50,6 +50,7 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
       hasFound = true;
       const rank = readCounter(key, 1);
       if (free === undefined && rank !== ranks.parked) return;
+      if (rank !== ranks.parked && isAtConcurrency(queue)) return;
       if (!mayStartAnother(queue, handedOut)) return;
       const id = idInIndex(key);
       const job = queue.indexedJob(id);
@@ -81,19 +82,34 @@ function jobsInTurn({ slots, assigned, turnJobs }: WorkerRecord): number {
 }
 
 /**
- * Gives a job back to the worker that has its handler. If that worker has no free slot, the job gets the next one, so
- * that it holds up nobody here. Returns false if the worker cannot have any more jobs.
+ * Gives a job back to the worker that has its handler. If that worker has no free slot, the job waits for one there, so
+ * that it holds up nobody here. Returns false if the job has to wait for the concurrency of the queue.
  */
 function continueParked(queue: QueueWrite, handedOut: HandedOut, id: Key, job: JobRecord): boolean {
+  const { now } = queue.context;
   const worker = queue.workers.find(job.worker);
-  if (worker === undefined) {
-    // The handler is gone with its worker. The next write finds the job in its ordinary place.
-    queue.move(id, job, { ...job, ...withoutRun });
-    queue.wakeBy(queue.context.now);
-    handedOut.jobs++;
-  } else if (worker.assigned >= queueLimits.concurrency) return false;
-  else handOut(handedOut, job.worker, startRun(queue, id, job, job.worker));
+  const isReachable = worker !== undefined && worker.assigned < queueLimits.concurrency;
+  const isBlocked = isAtConcurrency(queue);
+  if (isReachable && isBlocked && now < job.atMs + queueLimits.slotWaitMs) {
+    queue.wakeBy(job.atMs + queueLimits.slotWaitMs);
+    return false;
+  }
+  // The running jobs may be waiting for something that the parked handler holds. So it has to let go, or, if that would
+  // end a lock in silence, to go on beside them.
+  if (isReachable && (!isBlocked || job.flow?.holdsLock === true)) {
+    handOut(handedOut, job.worker, startRun(queue, id, job, job.worker));
+    return true;
+  }
+  queue.dismiss(job);
+  // The next write finds the job in its ordinary place.
+  queue.move(id, job, { ...job, ...withoutRun });
+  queue.wakeBy(now);
+  handedOut.jobs++;
   return true;
+}
+
+function isAtConcurrency({ rules, head }: QueueWrite): boolean {
+  return rules.concurrency > 0 && head.counts.running >= rules.concurrency;
 }
 
 /** The free worker whose turn it is. Those that may get no jobs for now are passed over. */
@@ -119,10 +135,7 @@ function handOut(handedOut: HandedOut, worker: number, assignment: JobAssignment
 
 /** Whether the limits allow another run. If only time stands in its way, the timer is set. */
 function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
-  const { head } = queue;
   const { now } = queue.context;
-  const { concurrency } = queue.rules;
-  if (concurrency > 0 && head.counts.running >= concurrency) return false;
   const limitedUntil = rateLimitedUntil(queue);
   if (limitedUntil !== undefined) {
     queue.wakeBy(limitedUntil);
@@ -172,7 +185,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     waitedMs: atMs - job.atMs,
     isRateLimited: hasKeyRate || hasQueueRate,
     journal: flow?.journal ?? job.order,
-    hasRecords: flow !== null && flow.nextNumber > 0,
+    hasRecords: flow !== null && flow.nextNumber + flow.generation > 0,
     continues: isParked(job) ? job.token : 0,
     value: readJobValue(queue.table, id, job),
     trace: job.trace,

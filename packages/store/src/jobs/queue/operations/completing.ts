@@ -47,8 +47,6 @@ export type Report = { readonly id: Key; readonly token: number } & (
       readonly retryInMs: number | null;
       /** How long the whole queue has to wait. */
       readonly pauseMs?: number | undefined;
-      /** The sequence of the earliest failed step that the error leads back to. A retry continues there. */
-      readonly failedAt?: number | undefined;
     }
   /** The handler was told to wait. It does not count as an attempt. */
   | {
@@ -73,7 +71,6 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
     pauseMs: layout.optional(durationLayout),
-    failedAt: layout.optional(layout.uint(1)),
   },
   postponed: {
     ...runFields,
@@ -85,6 +82,7 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     ...runFields,
     sequence: counterLayout,
     isParked: layout.flag,
+    holdsLock: layout.flag,
     wakeInMs: layout.nullable(durationLayout),
   },
   returned: { ...runFields, startBy: counterLayout },
@@ -94,7 +92,7 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
 /**
  * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
  * A step with the receipt `null` did not fit into the budget. The worker sends it again, with the report of its run.
- * `refused` has the tokens of the `completed` reports that came from runs which no longer had their jobs.
+ * `refused` has the tokens of the `completed` and `suspended` reports that came from runs which no longer had their jobs.
  */
 export const reportRuns: WriteOperation<
   {
@@ -143,7 +141,8 @@ export const reportRuns: WriteOperation<
         const ownJob = job?.token === token && job.worker === worker ? job : undefined;
         if (applyReport(queue, worker, ownJob, report)) freed.push(token);
         PLANTED: if (globalThis.plantedBug === "stale-run-completes") continue;
-        if (kind === "completed" && ownJob === undefined) refused.push(token);
+        if (ownJob === undefined && (kind === "completed" || kind === "suspended"))
+          refused.push(token);
       }
       queue.workers.freeSlots(worker, freed);
       return {
@@ -200,7 +199,6 @@ function applyReport(
     // A revoked run may have started, so it still counts against the rate limits.
     const hasSlot = isRunRevoked(queue.table, worker, token);
     deleteNotice(queue.table, worker, token);
-    if (kind === "suspended" && report.isParked) queue.dismiss({ worker, token });
     return hasSlot;
   }
   if (job.state !== "running") {
@@ -257,16 +255,12 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
     case "suspended":
       return queue.journals.suspend(id, report);
     case "failed": {
-      const { error, retryInMs, failedAt = Number.POSITIVE_INFINITY } = report;
+      const { error, retryInMs } = report;
       if (report.pauseMs !== undefined) queue.pauseUntil(atMs + report.pauseMs);
-      const flow = job.flow && {
-        ...job.flow,
-        movedOnAfter: Math.min(job.flow.movedOnAfter, failedAt - 1),
-      };
       const next =
         retryInMs === null ? ({ state: "failed", atMs } as const) : queue.dueIn(retryInMs);
       const failed = { ...storeError(queue.table, job, error, atMs), failures: job.failures + 1 };
-      return queue.move(id, job, { ...failed, ...withoutRun, ...next, flow });
+      return queue.move(id, job, { ...failed, ...withoutRun, ...next });
     }
   }
 }

@@ -142,7 +142,9 @@ export interface Flow {
   readonly hasUndone: boolean;
   /** Whether the handler of its suspended run is still in the memory of its worker, where the job has to continue. */
   readonly isParked: boolean;
-  /** A step has completed that began after the outcomes up to this sequence, so a retry keeps the failures among them. */
+  /** Whether that handler holds a lock. */
+  readonly holdsLock: boolean;
+  /** A step has completed, or a wait has received a signal, that began after the outcomes up to this sequence, so a retry keeps the failures among them. */
   readonly movedOnAfter: number;
   /** Its sequence when it was last retried. The next run gives the failures since `movedOnAfter` new attempts. */
   readonly retriedAfter: number;
@@ -186,6 +188,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   ending: layout.oneOf([null, "failed", "cancelled"]),
   hasUndone: layout.flag,
   isParked: layout.flag,
+  holdsLock: layout.flag,
   movedOnAfter: counterLayout,
   retriedAfter: counterLayout,
   generation: counterLayout,

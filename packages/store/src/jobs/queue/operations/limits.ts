@@ -28,6 +28,8 @@ export const queueLimits: {
   readonly concurrency: number;
   /** The most handlers that wait in the memory of one worker for the next attempt of a step. It then takes no new jobs. */
   readonly parkedHandlers: number;
+  /** How long a parked handler whose job has woken waits for a slot, in milliseconds. The jobs in the slots may be waiting for it. */
+  readonly slotWaitMs: number;
   /** The most jobs that one operation adds, changes, starts, wakes or removes. A timer continues with the rest. */
   readonly batchJobs: number;
   /** One operation stops starting jobs once it has handed out this many bytes of values. */
@@ -74,6 +76,7 @@ export const queueLimits: {
   durationMs: 100 * 365 * 86_400_000,
   concurrency: 1_000,
   parkedHandlers: 1_000,
+  slotWaitMs: 5_000,
   batchJobs: 256,
   startedBytes: 1_024 * KiB,
   unconfirmedBytes: 1_024 * KiB,

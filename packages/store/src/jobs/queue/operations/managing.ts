@@ -20,6 +20,8 @@ export interface JobSelection {
   readonly sparesBlocking?: boolean | undefined;
   /** Whether a retry fails, instead of leaving out a job that cannot continue. */
   readonly isStrict?: boolean | undefined;
+  /** Whether a retry also runs the failed steps again that the handler has caught and moved on from. */
+  readonly includeCaught?: boolean | undefined;
 }
 
 const selectionLayout: Layout<JobSelection> = layout.struct({
@@ -27,6 +29,7 @@ const selectionLayout: Layout<JobSelection> = layout.struct({
   capacity: layout.optional(counterLayout),
   sparesBlocking: layout.optional(layout.flag),
   isStrict: layout.optional(layout.flag),
+  includeCaught: layout.optional(layout.flag),
 });
 
 /**
@@ -39,13 +42,15 @@ export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
   allowance: "always",
   input: selectionLayout,
   output: counterLayout,
-  run: (table, { ids, capacity, isStrict }: JobSelection, context) =>
+  run: (table, { ids, capacity, isStrict, includeCaught }: JobSelection, context) =>
     change(
       table,
       context,
       (queue) =>
         ids.filter(
-          (id) => (isStrict || !mustRestart(queue.job(id))) && retryJob(queue, id, capacity),
+          (id) =>
+            (isStrict || !mustRestart(queue.job(id))) &&
+            retryJob(queue, id, capacity, includeCaught),
         ).length,
     ),
 });
@@ -110,7 +115,12 @@ export const setQueueMode: WriteOperation<QueueMode, boolean> = defineWrite({
  *
  * @throws `REJECTED` if the queue is full, or if the job cannot continue.
  */
-export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefined): boolean {
+export function retryJob(
+  queue: QueueWrite,
+  id: Key,
+  capacity: number | undefined,
+  includeCaught = false,
+): boolean {
   const job = queue.job(id);
   if (job?.state !== "failed" && job?.state !== "cancelled") return false;
   if (mustRestart(job)) {
@@ -121,7 +131,11 @@ export function retryJob(queue: QueueWrite, id: Key, capacity: number | undefine
     throw new MosaikError("REJECTED", message, { data: { reason: "undone" } });
   }
   checkRoom(queue, capacity);
-  const flow = job.flow && { ...job.flow, retriedAfter: job.flow.sequence };
+  const flow = job.flow && {
+    ...job.flow,
+    retriedAfter: job.flow.sequence,
+    ...(includeCaught && { movedOnAfter: 0 }),
+  };
   if (flow?.ending === null) queue.family.keepChildren(job);
   queue.move(id, job, {
     ...job,

@@ -42,6 +42,7 @@ export interface Suspension {
   readonly sequence: number;
   /** Whether the handler stays in the memory of its worker, so that the job has to continue there. */
   readonly isParked: boolean;
+  readonly holdsLock: boolean;
   /** When the job wakes even if none of its waits has ended, in milliseconds from now. */
   readonly wakeInMs: number | null;
 }
@@ -83,16 +84,13 @@ export class Journals {
   }
 
   /**
-   * Applies the reports of a worker, job by job, until the budget is low. The receipts of the remaining jobs are `null`.
+   * Applies the reports of a worker until the budget is low. The receipts of the remaining reports are `null`.
    * Repeating a report has no further effect.
    */
   report(worker: number, reports: readonly StepReport[]): (StepReceipt | null)[] {
-    const receipts = reports.map((): StepReceipt | null => null);
-    for (const ofJob of Map.groupBy(reports.entries(), ([, report]) => report.id).values()) {
-      for (const [at, report] of ofJob) receipts[at] = this.#report(worker, report);
-      if (this.#context.isBudgetLow()) break;
-    }
-    return receipts;
+    return reports.map((report, at) =>
+      at > 0 && this.#context.isBudgetLow() ? null : this.#report(worker, report),
+    );
   }
 
   #report(worker: number, { id, token, change }: StepReport): StepReceipt {
@@ -183,7 +181,7 @@ export class Journals {
   }
 
   /** Lets a job sleep whose run has nothing to do but wait. A run that has done so may say it again in another way. */
-  suspend(id: Key, { sequence, isParked, wakeInMs }: Suspension): void {
+  suspend(id: Key, { sequence, isParked, holdsLock, wakeInMs }: Suspension): void {
     this.#endDue(id);
     const { now } = this.#context;
     const job = this.#job(id);
@@ -201,7 +199,7 @@ export class Journals {
       atMs: state === job.state ? job.atMs : now,
       output: null,
       isResuming: true,
-      flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked },
+      flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked, holdsLock },
     });
   }
 
@@ -318,6 +316,8 @@ export class Journals {
       generation: before?.generation ?? flow.generation,
       hasCompensation: change.hasCompensation === true,
       isInDoubt: change.isInDoubt === true,
+      isVerified: false,
+      wasThrown: false,
       arrival: 0,
       output,
       error,
@@ -374,7 +374,8 @@ export class Journals {
         if (hasSignal) this.#replace(id, name, step, { ...step, isInDoubt: true });
         return;
       case "confirm":
-        if (hasSignal) this.#replace(id, name, step, { ...step, isInDoubt: false, attempts: 1 });
+        if (hasSignal)
+          this.#replace(id, name, step, { ...step, isInDoubt: false, isVerified: true });
         return;
       case "abandon":
         if (!hasSignal) return;
@@ -386,6 +387,9 @@ export class Journals {
         });
         PLANTED: if (globalThis.plantedBug === "loser-swallows") return;
         return this.#keepSignal(id, step, true);
+      case "throw":
+        if (step.state === "failed") this.#replace(id, name, step, { ...step, wasThrown: true });
+        return;
       case "reset":
         if (step.state === "failed") this.#reset(id, name, step);
         return;
@@ -397,7 +401,7 @@ export class Journals {
     id: Key,
     name: Key,
     wait: StepRecord,
-    { arrival, sequence }: { readonly arrival: number; readonly sequence: number },
+    { arrival, sequence, after }: Amendment & { readonly action: "receive" },
   ): void {
     const signal = this.read(this.#job(id), signalKey(arrival));
     const isOpen =
@@ -414,17 +418,20 @@ export class Journals {
       output,
       signals,
     });
-    this.#changeFlow(id, { signals: this.#flow(id).signals - 1 });
+    const flow = this.#flow(id);
+    const movedOnAfter = Math.max(flow.movedOnAfter, Math.min(after, flow.sequence));
+    this.#changeFlow(id, { signals: flow.signals - 1, movedOnAfter });
   }
 
   #reset(id: Key, name: Key, step: StepRecord): void {
-    if (step.kind === "child") return this.#replace(id, name, step, { ...step, attempts: 0 });
+    if (step.kind === "child")
+      return this.#replace(id, name, step, { ...step, attempts: 0, wasThrown: false });
     PLANTED: if (globalThis.plantedBug === "retry-keeps-failure" && step.kind === "step") return;
     if (!hasAttempts(step.kind)) return;
     const added = Number(step.hasCompensation) - mayNeedUndoing(step);
     this.#changeFlow(id, { compensations: this.#flow(id).compensations + added });
     const due = { state: "waiting", dueAt: this.#context.now, output: null } as const;
-    this.#end(id, name, step, { ...due, attempts: 0, postponements: 0 });
+    this.#end(id, name, step, { ...due, attempts: 0, postponements: 0, wasThrown: false });
   }
 
   /** A signal that comes back keeps its arrival, and so its place among the other signals. */
@@ -445,11 +452,13 @@ export class Journals {
       startedAt: now,
       endedAt: now,
       dueAt: 0,
-      attempts: Number(isValidated),
+      attempts: 0,
       postponements: 0,
       generation: flow.generation,
       hasCompensation: false,
       isInDoubt: false,
+      isVerified: isValidated,
+      wasThrown: false,
       arrival,
       output,
       error: "",
@@ -559,6 +568,7 @@ const emptyFlow: Flow = {
   ending: null,
   hasUndone: false,
   isParked: false,
+  holdsLock: false,
   movedOnAfter: 0,
   retriedAfter: 0,
   generation: 0,

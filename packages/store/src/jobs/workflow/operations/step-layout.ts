@@ -76,8 +76,7 @@ export interface StepRecord {
   /** When a sleep ends, a wait times out, or the next attempt of a step is due; 0 if there is no such time. */
   readonly dueAt: number;
   /**
-   * The attempts of a step that have ended. For a child it is 1, or 0 if the next run is to start it again. For a signal
-   * it is 1 if its sender has validated it, and for a wait it is 1 if a replay has shown that the handler needs its signal.
+   * The attempts of a step that have ended. For a child it is 1, or 0 if the next run is to start it again.
    */
   readonly attempts: number;
   /** How often a step has asked to be retried later, which costs it no attempt. */
@@ -92,6 +91,10 @@ export interface StepRecord {
    * have lost a race before it received its signal.
    */
   readonly isInDoubt: boolean;
+  /** Whether the sender of a signal has validated it, or a probe has shown that the handler hears the signal of a wait. */
+  readonly isVerified: boolean;
+  /** Whether the error that has ended the job leads back to this failure. */
+  readonly wasThrown: boolean;
   /** The result of a step, the value of a signal, or the encoded error of a failed step or a refused child. */
   readonly output: Uint8Array | null;
   /** The last error. */
@@ -133,6 +136,8 @@ export const stepLayout: Layout<StepRecord> = layout.struct({
   generation: counterLayout,
   hasCompensation: layout.flag,
   isInDoubt: layout.flag,
+  isVerified: layout.flag,
+  wasThrown: layout.flag,
   arrival: counterLayout,
   output: layout.nullable(layout.bytes()),
   error: errorTextLayout,

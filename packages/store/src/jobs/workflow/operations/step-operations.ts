@@ -39,7 +39,7 @@ export interface StepPage {
   readonly sequence: number;
   /** The number of restarts of the job. */
   readonly generation: number;
-  /** The failures with a sequence in this range, including its ends, get new attempts, because the job was retried. */
+  /** The job was retried after the sequence `last`, and its handler had not moved on from the failures since `first`. */
   readonly retried: readonly [first: number, last: number];
   /** Whether the job has ended, so that nothing waits any more. */
   readonly hasEnded: boolean;

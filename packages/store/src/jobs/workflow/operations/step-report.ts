@@ -40,6 +40,8 @@ export type Amendment =
       readonly name: Key;
       readonly arrival: number;
       readonly sequence: number;
+      /** As in a {@link StepChange}. */
+      readonly after: number;
     }
   /** Drops a signal that fits no schema. */
   | { readonly action: "drop"; readonly arrival: number; readonly error: string }
@@ -47,6 +49,8 @@ export type Amendment =
   | { readonly action: "doubt"; readonly name: Key }
   | { readonly action: "confirm"; readonly name: Key }
   | { readonly action: "abandon"; readonly name: Key }
+  /** Notes that the job is about to end with the failure of a step or a child. */
+  | { readonly action: "throw"; readonly name: Key }
   /** Gives a failed step or child all of its attempts again. */
   | { readonly action: "reset"; readonly name: Key };
 
@@ -69,7 +73,8 @@ export type StepReceipt =
   /** `stale`: the run no longer holds its job. `full`: the journal has reached a limit. */
   | readonly [outcome: "stale" | "full"];
 
-/** The layout of a {@link StepChange}. Of a child, a run can only record a refusal, because any other record names a job. */
+/** The layout of a {@link StepChange}. Of a child, a run can only record a refusal, because any other record names a job.
+ * It can only begin a wait. */
 export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
   layout.struct({
     name: stepNameLayout,
@@ -89,17 +94,21 @@ export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
     isInDoubt: layout.optional(layout.flag),
     after: layout.optional(counterLayout),
   }),
-  ({ kind, state, output }) => kind !== "child" || (state === "failed" && output !== undefined),
+  ({ kind, state, output }) => {
+    if (kind === "child") return state === "failed" && output !== undefined;
+    return state === "waiting" || (kind !== "sleep" && kind !== "signal");
+  },
 );
 
 const named = { name: stepNameLayout };
 
 const amendmentLayout: Layout<Amendment> = layout.variant("action", {
-  receive: { ...named, arrival: counterLayout, sequence: counterLayout },
+  receive: { ...named, arrival: counterLayout, sequence: counterLayout, after: counterLayout },
   drop: { arrival: counterLayout, error: errorTextLayout },
   doubt: named,
   confirm: named,
   abandon: named,
+  throw: named,
   reset: named,
 });
 

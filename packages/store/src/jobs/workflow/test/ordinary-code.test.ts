@@ -2,46 +2,11 @@ import { isMosaikError, type MosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import type { Cluster } from "../../../../test/cluster.ts";
-import {
-  defineSignal,
-  type JobRun,
-  PermanentError,
-  type Queue,
-  queueLimits,
-  RetryLaterError,
-  type Step,
-} from "../../index.ts";
+import { defineSignal, type JobRun, queueLimits, RetryLaterError, type Step } from "../../index.ts";
 import { hang, nextDecline, numbers, recordingLogger, withQueue } from "../../test/setup.ts";
+import { Approval, createLimiter, failOnce, refuse, timeline, untilState } from "./handlers.ts";
 
-const Approval = defineSignal("approval", { schema: z.string() });
 const Cancel = defineSignal("cancel", { schema: z.number() });
-
-async function untilState(queue: Queue<number>, cluster: Cluster, id: string, state: string) {
-  while ((await queue.get(id))?.state !== state) await cluster.sleep(20);
-}
-
-async function timeline(queue: Queue<number>, id: string, earlier = false): Promise<string[]> {
-  return (await queue.steps(id, { earlier })).map(({ name, state }) => `${name} ${state}`);
-}
-
-function refuse(): never {
-  throw new PermanentError("refused");
-}
-
-function failOnce({ attempt }: Step): number {
-  if (attempt === 1) throw new Error("503");
-  return attempt;
-}
-
-/** Lets one task run at a time, like `p-limit`. */
-function createLimiter() {
-  let last: Promise<unknown> = Promise.resolve();
-  return <Value>(task: () => Promise<Value>): Promise<Value> => {
-    const result = last.then(task);
-    last = result.catch(() => {});
-    return result;
-  };
-}
 
 describe("code around a step", () => {
   it("keeps a lock while the step is retried, and then releases it", () =>
@@ -54,8 +19,10 @@ describe("code around a step", () => {
         await run.step("charge", failOnce);
         log.push(`leave ${n}`);
       });
-      for (const job of [await queue.add(1), await queue.add(2)]) await queue.waitFor(job);
+      for (const job of [await queue.add(1), await queue.add(2, { id: "2" })])
+        await queue.waitFor(job);
       expect(log).toEqual(["enter 1", "leave 1", "enter 2", "leave 2"]);
+      expect(await queue.get("2")).toMatchObject({ failures: 0 });
       await node.lock("account", { waitMs: 0 });
     }));
 
@@ -137,7 +104,7 @@ describe("a step that waits for its next attempt", () => {
         handlers++;
         await run.step("call", async (step) => {
           log.push(`start ${n}`);
-          await cluster.sleep(n === 1 ? 1 : 5_000);
+          await cluster.sleep(n === 1 ? 1 : 3_000);
           log.push(`end ${n}`);
           if (n === 1) failOnce(step);
         });
@@ -387,7 +354,7 @@ describe("a signal", () => {
       const job = await queue.add(1);
       await queue.waitFor(job);
       expect(lines).toMatchObject([
-        [expect.stringContaining("not received"), { signals: ["approval"] }],
+        [expect.stringContaining("not received"), { names: ["approval"] }],
       ]);
       expect(await queue.get(job.id)).toMatchObject({ unreceivedSignals: 1 });
       expect((await queue.steps(job.id))[0]).toMatchObject({
@@ -521,6 +488,24 @@ describe("a dead letter", () => {
     }),
   );
 
+  it("keeps the failures that its handler has moved on from, unless the retry includes them", () =>
+    withQueue({}, async (queue, cluster) => {
+      let isDown = true;
+      queue.work(async (_, run) => {
+        let failures = 0;
+        for (const name of ["a", "b"])
+          await run.step(name, () => isDown && name === "a" && refuse()).catch(() => failures++);
+        if (failures > 0) refuse();
+      });
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "failed");
+      isDown = false;
+      await queue.retry(job.id);
+      await expect(queue.waitFor(job.id)).rejects.toThrow("refused");
+      await queue.retry(job.id, { includeCaught: true });
+      await queue.waitFor(job.id);
+    }));
+
   it("restarts from a step, keeps the earlier timeline, and gets its signal again", () =>
     withQueue({}, async (queue, cluster) => {
       const keys: string[] = [];
@@ -581,5 +566,5 @@ it("a parent is not replayed for each child that ends", () =>
         await Promise.all((await Promise.all(starts)).map((child) => run.waitForChild(child)))
       ).length;
     });
-    expect([await queue.waitFor(await queue.add(200)), runs]).toEqual([200, 2]);
+    expect([await queue.waitFor(await queue.add(200)), runs]).toEqual([200, 1]);
   }));

@@ -1,8 +1,7 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import type { Cluster } from "../../../../test/cluster.ts";
-import { defineSignal, type JobRun, PermanentError, type Queue, type Step } from "../../index.ts";
+import { defineSignal, type JobRun, PermanentError, type Step } from "../../index.ts";
 import {
   collect,
   hang,
@@ -11,22 +10,11 @@ import {
   recordingLogger,
   withQueue,
 } from "../../test/setup.ts";
+import { refuse, timeline, untilState } from "./handlers.ts";
 
 const Vote = defineSignal("vote", { schema: z.number() });
 const Stop = defineSignal("stop", { schema: z.number() });
 const Booked = numbers();
-
-async function untilState(queue: Queue<number>, cluster: Cluster, id: string, state: string) {
-  while ((await queue.get(id))?.state !== state) await cluster.sleep(20);
-}
-
-async function timeline(queue: Queue<number>, id: string): Promise<string[]> {
-  return (await queue.steps(id)).map(({ name, state }) => `${name} ${state}`);
-}
-
-function refuse(): never {
-  throw new PermanentError("refused");
-}
 
 describe("a step", () => {
   it("runs once, gives every run a copy of its result, and resumes use up no attempt", () =>
