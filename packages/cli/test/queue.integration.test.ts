@@ -1,4 +1,11 @@
-import { createNode, defineQueue, defineSignal, type JobWorker, type Node } from "mosaik";
+import {
+  createNode,
+  defineQueue,
+  defineSignal,
+  type JobWorker,
+  type Node,
+  PermanentError,
+} from "mosaik";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
@@ -74,13 +81,15 @@ test("queues and their failed jobs are listed, and jobs are sent back", async ()
 test("a workflow is shown with its timeline, and gets a signal", async () => {
   const Orders = defineQueue("orders", { schema: z.string(), result: z.string() });
   const Approval = defineSignal("approval", { schema: z.boolean() });
+  const Cancel = defineSignal("cancel", { schema: z.null() });
   const orders = await node.open(Orders);
   const fulfilling = orders.work(async (item, run) => {
     await run.step("charge", () => new Map([["cents", 499]]));
     const mail = () => Promise.reject("no such mailbox"); // without a stack, which has paths
     await run.step("mail", mail, { retry: { attempts: 1 } }).catch(() => {});
-    const approval = await run.waitForSignal(Approval, { name: "manager", timeoutMs: 300_000 });
-    return !approval.timedOut && approval.value ? `shipped the ${item}` : "refused";
+    const signals = { approval: Approval, cancel: Cancel };
+    const { value } = await run.race("manager", signals, { timeoutMs: 300_000 });
+    return value ? `shipped the ${item}` : "refused";
   });
   const job = await orders.add("lamp", { id: "7", key: "ann" });
   await expect
@@ -98,6 +107,32 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
   );
   expect(await orders.waitFor(job)).toBe("shipped the lamp");
   await fulfilling.close();
+});
+
+test("a workflow is restarted, and one whose steps were undone is not retried", async () => {
+  const trips = await node.open(defineQueue("trips", { schema: z.string() }));
+  const booking = trips.work(async (city, run) => {
+    await run.step("flight", () => {}, city === "rome" ? { compensate: () => {} } : {});
+    await run.step("hotel", () => {});
+    await run.step("car", () => Promise.reject(new PermanentError("no cars left")));
+  });
+  for (const city of ["rome", "oslo", "bern"])
+    await trips.waitFor(await trips.add(city, { id: city })).catch(String);
+  await booking.close();
+  const run = (...args: string[]) => ({ args: ["queue", ...args, ...asAuthority, "--yes"] });
+  await goldenAt(
+    site(),
+    "queue-restart",
+    run("restart", "trips", "oslo", "--from-step", "hostel"),
+    run("restart", "trips", "oslo", "--from-step", "hotel"),
+    ["queue", "show", "trips", "oslo", "--earlier"],
+    run("retry", "trips", "rome"),
+    run("retry", "trips"),
+    run("restart", "trips", "rome", "--from-step", "car"),
+    { args: ["queue", "restart", "trips", "rome", ...asAuthority] },
+    run("restart", "trips", "rome"),
+  );
+  await node.data.drop("trips");
 });
 
 test("a queue is dropped like a collection", async () => {

@@ -78,6 +78,7 @@ export {
   JobsSection,
   type LockReport,
   LocksSection,
+  RestartJobAction,
   type ScheduleReport,
   SchedulesSection,
   SignalJobAction,

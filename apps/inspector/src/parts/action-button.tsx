@@ -12,11 +12,13 @@ export function ActionButton<Input, Output>(props: {
   readonly input: () => Input;
   readonly label: string;
   readonly question: string;
+  /** Marks an action that is easily mistaken for a harmless one. */
+  readonly isDangerous?: boolean;
   /** Formats the result. */
   readonly describe: (output: Output) => string;
   readonly children?: ComponentChildren;
 }) {
-  const { peer, action, input, label, question, describe, children } = props;
+  const { peer, action, input, label, question, isDangerous, describe, children } = props;
   const isConfirming = useSignal(false);
   const outcome = useSignal("");
   const dialog = useRef<HTMLDialogElement>(null);
@@ -47,6 +49,7 @@ export function ActionButton<Input, Output>(props: {
       {children}
       <button
         type="button"
+        class={isDangerous ? "danger" : undefined}
         disabled={!may}
         title={
           may
@@ -64,7 +67,11 @@ export function ActionButton<Input, Output>(props: {
           <button type="button" onClick={confirm(false)}>
             Cancel
           </button>
-          <button type="button" class="primary" onClick={() => void act()}>
+          <button
+            type="button"
+            class={isDangerous ? "danger" : "primary"}
+            onClick={() => void act()}
+          >
             {label}
           </button>
         </p>

@@ -15,7 +15,8 @@ const changes = [
     change: "retry",
     states: ["failed", "cancelled"],
     label: "Retry job",
-    question: "The job will run again with a fresh set of attempts. Continue?",
+    question:
+      "The job will get a fresh set of attempts. A workflow keeps its completed steps. Continue?",
   },
   {
     change: "promote",
@@ -63,6 +64,7 @@ export function JobDetail({ queue, id, peer }: JobPlace) {
           <div class="act">
             {changes
               .filter(({ states }) => states.some((state) => state === job.state))
+              .filter(({ change }) => change !== "retry" || !job.mustRestart)
               .map(({ change, label, question }) => (
                 <ActionButton
                   key={change}
@@ -81,6 +83,7 @@ export function JobDetail({ queue, id, peer }: JobPlace) {
             queue={queue}
             id={id}
             peer={peer}
+            job={job}
             hasEnded={endStates.some((state) => state === job.state)}
           />
           <Contents job={job} />
@@ -97,6 +100,8 @@ function Summary({ job }: { readonly job: JobReport }) {
       It is {state} {state === "delayed" ? "until" : "since"} {formatDateTime(atMs)}. Priority:{" "}
       {priority}. Runs: {attempt}.
       {endingAs !== undefined && ` It is running its compensations, and will then be ${endingAs}.`}
+      {job.mustRestart &&
+        " It cannot be retried, because its steps were undone or discarded. It can only be restarted."}
       {key !== undefined && (
         <>
           {" "}

@@ -1,4 +1,10 @@
-import { SignalJobAction, StepsSection, type TimelineRow } from "@mosaik/store";
+import {
+  type JobReport,
+  RestartJobAction,
+  SignalJobAction,
+  StepsSection,
+  type TimelineRow,
+} from "@mosaik/store";
 import { useSignal } from "@preact/signals";
 import { formatSpan } from "mosaik/internal";
 import { useEffect } from "preact/hooks";
@@ -28,19 +34,22 @@ export function JobLink({ queue, id }: { readonly queue: string; readonly id: st
   );
 }
 
-/** The steps, waits and children of a workflow, and a form to signal it. A job without steps shows nothing. */
+/** The steps, waits and children of a workflow, and the forms to signal and to restart it. A job without steps shows nothing. */
 export function JobTimeline({
   queue,
   id,
   peer,
+  job,
   hasEnded,
-}: JobPlace & { readonly hasEnded: boolean }) {
+}: JobPlace & { readonly job: JobReport; readonly hasEnded: boolean }) {
   const start = useSignal("");
-  const section = useSection(peer, StepsSection, { queue, id, start: start.value }, 1_000);
+  const earlier = useSignal(false);
+  const query = { queue, id, earlier: earlier.value, start: start.value };
+  const section = useSection(peer, StepsSection, query, 1_000);
   if (section.state === "waiting") return null;
   if (section.state !== "ready") return <SectionStatus section={section} />;
-  const { steps, total, next, nowMs, awaitedSignal = "", keptSignals } = section.value;
-  if (total === 0) return null;
+  const { steps, total, next, nowMs, awaitedSignal = "", keptSignals, restarts } = section.value;
+  if (total === 0 && restarts === 0 && !job.mustRestart) return null;
   const fromMs = Math.min(...steps.map(({ startedAtMs }) => startedAtMs));
   const toMs = Math.max(...steps.map((step) => endOf(step, nowMs)));
   const place = (atMs: number): string =>
@@ -49,9 +58,23 @@ export function JobTimeline({
     <div class="stack">
       <div>
         <h3 id="timeline">Timeline</h3>
+        {restarts > 0 && (
+          <label>
+            <input
+              type="checkbox"
+              checked={earlier.value}
+              onChange={({ currentTarget }) => {
+                earlier.value = currentTarget.checked;
+                start.value = "";
+              }}
+            />{" "}
+            Show the steps that restarts have discarded
+          </label>
+        )}
         <ol class="timeline" aria-labelledby="timeline">
-          {steps.map((step) => (
-            <li key={`${step.kind} ${step.name}`} class={step.state}>
+          {steps.map((step, at) => (
+            // Unreceived signals and discarded steps may share their names.
+            <li key={`${at} ${step.name}`} class={step.state}>
               <span class="name">
                 <SafeText text={step.name} max={256} /> <span class="badge">{step.kind}</span>
               </span>
@@ -73,14 +96,23 @@ export function JobTimeline({
           ))}
         </ol>
         <p class="hint">
-          From {formatDateTime(fromMs)} to {formatDateTime(toMs)}.
-          {keptSignals > 0 && ` Signals received but not yet awaited: ${keptSignals}.`}
+          {steps.length > 0 && `From ${formatDateTime(fromMs)} to ${formatDateTime(toMs)}.`}
+          {keptSignals > 0 && ` Signals that no wait has received: ${keptSignals}.`}
         </p>
         {total > steps.length && (
           <Pager shown={steps.length} total={total} start={start} next={next} />
         )}
       </div>
       {!hasEnded && <SignalForm queue={queue} id={id} peer={peer} awaited={awaitedSignal} />}
+      {hasEnded && job.state !== "completed" && !earlier.value && (
+        <RestartForm
+          queue={queue}
+          id={id}
+          peer={peer}
+          steps={steps}
+          isPaged={total > steps.length}
+        />
+      )}
     </div>
   );
 }
@@ -96,14 +128,14 @@ function formatDuration(ms: number): string {
 
 /** What a step waits for, and what has come of it. */
 function Outcome({ step }: { readonly step: TimelineRow }) {
-  const { attempts, untilMs, signal, child, result, shown, error } = step;
+  const { attempts, untilMs, signals = [], child, result, shown, error } = step;
   const [message = "", ...stack] = error?.split("\n") ?? [];
   return (
     <div class="outcome">
       {child !== undefined && <JobLink {...child} />}
-      {signal !== undefined && signal !== step.name && (
+      {signals.some((signal) => signal !== step.name) && (
         <span>
-          signal <SafeText text={signal} max={256} />
+          signal <SafeText text={signals.join(" or ")} max={1_024} />
         </span>
       )}
       {untilMs !== undefined && <span>until {formatDateTime(untilMs)}</span>}
@@ -155,6 +187,54 @@ function SignalForm({ queue, id, peer, awaited }: JobPlace & { readonly awaited:
         label="Send signal"
         question={`The job will get the signal "${sanitize(name.value, 60)}". This cannot be undone. Continue?`}
         describe={({ isSent }) => (isSent ? "sent" : "the job had already ended")}
+      />
+    </div>
+  );
+}
+
+/** Starts a workflow over, from its beginning or from one of the steps that the timeline shows. */
+function RestartForm(
+  props: JobPlace & { readonly steps: readonly TimelineRow[]; readonly isPaged: boolean },
+) {
+  const { queue, id, peer, steps, isPaged } = props;
+  const fromStep = useSignal("");
+  // A signal that no wait has received is not discarded.
+  const names = steps
+    .filter(
+      ({ kind, state }) => kind !== "signal" || (state !== "unreceived" && state !== "failed"),
+    )
+    .map(({ name }) => name);
+  const at = names.indexOf(fromStep.value);
+  const discarded = sanitize(names.slice(Math.max(0, at)).join(", "), 300);
+  return (
+    <div class="act">
+      <label>
+        Restart from{" "}
+        <select
+          value={fromStep.value}
+          onChange={({ currentTarget }) => {
+            fromStep.value = currentTarget.value;
+          }}
+        >
+          <option value="">the beginning</option>
+          {names.map((name) => (
+            <option key={name} value={name}>
+              {sanitize(name, 30)}
+            </option>
+          ))}
+        </select>
+      </label>
+      <ActionButton
+        peer={peer}
+        action={RestartJobAction}
+        input={() => ({ queue, id, ...(at >= 0 && { fromStep: fromStep.value }) })}
+        label="Restart job"
+        isDangerous
+        question={
+          `These steps will be discarded: ${discarded}${isPaged ? `, and those on ${at < 0 ? "the other" : "later"} pages` : ""}. ` +
+          "They will run again with new idempotency keys, so a payment among them is made again. Continue?"
+        }
+        describe={({ refusal }) => refusal?.message ?? "restarted"}
       />
     </div>
   );

@@ -99,7 +99,7 @@ export function QueueJobs(props: {
       </button>
     ),
   };
-  const change = (change: "retry" | "pause" | "resume") => () => ({ queue, change });
+  const change = (change: "pause" | "resume") => () => ({ queue, change });
   return (
     <section class="stack" aria-labelledby="jobs">
       <header class="screen-head">
@@ -167,14 +167,7 @@ export function QueueJobs(props: {
         </>
       )}
       <div class="act">
-        <ActionButton
-          peer={peer}
-          action={ChangeQueueAction}
-          input={change("retry")}
-          label="Retry failed jobs"
-          question="Up to 256 failed jobs will run again with a fresh set of attempts. Continue?"
-          describe={({ changed }) => `${formatCount(changed)} sent back`}
-        />
+        <RetryFailedJobs key={queue} queue={queue} peer={peer} />
         <ActionButton
           peer={peer}
           action={ChangeQueueAction}
@@ -190,5 +183,29 @@ export function QueueJobs(props: {
       </div>
       {selected !== "" && <JobDetail key={selected} queue={queue} id={selected} peer={peer} />}
     </section>
+  );
+}
+
+/** Retries a batch of dead letters. The next click goes on behind those that had to be left out. */
+function RetryFailedJobs({ queue, peer }: { readonly queue: string; readonly peer: string }) {
+  const start = useSignal("");
+  return (
+    <ActionButton
+      peer={peer}
+      action={ChangeQueueAction}
+      input={() => ({ queue, change: "retry" as const, start: start.value })}
+      label="Retry failed jobs"
+      question="Up to 256 failed jobs will run again with a fresh set of attempts. Continue?"
+      describe={({ changed, leftOut, next }) => {
+        start.value = next ?? "";
+        return [
+          `${formatCount(changed)} sent back`,
+          leftOut && `${formatCount(leftOut.length)} left out because their steps were undone`,
+          next !== undefined && "more remain",
+        ]
+          .filter(Boolean)
+          .join(", ");
+      }}
+    />
   );
 }

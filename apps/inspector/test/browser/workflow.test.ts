@@ -85,7 +85,7 @@ describe("a workflow", () => {
     await page.context().close();
   });
 
-  it("is shown again after a lost connection, is compensated when it is cancelled, and starts over when it is retried", async () => {
+  it("is shown again after a lost connection, is compensated when it is cancelled, and can then only be restarted", async () => {
     order("order-8");
     const { page, faults } = await rig.open(`${server.url}?s=queues&sel=orders&job=order-8`);
     await step(page, /approval signalwaiting/).waitFor();
@@ -96,9 +96,13 @@ describe("a workflow", () => {
     await page.getByText("It is cancelled").waitFor();
     await step(page, /charge compensationcompleted/).waitFor();
     await step(page, /approval signalabandoned/).waitFor();
-    await act(page, "Retry job");
+    await page.getByText("It cannot be retried").waitFor();
+    expect(await page.getByRole("button", { name: "Retry job" }).count()).toBe(0);
+    await act(page, "Restart job");
     await step(page, /approval signalwaiting/).waitFor();
     expect(await step(page, /compensation/).count()).toBe(0);
+    await page.getByRole("checkbox", { name: /restarts have discarded/ }).check();
+    await step(page, /charge compensationcompleted/).waitFor();
     expect(faults).toEqual([]);
     await page.context().close();
   });

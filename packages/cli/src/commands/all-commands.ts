@@ -581,6 +581,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("show", inspecting, "show a job with the timeline of its steps, waits and children")
         .argument("<name>", queueText)
         .argument("<job>", "id of the job")
+        .option("--earlier", "list the steps that restarts have discarded instead")
         .action(run(async () => (await import("./queue/timeline.ts")).showJob)),
       command(
         "add",
@@ -608,10 +609,23 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<signal>", "name of the signal")
         .argument("[value]", "value of the signal as JSON")
         .action(run(async () => (await import("./queue/change.ts")).sendSignal)),
-      command("retry", acting, "retry failed or cancelled jobs with a fresh set of attempts")
+      command(
+        "retry",
+        acting,
+        "retry failed or cancelled jobs; a workflow keeps its completed steps",
+      )
         .argument("<name>", queueText)
         .argument("[jobs...]", "ids of the jobs (default: all failed jobs)")
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("retry"))),
+      command(
+        "restart",
+        acting,
+        "discard the steps of a failed or cancelled workflow, and run them again",
+      )
+        .argument("<name>", queueText)
+        .argument("<job>", "id of the job")
+        .option("--from-step <name>", "keep the steps before this one (default: keep none)")
+        .action(run(async () => (await import("./queue/change.ts")).restartJob)),
       command("promote", acting, "make delayed jobs ready to run now")
         .argument("<name>", queueText)
         .argument("<jobs...>", "ids of the jobs")

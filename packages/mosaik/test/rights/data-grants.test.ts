@@ -186,6 +186,8 @@ describe("a queue", () => {
           queue.cancel("welcome"),
           queue.signal("welcome", "approval", true),
           queue.remove("welcome"),
+          queue.retry("welcome"),
+          queue.restart("welcome"),
           queue.schedule("nightly", "0 3 * * *", "eve"),
           queue.unschedule("nightly"),
           queue.add("eve", { id: "welcome", replace: true }),

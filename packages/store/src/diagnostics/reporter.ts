@@ -7,7 +7,13 @@ import type { KeyspaceMember } from "../data-node/member.ts";
 import { dropCollection } from "../engine/common-operations.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import { type Call, call } from "../engine/operation.ts";
-import { addJobCall, describeJobs, queueCall, signalCall } from "../jobs/queue/diagnostics.ts";
+import {
+  addJobCall,
+  changeQueue,
+  describeJobs,
+  restartWorkflow,
+  signalCall,
+} from "../jobs/queue/diagnostics.ts";
 import { describeSchedules } from "../jobs/schedule/diagnostics.ts";
 import { describeSteps } from "../jobs/workflow/diagnostics.ts";
 import { describeLocks, endLeaseCalls } from "../lock/diagnostics.ts";
@@ -30,6 +36,7 @@ import {
   EntriesSection,
   JobsSection,
   LocksSection,
+  RestartJobAction,
   SchedulesSection,
   SignalJobAction,
   StepsSection,
@@ -65,6 +72,8 @@ export class Reporter implements Disposable {
         await client.close();
       }
     };
+    const run = async <Output>(one: Call<Output>): Promise<Output> =>
+      (await write([one])).outputs[0] as Output; // the operation's layout has decoded it
     this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
       unlessEngineFails(() => this.#measure()),
     );
@@ -121,10 +130,8 @@ export class Reporter implements Disposable {
         const [isSent] = (await write([signalCall(node.machine, input)])).outputs;
         return { isSent: isSent === true };
       }),
-      diagnostics.addAction(ChangeQueueAction, async (input) => {
-        const [output] = (await write([queueCall(node.machine, input)])).outputs;
-        return { changed: typeof output === "number" ? output : 0 };
-      }),
+      diagnostics.addAction(ChangeQueueAction, (input) => changeQueue(node.machine, input, run)),
+      diagnostics.addAction(RestartJobAction, (input) => restartWorkflow(node.machine, input, run)),
     ];
   }
 

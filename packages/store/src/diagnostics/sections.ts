@@ -229,6 +229,8 @@ const job = v.object({
   ...shownValue,
   /** Present if it is running its compensations, after which it reaches this state. */
   endingAs: v.optional(v.picklist(["failed", "cancelled"])),
+  /** Present if it cannot be retried, because its steps were undone or a restart of it was interrupted. */
+  mustRestart: v.optional(v.literal(true)),
   /** Only for a query by `id`: the job that has started it as a child. */
   parent: v.optional(jobRef),
   /** Only for a query by `id`: the result or the progress as text, and the errors of the last 20 runs. */
@@ -272,8 +274,9 @@ const step = v.object({
   untilMs: v.optional(count),
   /** The attempts of a step or a compensation that have ended; 0 for the other kinds. */
   attempts: count,
-  /** The name of the signal that it waits for, or the child that it has started. */
-  signal: v.optional(v.string()),
+  /** The names of the signals that it waits for, or of the one that it has received. */
+  signals: v.optional(v.array(v.string())),
+  /** The child that it has started. */
   child: v.optional(jobRef),
   /** The result of a step or a child, or the value of a signal, as text. It is absent if that is `undefined`. */
   result: shownValue.value,
@@ -298,8 +301,10 @@ export const StepsSection = defineSection("keyspace.steps", {
     total: count,
     /** The signal that the job most recently began to wait for, if it is still waiting. */
     awaitedSignal: v.optional(v.string()),
-    /** The number of signals that the job has received and not waited for. */
+    /** The number of signals that no wait has received. */
     keptSignals: count,
+    /** How often the job was restarted. */
+    restarts: count,
     /** The time of the key space, in milliseconds since 1970. */
     nowMs: count,
     next: v.optional(text),
@@ -307,7 +312,28 @@ export const StepsSection = defineSection("keyspace.steps", {
   query: v.object({
     queue: text,
     id: text,
+    /** If true, lists the steps that restarts have discarded, instead of the present ones. */
+    earlier: v.optional(v.boolean()),
     start: v.optional(v.pipe(v.string(), v.regex(/^\d{0,9}$/))),
+  }),
+});
+
+/** Starts a failed or cancelled job over, as `Queue.restart` does. */
+export const RestartJobAction = defineAction("keyspace.restart-job", {
+  version: 1,
+  input: v.object({
+    queue: text,
+    id: text,
+    fromStep: v.optional(
+      v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.stepNameLength)),
+    ),
+  }),
+  output: v.object({
+    /** Why the job was not restarted. It is not thrown, because the error of an action loses its code. */
+    refusal: v.optional(v.object({ code: v.picklist(["NOT_FOUND", "REJECTED"]), message: text })),
+    /** The number of the discarded steps and waits, and the names of the first 256. */
+    count,
+    discarded: v.array(v.string()),
   }),
 });
 
@@ -347,7 +373,7 @@ export const AddJobAction = defineAction("keyspace.add-job", {
 
 /**
  * Retries, promotes, cancels or removes jobs, or changes the mode of a queue, and returns the number of changed jobs. Without `ids`,
- * `retry` takes the 256 jobs that failed first.
+ * `retry` takes the 256 jobs that failed first. Pass `next` as `start` to get past those that it has left out.
  */
 export const ChangeQueueAction = defineAction("keyspace.change-queue", {
   version: 1,
@@ -355,10 +381,16 @@ export const ChangeQueueAction = defineAction("keyspace.change-queue", {
     queue: text,
     change: v.picklist(["retry", "promote", "cancel", "remove", "pause", "drain", "resume"]),
     ids: v.optional(v.pipe(v.array(text), v.maxLength(browseLimits.rows))),
-    /** For `retry` without `ids`: the maximum number of dead letters to retry, oldest first. */
+    /** For `retry` without `ids`: the maximum number of dead letters to take, oldest first. */
     limit: v.optional(count),
+    start: v.optional(keyText),
   }),
-  output: v.object({ changed: count }),
+  output: v.object({
+    changed: count,
+    /** For `retry`: the ids of the jobs that were left out, because they can only be restarted. */
+    leftOut: v.optional(v.array(v.string())),
+    next: v.optional(keyText),
+  }),
 });
 
 const lock = v.object({

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { AddJobAction, ChangeQueueAction, SignalJobAction } from "@mosaik/store";
+import { AddJobAction, ChangeQueueAction, RestartJobAction, SignalJobAction } from "@mosaik/store";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -28,6 +28,8 @@ const jobChanges = {
   remove: { done: "removed", jobs: "jobs" },
 } as const;
 const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
+const listOf = (ids: readonly string[]): string =>
+  [...ids.slice(0, 5).map((id) => `'${id}'`), ...(ids.length > 5 ? ["…"] : [])].join(", ");
 
 /** Returns the command that makes a change to jobs. */
 export function changeJobs(change: keyof typeof jobChanges) {
@@ -52,13 +54,11 @@ async function changeQueue(
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToWrite(environment, options, session);
     const { counts } = await getQueue(session, dataNode, queue);
-    const act = async (which?: { ids: string[] } | { limit: number }): Promise<number> => {
+    const act = (which?: { ids: string[] } | { start: string; limit: number }) => {
       const input = { queue, change, ...which };
-      return (
-        await paced(session.deadline, (signal) =>
-          dataNode.act(ChangeQueueAction, input, { signal }),
-        )
-      ).changed;
+      return paced(session.deadline, (signal) =>
+        dataNode.act(ChangeQueueAction, input, { signal }),
+      );
     };
     if (change === "pause" || change === "drain" || change === "resume") {
       await act();
@@ -68,20 +68,69 @@ async function changeQueue(
     if (change === "remove")
       await confirm(environment, options, `remove ${countOf(ids.length)} from '${queue}'?`);
     let count = 0;
+    let start: string | undefined = "";
+    const leftOut: string[] = [];
     // Dead letters are retried oldest first, and their number is fixed in advance, so a job that
     // fails again at once is not retried twice.
     const wanted = ids.length > 0 ? ids.length : counts.failed;
-    for (let at = 0; at < wanted; at += batchJobs) {
-      count += await act(
-        ids.length > 0 ? { ids: ids.slice(at, at + batchJobs) } : { limit: wanted - at },
+    for (let at = 0; at < wanted && start !== undefined; at += batchJobs) {
+      const outcome = await act(
+        ids.length > 0 ? { ids: ids.slice(at, at + batchJobs) } : { start, limit: wanted - at },
       );
+      count += outcome.changed;
+      leftOut.push(...(outcome.leftOut ?? []));
+      if (ids.length === 0) start = outcome.next;
     }
     const { done, jobs } = jobChanges[change];
     const text = `${countOf(count)} ${done}`;
-    printer.one({ queue, count }, () => [[{ text }]]);
+    const undone = `${countOf(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
+    printer.one({ queue, count, ...(leftOut.length > 0 && { leftOut }) }, () => [
+      [{ text }],
+      ...(ids.length === 0 && leftOut.length > 0 ? [[{ text: undone }]] : []),
+    ]);
+    if (ids.length > 0 && leftOut.length > 0) {
+      throw new CliError("REJECTED", undone, {
+        hint: `run all steps of such a job again: mosaik queue restart ${queue} JOB`,
+      });
+    }
     if (ids.length > 0 && count === 0) {
       throw new CliError("NOT_FOUND", `'${queue}' has no ${jobs} with these ids`);
     }
+  });
+}
+
+/** Starts a failed or cancelled job over, and prints the steps that this has discarded. */
+export async function restartJob(
+  environment: Environment,
+  queue: string,
+  id: string,
+  options: ActFlags & { readonly fromStep?: string | undefined },
+): Promise<void> {
+  const { fromStep } = options;
+  const input = { queue, id, ...(fromStep !== undefined && { fromStep }) };
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await using dataNode = await openToWrite(environment, options, session);
+    await getQueue(session, dataNode, queue);
+    const steps =
+      fromStep === undefined ? "all steps" : `the step '${fromStep}' and the later ones`;
+    const question = `discard ${steps} of the job '${id}', and run them again with new idempotency keys?`;
+    await confirm(environment, options, question);
+    const { refusal, count, discarded } = await paced(session.deadline, (signal) =>
+      dataNode.act(RestartJobAction, input, { signal }),
+    );
+    if (refusal !== undefined) {
+      throw new CliError(refusal.code, refusal.message, {
+        hint: `mosaik queue show ${queue} ${id}`,
+      });
+    }
+    const more = count - discarded.length;
+    const lines = [
+      `restarted the job '${id}'${count > 0 ? ", and discarded these steps and waits:" : ""}`,
+      ...discarded.map((name) => `  ${name}`),
+      ...(more > 0 ? [`  and ${more} more; see mosaik queue show ${queue} ${id} --earlier`] : []),
+    ];
+    printer.one({ queue, id, count, discarded }, () => lines.map((text) => [{ text }]));
   });
 }
 

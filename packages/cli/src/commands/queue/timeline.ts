@@ -21,8 +21,9 @@ export async function showJob(
   environment: Environment,
   queue: string,
   id: string,
-  options: InspectFlags,
+  options: InspectFlags & { readonly earlier?: true | undefined },
 ): Promise<void> {
+  const { earlier = false } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await using dataNode = await openToRead(environment, options, session);
@@ -38,14 +39,15 @@ export async function showJob(
     }
     const steps: TimelineRow[] = [];
     const read = (start: string, signal: AbortSignal) =>
-      dataNode.read(StepsSection, { query: { queue, id, start }, signal });
+      dataNode.read(StepsSection, { query: { queue, id, earlier, start }, signal });
     let keptSignals = 0;
+    let restarts = 0;
     for await (const page of pagesOf(session, read)) {
       steps.push(...page.steps);
-      keptSignals = page.keptSignals;
+      ({ keptSignals, restarts } = page);
     }
-    printer.one({ queue, job, steps, keptSignals }, () => [
-      ...jobLines(job, keptSignals),
+    printer.one({ queue, job, steps, keptSignals, restarts }, () => [
+      ...jobLines(job, keptSignals, restarts),
       ...(steps.length === 0 ? [] : [[], ...layOut(steps, stepColumns, printer.columns)]),
     ]);
   });
@@ -56,7 +58,7 @@ const firstLineOf = (text: string): string => text.split("\n", 1)[0] ?? "";
 const nameOf = ({ queue, id }: { readonly queue: string; readonly id: string }): string =>
   `job '${id}' in '${queue}'`;
 
-function jobLines(job: JobReport, keptSignals: number): Line[] {
+function jobLines(job: JobReport, keptSignals: number, restarts: number): Line[] {
   const { id, state, atMs, key, parent, endingAs, attempt, value, output, error } = job;
   const facts = {
     job: id,
@@ -65,7 +67,9 @@ function jobLines(job: JobReport, keptSignals: number): Line[] {
     key,
     parent: parent && nameOf(parent),
     attempt: String(attempt),
-    signals: keptSignals > 0 && `${keptSignals} received but not yet awaited`,
+    retry: job.mustRestart && "not possible, because its steps were undone or discarded",
+    restarts: restarts > 0 && `${restarts}; --earlier lists the discarded steps`,
+    signals: keptSignals > 0 && `${keptSignals} that no wait has received`,
     value: readable(value),
     [state === "completed" ? "result" : "progress"]: readable(output),
     error: firstLineOf(error),
@@ -86,10 +90,11 @@ function readable(text: string | undefined): string | undefined {
 }
 
 /** Describes what a step is waiting for, or how it ended. */
-function outcomeOf({ name, child, signal, untilMs, result, shown, error }: TimelineRow): string {
+function outcomeOf(step: TimelineRow): string {
+  const { name, child, signals = [], untilMs, result, shown, error } = step;
   return [
     child && nameOf(child),
-    signal !== undefined && signal !== name && `signal '${signal}'`,
+    signals.some((signal) => signal !== name) && `signal '${signals.join("' or '")}'`,
     untilMs !== undefined && `until ${timeOf(untilMs)}`,
     shown === "opaque" ? "(not text)" : readable(result),
     error && firstLineOf(error),
@@ -101,6 +106,7 @@ function outcomeOf({ name, child, signal, untilMs, result, shown, error }: Timel
 const stateStyles: Partial<Record<TimelineRow["state"], Style>> = {
   completed: "green",
   waiting: "yellow",
+  unreceived: "yellow",
   failed: "red",
 };
 

@@ -1,4 +1,4 @@
-import { type Infer, superjsonCodec } from "@mosaik/primitives";
+import { type Infer, isMosaikError, superjsonCodec } from "@mosaik/primitives";
 import { findCollection } from "../../diagnostics/collections.ts";
 import { browseLimits } from "../../diagnostics/limits.ts";
 import type {
@@ -6,21 +6,24 @@ import type {
   ChangeQueueAction,
   JobReport,
   JobsSection,
+  RestartJobAction,
   SignalJobAction,
 } from "../../diagnostics/sections.ts";
 import { valueBytes, valueText } from "../../diagnostics/values.ts";
 import { decodeKey, encodeKey, encodeKeyPrefix } from "../../encoding/key-format.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
-import { prefixRange, type ReadonlyTable, take } from "../../engine/table.ts";
+import { type Key, prefixRange, type ReadonlyTable, take } from "../../engine/table.ts";
 import { isCompensating } from "../workflow/operations/compensation.ts";
 import { readParent } from "../workflow/operations/family-layout.ts";
+import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
 import { signalJob } from "../workflow/operations/step-operations.ts";
 import { addJobs } from "./operations/adding.ts";
 import { readErrors } from "./operations/job-errors.ts";
 import { idInIndex, indexPrefixes, readIndex } from "./operations/job-index.ts";
 import {
   cancelJobs,
+  mustRestart,
   promoteJobs,
   removeJobs,
   retryJobs,
@@ -87,6 +90,7 @@ function reportOf(queue: CollectionRef, { id, record: job, value }: StoredJob): 
     ...(key !== null && { key: String(decodeKey(key)) }),
     ...facts,
     ...(endingAs && { endingAs }),
+    ...(mustRestart(job) && { mustRestart: true }),
     ...valueText(queue, value),
   };
 }
@@ -107,26 +111,94 @@ function detailOf(queue: CollectionRef, table: ReadonlyTable, stored: StoredJob)
 
 const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
 const jobChanges = {
-  retry: retryJobs,
   promote: promoteJobs,
   cancel: cancelJobs,
   remove: removeJobs,
 } as const;
 
-/** The call that carries out a change of a queue. @throws `RangeError` if there is no such queue. */
-export function queueCall(
+/** Writes one call, and returns its output. */
+type RunCall = <Output>(call: Call<Output>) => Promise<Output>;
+
+/** Carries out a change of a queue. @throws `RangeError` if there is no such queue. */
+export async function changeQueue(
   machine: KeyspaceMachine,
-  { queue: name, change, ids, limit = browseLimits.rows }: Infer<typeof ChangeQueueAction.input>,
-): Call {
+  input: Infer<typeof ChangeQueueAction.input>,
+  run: RunCall,
+): Promise<Infer<typeof ChangeQueueAction.output>> {
+  const { change, start = "", limit = browseLimits.rows } = input;
+  const queue = getQueue(machine, input.queue);
+  if (change === "pause" || change === "drain" || change === "resume") {
+    await run(call(queue, setQueueMode, modes[change]));
+    return { changed: 0 };
+  }
+  const given = input.ids?.map((id) => encodeKey(id));
+  if (change !== "retry") {
+    if (given === undefined) throw new RangeError(`the ids of the jobs to ${change} are missing`);
+    return { changed: await run(call(queue, jobChanges[change], { ids: given })) };
+  }
+  const table = machine.view(queue);
+  const { ids, next } = given ? { ids: given } : oldestDeadLetters(table, start, limit);
+  const leftOut = ids.filter((id) => mustRestart(readJob(table, id)?.record));
+  return {
+    changed: await run(call(queue, retryJobs, { ids })),
+    ...(leftOut.length > 0 && { leftOut: leftOut.map((id) => String(decodeKey(id))) }),
+    ...(next !== undefined && { next }),
+  };
+}
+
+function oldestDeadLetters(
+  table: ReadonlyTable,
+  start: string,
+  limit: number,
+): { readonly ids: Key[]; readonly next?: string | undefined } {
+  const prefix = indexPrefixes.failed;
+  const count = Math.min(limit, browseLimits.rows);
+  const keys = readIndex(table, { ...prefixRange(prefix), start: prefix + start }, count + 1);
+  return { ids: keys.slice(0, count).map(idInIndex), next: keys[count]?.slice(prefix.length) };
+}
+
+/** Restarts a job, which takes several writes if it has many steps. @throws `RangeError` if there is no such queue. */
+export async function restartWorkflow(
+  machine: KeyspaceMachine,
+  { queue: name, id, fromStep }: Infer<typeof RestartJobAction.input>,
+  run: RunCall,
+): Promise<Infer<typeof RestartJobAction.output>> {
   const queue = getQueue(machine, name);
-  if (change === "pause" || change === "drain" || change === "resume")
-    return call(queue, setQueueMode, modes[change]);
-  if (ids !== undefined)
-    return call(queue, jobChanges[change], { ids: ids.map((id) => encodeKey(id)) });
-  if (change !== "retry") throw new RangeError(`the ids of the jobs to ${change} are missing`);
-  const range = prefixRange(indexPrefixes.failed);
-  const failed = readIndex(machine.view(queue), range, Math.min(limit, browseLimits.rows));
-  return call(queue, retryJobs, { ids: failed.map(idInIndex) });
+  const job = { id: encodeKey(id), fromStep: fromStep && encodeKey(fromStep) };
+  const discarded: RestartPage["discarded"][number][] = [];
+  const refuse = (code: "NOT_FOUND" | "REJECTED", message: string) => ({
+    refusal: { code, message },
+    count: 0,
+    discarded: [],
+  });
+  try {
+    for (let start: Key | undefined = ""; start !== undefined; ) {
+      const page: RestartPage | null = await run(call(queue, restartJob, { ...job, start }));
+      if (page === null)
+        return refuse("NOT_FOUND", "the queue has no failed or cancelled job with this id");
+      discarded.push(...page.discarded);
+      start = page.next;
+    }
+  } catch (error) {
+    // The messages of the operation name methods and options that a tool does not have.
+    const { data } = isMosaikError(error) ? error : {};
+    if (data?.["field"] === "fromStep")
+      return refuse("NOT_FOUND", `the job has no step or wait "${fromStep}"`);
+    if (data?.["reason"] === "undone")
+      return refuse(
+        "REJECTED",
+        "the steps of the job were undone, so restart it from the beginning",
+      );
+    if (data?.["reason"] === "compensating")
+      return refuse(
+        "REJECTED",
+        "a compensation has failed, so retry the job before you restart it",
+      );
+    throw error;
+  }
+  const first = discarded.sort(([a], [b]) => a - b).slice(0, browseLimits.rows);
+  const names = first.map(([, name]) => String(decodeKey(name)));
+  return { count: discarded.length, discarded: names };
 }
 
 /** The call that adds a job. @throws `RangeError` if there is no such queue, or the value cannot be encoded. */

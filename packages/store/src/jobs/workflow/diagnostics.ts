@@ -10,7 +10,7 @@ import type { Key } from "../../engine/table.ts";
 import { hasEnded } from "../queue/operations/job-record.ts";
 import { readJob } from "../queue/operations/reading.ts";
 import { decodeChild } from "./operations/family-layout.ts";
-import { readStepRecords, type StepRecord } from "./operations/step-layout.ts";
+import { readEarlierRecords, readStepRecords, type StepRecord } from "./operations/step-layout.ts";
 import { timelineName } from "./timeline.ts";
 
 /** A page of the timeline of a job. A job that does not exist has no steps. */
@@ -19,24 +19,28 @@ export function describeSteps(
   nowMs: number,
   query: Infer<typeof StepsSection.query>,
 ): Infer<typeof StepsSection.value> {
-  const empty = { steps: [], total: 0, keptSignals: 0, nowMs };
+  const empty = { steps: [], total: 0, keptSignals: 0, restarts: 0, nowMs };
   const queue = findCollection(machine, query.queue);
   if (queue?.kind !== "queue") return empty;
   const table = machine.view(queue);
   const stored = readJob(table, encodeKey(query.id));
   if (stored === undefined) return empty;
   const job = stored.record;
-  const isOver = hasEnded(job.state);
+  const isOver = query.earlier === true || hasEnded(job.state);
+  const listed = query.earlier ? readEarlierRecords(table, job, "") : readStepRecords(table, job);
 
   // Records are stored by name. Their numbers only grow, so a page keeps its steps while the job continues.
-  const records = [...readStepRecords(table, job)].sort(([, a], [, b]) => a.number - b.number);
+  const records = [...listed].sort(([, a], [, b]) => a.number - b.number);
   const steps: TimelineRow[] = [];
   let length = 0;
   let at = Number(query.start ?? "");
   for (; steps.length < browseLimits.rows && length < browseLimits.pageLength; at++) {
     const entry = records[at];
     if (entry === undefined) break;
-    const step = reportOf(queue, entry[0], entry[1], isOver ? job.atMs : undefined);
+    const [name, record] = entry;
+    // Nothing tells when the job had ended before it was restarted.
+    const jobEndedAt = query.earlier ? record.startedAt : job.atMs;
+    const step = reportOf(queue, name, record, isOver ? jobEndedAt : undefined);
     steps.push(step);
     length += JSON.stringify(step).length;
   }
@@ -49,6 +53,7 @@ export function describeSteps(
     steps,
     total: records.length,
     keptSignals: job.flow?.signals ?? 0,
+    restarts: job.flow?.generation ?? 0,
     nowMs,
     ...(awaitedSignal !== undefined && { awaitedSignal }),
     ...(at < records.length && { next: String(at) }),
@@ -65,8 +70,7 @@ function reportOf(
   const { kind, startedAt, dueAt, attempts, error } = record;
   const isOpen = record.state === "waiting";
   const state = isOpen && jobEndedAt !== undefined ? "abandoned" : record.state;
-  const endedAtMs = isOpen ? jobEndedAt : record.endedAt;
-  const signal = kind === "signal" ? record.signals.join(", ") : undefined;
+  const endedAtMs = isOpen ? jobEndedAt : record.endedAt || startedAt;
   const child = kind === "child" && record.target !== null ? decodeChild(record.target) : undefined;
   return {
     name: timelineName(name, record),
@@ -76,7 +80,7 @@ function reportOf(
     attempts: kind === "step" || kind === "compensation" ? attempts : 0,
     ...(endedAtMs !== undefined && { endedAtMs }),
     ...(state === "waiting" && dueAt > 0 && { untilMs: dueAt }),
-    ...(signal !== undefined && { signal }),
+    ...(kind === "signal" && { signals: [...record.signals] }),
     ...(child !== undefined && {
       child: { queue: child.queue.name, id: String(decodeKey(child.id)) },
     }),

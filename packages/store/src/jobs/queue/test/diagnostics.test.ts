@@ -13,11 +13,12 @@ import {
   ChangeQueueAction,
   DataNodeSection,
   JobsSection,
+  RestartJobAction,
   SignalJobAction,
   StepsSection,
 } from "../../../diagnostics/sections.ts";
 import { keyspaceClient } from "../../../services.ts";
-import { defineQueue, defineSignal } from "../../index.ts";
+import { defineQueue, defineSignal, PermanentError } from "../../index.ts";
 import { hang, numbers } from "../../test/setup.ts";
 
 /** Starts a data node, and a client that inspects it and has opened a queue. */
@@ -101,8 +102,58 @@ it("a retry of dead letters takes the oldest, and no more than its limit", () =>
     for (const id of ["b", "c", "a"]) await queue.waitFor(await queue.add(1, { id })).catch(String);
     await worker.close();
     const input = { queue: "jobs", change: "retry", limit: 2 } as const;
-    expect(await tool.act(ChangeQueueAction, input)).toEqual({ changed: 2 });
+    expect(await tool.act(ChangeQueueAction, input)).toEqual({
+      changed: 2,
+      next: expect.any(String),
+    });
     expect(await queue.get("a")).toMatchObject({ state: "failed" });
+  }));
+
+it("a retry of dead letters names the jobs whose steps were undone, and gets past them", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    const worker = queue.work(async (value, run) => {
+      if (value === 1) await run.step("pay", () => {}, { compensate: () => {} });
+      throw new PermanentError("no");
+    });
+    for (const [id, value] of Object.entries({ a: 1, b: 1, c: 0 }))
+      await queue.waitFor(await queue.add(value, { id })).catch(String);
+    await worker.close();
+    const { jobs } = await tool.read(JobsSection, { query: { queue: "jobs" } });
+    expect(
+      jobs
+        .filter((job) => job.mustRestart)
+        .map(({ id }) => id)
+        .sort(),
+    ).toEqual(["a", "b"]);
+    const input = { queue: "jobs", change: "retry", limit: 2 } as const;
+    const first = await tool.act(ChangeQueueAction, input);
+    expect(first).toMatchObject({ changed: 0, leftOut: ["a", "b"] });
+    expect(await tool.act(ChangeQueueAction, { ...input, start: first.next })).toEqual({
+      changed: 1,
+    });
+  }));
+
+it("a tool restarts a job with more steps than one write discards, and reads its earlier timeline", () =>
+  inCluster(async (cluster) => {
+    const { queue, tool } = await start(cluster);
+    const names = Array.from({ length: 300 }, (_, at) => `step ${at}`);
+    const worker = queue.work(async (_, run) => {
+      await Promise.all(names.map((name) => run.step(name, () => {})));
+      throw new PermanentError("no");
+    });
+    await queue.waitFor(await queue.add(1, { id: "a" })).catch(String);
+    await worker.close();
+    const job = { queue: "jobs", id: "a" };
+    const restart = () => tool.act(RestartJobAction, { ...job, fromStep: "step 1" });
+    expect(await restart()).toEqual({
+      count: 299,
+      discarded: names.slice(1, 257),
+    });
+    expect(await restart()).toMatchObject({ refusal: { code: "NOT_FOUND" } });
+    const read = (earlier: boolean) => tool.read(StepsSection, { query: { ...job, earlier } });
+    expect(await read(false)).toMatchObject({ total: 1, restarts: 1 });
+    expect(await read(true)).toMatchObject({ total: 299 });
   }));
 
 it("handlers that are each stuck for a moment are no trouble, however long they overlap", () =>
@@ -152,7 +203,7 @@ it("a tool sees the timeline of a workflow, and signals it", () =>
     expect(steps).toMatchObject([
       { name: "pay", kind: "step", state: "completed", result: expect.stringContaining("1970") },
       { name: "cool off", kind: "sleep", state: "completed" },
-      { name: "ask", kind: "signal", state: "waiting", signal: "approval" },
+      { name: "ask", kind: "signal", state: "waiting", signals: ["approval"] },
     ]);
     expect(steps[2]?.untilMs).toBe((steps[2]?.startedAtMs ?? 0) + 60_000);
     expect(awaitedSignal).toBe("approval");
@@ -167,6 +218,7 @@ it("a tool sees the timeline of a workflow, and signals it", () =>
     const cancelled = await read();
     expect(cancelled.steps.slice(2)).toMatchObject([
       { state: "completed", result: "true" },
+      { name: "aproval", state: "unreceived", result: "true" },
       { state: "abandoned", endedAtMs: (await queue.get("a"))?.atMs },
     ]);
     expect([cancelled.awaitedSignal, cancelled.keptSignals]).toEqual([undefined, 1]);
