@@ -9,6 +9,7 @@ export const comingFrom = [
   { text: "Coming from BullMQ", link: "/coming-from/bullmq" },
   { text: "Coming from Redis", link: "/coming-from/redis" },
   { text: "Coming from NATS", link: "/coming-from/nats" },
+  { text: "Coming from DBOS and Temporal", link: "/coming-from/dbos-and-temporal" },
 ];
 
 /** The sidebars, by the start of the path. The pages of a folder are those that its README lists, in that order. */
