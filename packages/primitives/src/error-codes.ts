@@ -61,8 +61,8 @@ export type ErrorCode =
    */
   | "JOB_FAILED"
   /**
-   * A step of a job has used up its attempts, or has thrown a `PermanentError`. `data.step` names it, and `data.error`
-   * describes its last error. Catch it in the handler to go another way; otherwise the job becomes a dead letter.
+   * A step of a job has used up its attempts, or has thrown a `PermanentError`. `data.step` names it, and `cause`
+   * is a copy of its last error. Catch it in the handler to go another way; otherwise the job becomes a dead letter.
    */
   | "STEP_FAILED"
   /**

@@ -359,12 +359,15 @@ export interface NodeHandle {
    * elected functions to stop.
    * 3. Running handlers finish. They can still use shared data, call functions and send items.
    * After 80% of `timeoutMs`, their signals abort, and their jobs and items go to other nodes.
+   * A workflow goes to another node before its next step.
    * 4. The node releases its locks, hands over the leadership of its groups, sends what is queued
    * and leaves the network.
    *
    * The promise resolves as soon as that is done, and at the latest after `timeoutMs`, or one
-   * second later if a disk is still busy. Calling `close()` again waits for the first call. Do not
-   * await it inside a handler, because it waits for that handler.
+   * second later if a disk is still busy. Calling `close()` again waits for the first call.
+   *
+   * Inside the handler of a job, the promise resolves at once, and the node closes when that handler
+   * has returned. Do not await it inside any other handler, because it waits for that handler.
    *
    * @throws `TypeError` or `RangeError` if an option is not valid.
    * @throws The storage's error if a storage fails to close.
