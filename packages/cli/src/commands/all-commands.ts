@@ -625,7 +625,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", queueText)
         .argument("<job>", "id of the job")
         .option("--from-step <name>", "keep the steps before this one (default: keep none)")
-        .action(run(async () => (await import("./queue/change.ts")).restartJob)),
+        .action(run(async () => (await import("./queue/change.ts")).restartFailedJob)),
       command("promote", acting, "make delayed jobs ready to run now")
         .argument("<name>", queueText)
         .argument("<jobs...>", "ids of the jobs")

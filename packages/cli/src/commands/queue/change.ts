@@ -100,7 +100,7 @@ async function changeQueue(
 }
 
 /** Starts a failed or cancelled job over, and prints the steps that this has discarded. */
-export async function restartJob(
+export async function restartFailedJob(
   environment: Environment,
   queue: string,
   id: string,
