@@ -382,7 +382,8 @@ export class KeyspaceMachine
     }
     const { name, kind, codec } = collection;
     const ref = { name, kind, codec };
-    const { expired } = this.#registry.kindOf(ref);
+    const { expired: onTimer, isTimer } = this.#registry.kindOf(ref);
+    const expired = isTimer?.(key) === false ? undefined : onTimer;
     const remove = ({ version, now }: WriteContext) => store.delete(collection, key, version, now);
     const isHandled = this.#housekeep((context) => {
       const entry = remove(context);

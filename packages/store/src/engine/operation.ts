@@ -299,6 +299,8 @@ export interface Kind {
     context: WriteContext,
     collection: CollectionRef,
   ): void;
+  /** Whether {@link expired} is called for an entry. Default: it is called for every entry. */
+  isTimer?(key: Key): boolean;
   /** Called in the write that drops a collection of this kind, while its entries are still there. */
   dropping?(table: Table, context: WriteContext, collection: CollectionRef): void;
   /** Called in the write that ends a lease which was granted for a collection of this kind. */
