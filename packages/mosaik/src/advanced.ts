@@ -152,6 +152,7 @@ export {
 } from "@mosaik/store/history";
 export type {
   AddedJob,
+  AddResult,
   ChildJob,
   JobCounts,
   JobError,

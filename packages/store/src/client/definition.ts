@@ -12,6 +12,12 @@ export interface TransactionExecutor extends Executor {
    * @param itemsMax - if the input is a list, successive calls to one collection are joined up to this length.
    */
   defer(call: Call, itemsMax?: number): void;
+  /**
+   * Adds a condition, which runs on the data nodes before the writes of the commit, and may refuse it with `CONFLICT`.
+   *
+   * @param itemsMax - as in {@link defer}.
+   */
+  require(call: Call, itemsMax?: number): void;
 }
 
 /**

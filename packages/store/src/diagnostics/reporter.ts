@@ -124,7 +124,7 @@ export class Reporter implements Disposable {
       }),
       diagnostics.addAction(AddJobAction, async (input) => {
         const [added] = (await write([addJobCall(node.machine, input)])).outputs;
-        return { isNew: Array.isArray(added) && added[0] !== null };
+        return { isNew: Array.isArray(added) && !("original" in added[0]) };
       }),
       diagnostics.addAction(SignalJobAction, async (input) => {
         const [isSent] = (await write([signalCall(node.machine, input)])).outputs;

@@ -17,14 +17,14 @@ export {
   type JobRetention,
   type QueueDefinition,
   type QueueOptions,
-  type TransactionQueue,
 } from "./queue/define-queue.ts";
-export type { AddedJob, Job, JobOptions, JobRetry, JobStatus } from "./queue/job.ts";
+export type { AddedJob, AddResult, Job, JobOptions, JobRetry, JobStatus } from "./queue/job.ts";
 export type { JobError } from "./queue/operations/job-errors.ts";
 export { type JobState, jobStates } from "./queue/operations/job-record.ts";
 export { queueLimits } from "./queue/operations/limits.ts";
 export type { JobCounts, QueueMode, QueueStatus } from "./queue/operations/queue-head.ts";
 export type { JobScheduleOptions, ListJobsOptions, Queue } from "./queue/queue.ts";
+export type { TransactionQueue } from "./queue/transaction-queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
 export type {
   CloseWorkerOptions,

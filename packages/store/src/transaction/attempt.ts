@@ -29,6 +29,7 @@ export class Attempt implements TransactionExecutor {
   readonly #context: DraftContext;
   readonly #tables = new Map<string, DraftTable>();
   readonly #deferred: Call[] = [];
+  readonly #required: Call[] = [];
   #journal = new DraftJournal();
   #pending: PendingCall[] = [];
   #working: Promise<void> | undefined;
@@ -78,13 +79,12 @@ export class Attempt implements TransactionExecutor {
   }
 
   defer(call: Call, itemsMax = 0): void {
-    const next = this.#accept(call);
-    const { collection, operation, input } = next;
-    const last = this.#deferred.findLast((one) => one.collection.name === collection.name);
-    const items = last?.collection === collection && last.operation === operation && last.input;
-    if (Array.isArray(items) && Array.isArray(input) && items.length + input.length <= itemsMax)
-      items.push(...input);
-    else this.#deferred.push(next);
+    appendCall(this.#deferred, this.#accept(call), itemsMax);
+  }
+
+  require(call: Call, itemsMax = 0): void {
+    // The callback has not awaited the call that this condition belongs to, so it cannot have acted on its result.
+    if (!this.#hasEnded) appendCall(this.#required, this.#accept(call), itemsMax);
   }
 
   /**
@@ -109,7 +109,7 @@ export class Attempt implements TransactionExecutor {
 
   /** The conditions of the commit. */
   checks(): Call[] {
-    return [...this.#tables.values()].flatMap((table) => table.checks());
+    return [...[...this.#tables.values()].flatMap((table) => table.checks()), ...this.#required];
   }
 
   /** The writes of the commit. */
@@ -223,4 +223,14 @@ export class Attempt implements TransactionExecutor {
       return fail(isMosaikError(error) ? inCollection(call.collection, error) : error);
     }
   }
+}
+
+/** Appends a call, or joins it with the last call to its collection if both inputs are lists that fit together. */
+function appendCall(calls: Call[], next: Call, itemsMax: number): void {
+  const { collection, operation, input } = next;
+  const last = calls.findLast((one) => one.collection.name === collection.name);
+  const items = last?.collection === collection && last.operation === operation && last.input;
+  if (Array.isArray(items) && Array.isArray(input) && items.length + input.length <= itemsMax)
+    items.push(...input);
+  else calls.push(next);
 }

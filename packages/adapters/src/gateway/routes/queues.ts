@@ -1,5 +1,11 @@
 import { Deadline, isMosaikError } from "@mosaik/primitives";
-import { type Job, jobStates, type QueueDefinition, queueLimits } from "@mosaik/store/jobs";
+import {
+  type AddResult,
+  type Job,
+  jobStates,
+  type QueueDefinition,
+  queueLimits,
+} from "@mosaik/store/jobs";
 import * as v from "valibot";
 import { resultWaitMs } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";
@@ -31,6 +37,7 @@ const NewJob = v.strictObject({
       ),
     ),
   ),
+  unique: v.optional(JobId),
   key: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(keyLength))),
   priority: v.optional(
     v.pipe(v.number(), v.integer(), v.minValue(-priorityMax), v.maxValue(priorityMax)),
@@ -63,7 +70,15 @@ function newJobSchema(value: JsonSchema): JsonSchema {
       value,
       id: {
         ...idSchema,
-        description: "While the queue has a job with this id, adding another has no effect.",
+        description:
+          "Adding the same id again has no effect for the duplicate window of the queue (one hour by default), " +
+          "and while the queue has the job.",
+      },
+      unique: {
+        type: "string",
+        minLength: 1,
+        maxLength: idLength,
+        description: "While an unfinished job has this name, adding another has no effect.",
       },
       key: {
         type: "string",
@@ -164,8 +179,15 @@ export function queueRoutes(context: RouteContext, definition: QueueDefinition<u
     body: { schema: newJobSchema(input.json), required: true },
     responses: {
       202: {
-        description: "The job is stored, or the queue has a job with its id already.",
-        json: { type: "object", properties: { id: { type: "string" } }, required: ["id"] },
+        description: "The job is stored, or it is a duplicate of the job with this id.",
+        json: {
+          type: "object",
+          properties: {
+            id: { type: "string" },
+            isNew: { type: "boolean", description: "False for a duplicate, which was not added." },
+          },
+          required: ["id", "isNew"],
+        },
       },
     },
     async answer(request) {
@@ -180,10 +202,10 @@ export function queueRoutes(context: RouteContext, definition: QueueDefinition<u
       }
       const { value: json, ...options } = checkValue(NewJob, body, { in: "body", path: [] });
       const value = input.read(json, { in: "body", path: ["value"] });
-      const added = ({ id }: { readonly id: string }): HttpReply => jsonReply(202, { id });
+      const added = ({ id, isNew }: AddResult): HttpReply => jsonReply(202, { id, isNew });
       if (keyed === undefined)
         return added(await (await open(signal)).add(value, { ...options, signal }));
-      // The key does not become the job's id, because the retention may remove a job long before the key expires.
+      // The key does not become the job's id, because the duplicate window may end long before the key expires.
       return idempotency.write(keyed, signal, async (tx) =>
         added(await tx.open(definition).add(value, options)),
       );

@@ -158,6 +158,24 @@ test("requests that race with one key add one job", async () => {
   ]);
 });
 
+test("the response says whether a job was added, and an id is a duplicate for an hour", async () => {
+  await using node = await createTestNode();
+  const Orders = defineQueue("orders", { schema: z.string(), retain: { jobs: 0 } });
+  const { send } = connect(node, { queues: [Orders] });
+  const add = async (options: object, sentHeaders = {}) => {
+    const json = { value: "nails", ...options };
+    return (await send("POST /queues/orders/jobs", { json, headers: sentHeaders })).body;
+  };
+  expect(await add({ id: "a", unique: "ann" })).toEqual({ id: "a", isNew: true });
+  expect(await add({ unique: "ann" }, headers)).toEqual({ id: "a", isNew: false });
+
+  (await node.open(Orders)).work(() => {});
+  await node.advance(3_590_000);
+  expect(await add({ id: "a" })).toEqual({ id: "a", isNew: false });
+  await node.advance(10_000);
+  expect(await add({ id: "a" })).toEqual({ id: "a", isNew: true });
+});
+
 test("a repeated write does not undo a later write", async () => {
   await using node = await createTestNode();
   const { send } = connect(node, { maps: [Stock] });

@@ -5,21 +5,19 @@ import {
   checkOptions,
   checkSchemas,
   checkType,
-  inSpan,
   type OptionNames,
   type Schema,
   type SchemaOption,
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
-import { call } from "../../engine/operation.ts";
-import { jobIdAttribute, tracedJob } from "../spans.ts";
-import type { JobOptions, JobRetry } from "./job.ts";
-import { decodeJobId, JobFormat, jobOptions, queueFormats } from "./job-format.ts";
-import { addJobs } from "./operations/adding.ts";
+import { duplicateWindowMsDefault } from "../config.ts";
+import type { JobRetry } from "./job.ts";
+import { JobFormat, queueFormats } from "./job-format.ts";
 import { defaultQueueRules, queueLimits } from "./operations/limits.ts";
 import { Queue, type WorkerRules } from "./queue.ts";
 import { orEndless, readDeadlineMs, readSettings } from "./settings.ts";
+import { createTransactionQueue, type TransactionQueue } from "./transaction-queue.ts";
 
 /** A rate limit: within any period of `perMs` milliseconds, at most `jobs` runs start on all workers together. */
 export interface JobRate {
@@ -101,6 +99,13 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
    */
   readonly capacity?: number | undefined;
   /**
+   * How long after a job was added with an `id` a repetition adds nothing, in milliseconds, even if
+   * the retention has removed the job. Each such id leaves a small record for this time, which
+   * counts against the quota. With 0, an id is taken only while the queue has its job. Default: one
+   * hour.
+   */
+  readonly duplicateWindowMs?: number | undefined;
+  /**
    * The retention of completed jobs. Cancelled jobs have the same limits, and are counted
    * separately. Default: 1,000 jobs, for 24 hours.
    */
@@ -110,27 +115,6 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
    * Default: 100,000 jobs, for 30 days.
    */
   readonly retainFailed?: JobRetention | undefined;
-}
-
-/** A queue inside a transaction, as returned by `tx.open`. */
-export interface TransactionQueue<Input> {
-  /**
-   * Adds a job if, and only if, the transaction commits. Adding a job never causes a conflict. If
-   * the id is taken, the transaction commits without adding the job. If the queue is draining or
-   * full, the transaction fails with `REJECTED`.
-   *
-   * @returns An object with the id of the job.
-   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `TypeError` or `RangeError` for a
-   * bad option.
-   * @example
-   * ```ts
-   * await node.transaction(async (tx) => {
-   *   await tx.open(Statuses).set(to, "registered");
-   *   await tx.open(Mails).add({ to });
-   * });
-   * ```
-   */
-  add(value: Input, options?: JobOptions): Promise<{ readonly id: string }>;
 }
 
 /**
@@ -155,6 +139,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
   globalConcurrency: true,
   perKey: true,
   capacity: true,
+  duplicateWindowMs: true,
   retain: true,
   retainFailed: true,
 };
@@ -166,7 +151,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
  * A queue is identified by its name alone, so releases of your application may differ in every
  * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `rate`,
  * `globalConcurrency`, `perKey`, `retain` and `retainFailed` come from the worker that was started
- * last. `capacity` and `deadlineMs` come from the node that adds the job.
+ * last. `capacity`, `deadlineMs` and `duplicateWindowMs` come from the node that adds the job.
  *
  * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
  * @example
@@ -189,11 +174,12 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
   checkDefineArguments("defineQueue", name, options, queueOptions);
   checkCollectionName(name);
   const owner = `defineQueue("${name}")`;
-  const { schema, result, codec, capacity } = options;
+  const { schema, result, codec, capacity, duplicateWindowMs = duplicateWindowMsDefault } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);
   checkSchemas(owner, options, ["schema", "result"]);
   const rules = readRules(options);
   if (capacity !== undefined) checkInteger("capacity", capacity, 1);
+  checkInteger("duplicateWindowMs", duplicateWindowMs, 0, queueLimits.durationMs);
   const format = new JobFormat(
     name,
     schema as Schema<Value>, // only the type of its input is forgotten
@@ -201,24 +187,15 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
     codec,
     capacity,
     readDeadlineMs(options.deadlineMs),
+    duplicateWindowMs,
   );
   const queue = { name, kind: "queue", codec: format.codecId };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {
     ...queue,
     schemas: { value: schema, result },
     createHandle: (client: KeyspaceClient) => new Queue(client, queue, format, rules),
-    createTransactionHandle: (transaction, client) => ({
-      add: async (value, job) => {
-        checkOptions("add()", job, jobOptions);
-        const added = format.newJob(value, job, client.context);
-        const id = decodeJobId(added.id);
-        const span = client.context.tracer?.start(format.spans.addInTransaction);
-        span?.set(jobIdAttribute, id);
-        const adding = call(queue, addJobs, [tracedJob(added, span)]);
-        inSpan(span, () => transaction.defer(adding, queueLimits.batchJobs));
-        return { id };
-      },
-    }),
+    createTransactionHandle: (transaction, client) =>
+      createTransactionQueue(transaction, client, queue, format),
   };
   queueFormats.set(definition, format);
   return definition;

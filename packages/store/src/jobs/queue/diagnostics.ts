@@ -14,6 +14,7 @@ import { decodeKey, encodeKey, encodeKeyPrefix } from "../../encoding/key-format
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { type Key, prefixRange, type ReadonlyTable, take } from "../../engine/table.ts";
+import { duplicateWindowMsDefault } from "../config.ts";
 import { isCompensating } from "../workflow/operations/compensation.ts";
 import { readParent } from "../workflow/operations/family-layout.ts";
 import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
@@ -214,6 +215,7 @@ export function addJobCall(
       value: valueBytes(queue, value),
       priority,
       delayMs,
+      duplicateWindowMs: duplicateWindowMsDefault,
     },
   ]);
 }

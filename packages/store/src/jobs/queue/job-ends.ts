@@ -4,6 +4,7 @@ import type { CollectionRef } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { decodeWatchedJob, hasEnded, type JobWithOutput } from "./operations/job-record.ts";
 import { isOutputKey, queueKeys } from "./operations/queue-keys.ts";
+import { isLatestAt } from "./operations/successors.ts";
 
 /** The record with which a job has ended, or `gone` if it was removed. */
 export type End = JobWithOutput | "gone";
@@ -55,15 +56,17 @@ export class JobEnds implements Disposable {
     );
   }
 
-  /** The first end after a version. */
-  firstAfter(after: number): End | undefined {
-    return this.#ends.find(({ version }) => version > after)?.end;
+  /** The first end after a version, except that of a job which already had a successor at the version `existedAt`. */
+  firstAfter(after: number, existedAt: number): End | undefined {
+    return this.#ends.find(
+      ({ version, end }) => version > after && (end === "gone" || isLatestAt(end, existedAt)),
+    )?.end;
   }
 
   /** The record with which the job that existed at a version has ended. Later jobs with its id do not count. */
   endOf(existedAt: number): End | undefined {
     return this.#ends.find(
-      ({ version, end }) => version >= existedAt && end !== "gone" && end.addedIn <= existedAt,
+      ({ version, end }) => version >= existedAt && end !== "gone" && isLatestAt(end, existedAt),
     )?.end;
   }
 

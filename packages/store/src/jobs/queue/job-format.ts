@@ -29,6 +29,8 @@ export const jobOptions: OptionNames<JobOptions> = {
   timeoutMs: true,
   deadlineMs: true,
   replace: "boolean",
+  maxDelayMs: true,
+  unique: true,
 };
 
 /** The format of each definition that `defineQueue` has made. */
@@ -42,6 +44,7 @@ export class JobFormat<Value, Result> {
   /** The `deadlineMs` of the definition, which does too. */
   readonly deadlineMs: number | undefined;
   readonly spans: QueueSpans;
+  readonly #duplicateWindowMs: number;
   readonly #queue: string;
   readonly #values: Values<Value>;
   readonly #results: Values<Result>;
@@ -54,7 +57,9 @@ export class JobFormat<Value, Result> {
     codec: Codec | undefined,
     capacity: number | undefined,
     deadlineMs: number | undefined,
+    duplicateWindowMs: number,
   ) {
+    this.#duplicateWindowMs = duplicateWindowMs;
     this.capacity = capacity;
     this.deadlineMs = deadlineMs;
     this.spans = queueSpans(queue);
@@ -68,17 +73,24 @@ export class JobFormat<Value, Result> {
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
   newJob(value: unknown, options: JobOptions | undefined, context: IdSources): NewJob {
-    const { id, key, priority, delayMs, at, replace } = options ?? {};
+    const { id, key, priority, delayMs, at, replace, maxDelayMs, unique } = options ?? {};
     const encodedId = encodeJobId(id === undefined ? newJobId(context) : id);
     if (priority !== undefined) checkPriority(priority);
     checkDueTime({ delayMs, at });
     if (replace === true && id === undefined)
       throw new TypeError("replace needs the id of the job to replace");
+    if (replace === true && unique !== undefined)
+      throw new TypeError("a job takes replace or unique, but not both");
+    if (maxDelayMs !== undefined) {
+      if (replace !== true)
+        throw new TypeError("maxDelayMs limits a debounce, so it needs replace: true");
+      checkInteger("maxDelayMs", maxDelayMs, 0, queueLimits.durationMs);
+    }
     const settings = options && readSettings(options);
     return {
       id: encodedId,
       value: this.encodeValue(value, id),
-      key: key === undefined ? undefined : encodeJobKey(key),
+      key: key === undefined ? undefined : encodeName("the key", key, queueLimits.keyLength),
       priority,
       // A delay that was computed from a point in time may be negative or fractional.
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
@@ -86,6 +98,13 @@ export class JobFormat<Value, Result> {
       settings,
       deadlineMs: readDeadlineMs(options?.deadlineMs ?? this.deadlineMs),
       replace,
+      maxDelayMs,
+      unique:
+        unique === undefined
+          ? undefined
+          : encodeName("the unique name", unique, queueLimits.idLength),
+      // Nobody can repeat an id that was generated for this call.
+      duplicateWindowMs: id === undefined ? undefined : this.#duplicateWindowMs,
       capacity: this.capacity,
     };
   }
@@ -124,6 +143,7 @@ export class JobFormat<Value, Result> {
       compensating: isCompensating(job),
       ...(key !== null && { key: String(decodeKey(key)) }),
       ...(flow !== null && flow.signals > 0 && { unreceivedSignals: flow.signals }),
+      ...(job.successorIn > 0 && { hasSuccessor: true as const }),
       priority,
       attempt,
       failures,
@@ -209,12 +229,12 @@ export function encodeJobId(id: string): Key {
   );
 }
 
-/** @throws `TypeError` or `RangeError` if a value cannot be the key of a job. */
-function encodeJobKey(key: string): Key {
-  checkType("the key of a job", "a string", key, typeof key === "string");
-  if (key.length > 0 && key.length <= queueLimits.keyLength) return encodeKey(key);
+/** @throws `TypeError` or `RangeError` if a value cannot be the key or the unique name of a job. */
+function encodeName(what: string, name: string, lengthMax: number): Key {
+  checkType(`${what} of a job`, "a string", name, typeof name === "string");
+  if (name.length > 0 && name.length <= lengthMax) return encodeKey(name);
   throw new RangeError(
-    `the key of a job must have 1 to ${queueLimits.keyLength} characters, got ${key.length}`,
+    `${what} of a job must have 1 to ${lengthMax} characters, got ${name.length}`,
   );
 }
 

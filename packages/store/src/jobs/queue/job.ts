@@ -14,6 +14,8 @@ export interface JobStatus<Result = unknown> {
   readonly state: JobState;
   /** The `key` that the job was added with, if any. */
   readonly key?: string;
+  /** Present while a job that was added with `replace` waits for this job to finish. */
+  readonly hasSuccessor?: true;
   /**
    * True while the job is running its compensations, because it has failed permanently or was
    * cancelled.
@@ -72,14 +74,20 @@ export interface Job<Value, Result = unknown> extends JobStatus<Result> {
   readonly value: Value;
 }
 
-/** The job that {@link Queue.add} returns. */
-export interface AddedJob<Value, Result = unknown> extends Job<Value, Result> {
-  /**
-   * False if the queue already had a job with this id and `replace` was not set. In that case, this
-   * is the existing job, and nothing was changed.
-   */
+/** Says whether a call has added a job. */
+export interface AddResult {
+  /** The id of the new job, or of the job that was there first. */
+  readonly id: string;
+  /** False if the job was not added, because its `id` or its `unique` name was taken. */
   readonly isNew: boolean;
 }
+
+/**
+ * The job that {@link Queue.add} returns. For a duplicate, it is the job that was there first. If
+ * the retention has removed that job, only its `id` and `state` are known: the `value` is then the
+ * one that you have passed, and there is no `result`.
+ */
+export interface AddedJob<Value, Result = unknown> extends Job<Value, Result>, AddResult {}
 
 /** How often, and when, a job runs again after its handler has thrown or timed out. */
 export interface JobRetry {
@@ -101,11 +109,18 @@ export interface JobRetry {
 /** Options of a new job. */
 export interface JobOptions {
   /**
-   * An id of 1 to 256 characters that deduplicates the job. While the queue has a job with this id,
-   * even a completed job, adding it again has no effect. **Set an id if you may add a job twice**,
-   * for example after `UNKNOWN_OUTCOME`. Default: a new, unique id that starts with the time.
+   * An id of 1 to 256 characters that deduplicates the job. Adding the id again has no effect for
+   * the queue's `duplicateWindowMs` (one hour by default), and after that for as long as the queue
+   * has the job. **Set an id if you may add a job twice**, for example after `UNKNOWN_OUTCOME`.
+   * Default: a new, unique id that starts with the time.
    */
   readonly id?: string | undefined;
+  /**
+   * A name of 1 to 256 characters. While an unfinished job has this name, nothing is added, and
+   * that job is returned. The name is free as soon as the job ends. Only adding checks the name, so
+   * a dead letter can be retried even if a newer job has its name. Default: no name.
+   */
+  readonly unique?: string | undefined;
   /**
    * A key of 1 to 256 characters, such as a customer or a tenant. Jobs with the same key run one at
    * a time, in the order in which they were added, unless the queue's `perKey` allows more.
@@ -139,12 +154,18 @@ export interface JobOptions {
    */
   readonly deadlineMs?: number | undefined;
   /**
-   * If true, this job replaces the job with the same `id`, whatever its state. If the old job is
-   * running, its `run.signal` aborts. Callers that wait for the old job get the result of the new
-   * job.
+   * If true, this job replaces the job with the same `id`, and is never a duplicate. Together with
+   * `delayMs`, this **debounces**: each call restarts the delay, and the last value always runs.
    *
-   * Together with `delayMs`, this **debounces**: each call restarts the delay, and only the last
-   * value runs. Default: false.
+   * A job that is running finishes first, and a workflow with recorded steps runs to its end,
+   * including its compensations. The latest replacement waits until then. A job that has not
+   * started or waits for a retry is replaced at once, and those who wait for it get the result of
+   * the new job. A job that has ended is deleted, even a dead letter. Default: false.
    */
   readonly replace?: boolean | undefined;
+  /**
+   * The longest time for which a series of calls with `replace` can postpone the job, in
+   * milliseconds, counted from the first call whose value has not started. Default: no limit.
+   */
+  readonly maxDelayMs?: number | undefined;
 }

@@ -40,7 +40,7 @@ import type {
 } from "../workflow/step-api.ts";
 import { readTimeline } from "../workflow/timeline.ts";
 import { oneWrite } from "./batches.ts";
-import type { AddedJob, Job, JobOptions } from "./job.ts";
+import type { AddedJob, AddResult, Job, JobOptions } from "./job.ts";
 import {
   checkPriority,
   decodeJobId,
@@ -68,6 +68,7 @@ import {
   type JobPage,
   readJobPage,
 } from "./operations/reading.ts";
+import { signalOrAddJob } from "./operations/signal-or-add.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 
@@ -94,6 +95,7 @@ export interface JobScheduleOptions extends CronOptions, WaitOptions {
 
 const addOptions = { ...jobOptions, ...waitOptions };
 const jobWithValue = { value: true, ...jobOptions };
+const { id: _, replace: __, maxDelayMs: ___, unique: ____, ...signalledJob } = jobWithValue;
 
 /**
  * A job queue, as returned by `node.open(defineQueue(…))`. The data nodes store the jobs, so this
@@ -130,10 +132,11 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    *
    * @param value - The input of the handler. It must match the schema, and be at most 500 KiB when
    * encoded.
-   * @returns The new job. If a job with this `id` already exists and `replace` is not set, that job
-   * is returned unchanged, with `isNew: false`.
+   * @returns The new job. If its `id` or its `unique` name is taken, nothing is added, and the job
+   * that was there first is returned with `isNew: false`.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `REJECTED` while the queue is
-   * draining or full. `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have
+   * draining or full, or if `replace` meets a dead letter whose compensations have failed.
+   * `NO_QUORUM`: the job was not added; try again. `UNKNOWN_OUTCOME`: it may have
    * been added; retry only with the same `id`.
    * @example
    * ```ts
@@ -145,7 +148,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     const job = this.#format.newJob(value, options, this.#client.context);
     // A job shares a write with others only if nothing can refuse or withdraw it alone.
     const canShare =
-      options?.id === undefined && options?.signal === undefined && job.capacity === undefined;
+      options?.id === undefined &&
+      job.unique === undefined &&
+      options?.signal === undefined &&
+      job.capacity === undefined;
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, decodeJobId(job.id));
     const sent = tracedJob(job, span);
@@ -153,7 +159,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       const shared = canShare
         ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
         : null;
-      const output = shared ?? (await this.#run(addJob, sent, options));
+      const isAdded = shared !== null && !("original" in shared);
+      const output = isAdded ? shared : await this.#run(addJob, sent, options);
       if ("record" in output) return { ...this.#format.job(output), isNew: false };
       return this.#format.added(job, output);
     } catch (error) {
@@ -173,7 +180,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * wait until the call has finished.
    *
    * @param jobs - Objects with a `value` and any of the {@link JobOptions}.
-   * @returns The number of jobs whose ids were new.
+   * @returns For each job, in the same order, its id and whether it was added.
    * @throws The same errors as {@link add}.
    * @example
    * ```ts
@@ -184,7 +191,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   async addMany(
     jobs: Iterable<JobOptions & { readonly value: Input }>,
     options?: WaitOptions,
-  ): Promise<number> {
+  ): Promise<AddResult[]> {
     checkOptions("addMany()", options, waitOptions);
     const encoded = [...jobs].map((job) => {
       checkType("a job of addMany()", "an object such as { value }", job, job !== undefined);
@@ -197,17 +204,21 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     const calls = [...inBatches(sent, oneWrite(sizeOf))].map((batch) =>
       call(this.#queue, addJobs, batch),
     );
-    let added = 0;
+    const originals: (Key | undefined)[] = [];
     await inSpan(span, () =>
       this.#client.runSeries(
         calls,
         (outputs) => {
-          added += outputs.filter((output) => output !== null).length;
+          for (const output of outputs)
+            originals.push("original" in output ? output.original : undefined);
         },
         options,
       ),
     );
-    return added;
+    return encoded.map(({ id }, at) => ({
+      id: decodeJobId(originals[at] ?? id),
+      isNew: originals[at] === undefined,
+    }));
   }
 
   /**
@@ -259,6 +270,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * leader. So set `retain.jobs` higher than the number of jobs that you wait for at a time.
    * @throws `JOB_FAILED` if the job becomes a dead letter, with its error in `data.error`.
    * `JOB_CANCELLED` if the job is cancelled. `NOT_FOUND` if the job does not exist or is removed.
+   * That includes a duplicate whose original the retention has removed, together with its result.
    * `UNREADABLE_VALUE` if the result does not match this node's schema.
    * @example
    * ```ts
@@ -348,17 +360,45 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     options?: WaitOptions,
   ): Promise<boolean> {
     checkOptions("signal()", options, waitOptions);
-    if (typeof signal === "string") checkStepName("a signal", signal);
-    else checkSignal("signal()", signal);
-    const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
-    const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
-    const input = {
-      id: encodeJobId(id),
-      signal: name,
-      value: values.encode(value, id),
-      isValidated: schema !== undefined,
-    };
-    return this.#run(signalJob, input, options);
+    const encoded = this.#encodeSignal("signal()", id, signal, value);
+    return this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
+  }
+
+  /**
+   * Sends a signal to the unfinished job with an id. If there is no such job, it adds one and sends
+   * the signal to that job, in the same write. A completed or cancelled job with the id is
+   * replaced, even within the duplicate window. The node needs the grant `manage:queue:NAME`.
+   *
+   * @param signal - As in {@link signal}, and so is `value`.
+   * @param job - The `value` and the options of the job. They are used only if the job is added.
+   * @returns Whether the job was added. You can pass the object to {@link waitFor}.
+   * @throws The errors of {@link add} and {@link signal}. `REJECTED` also if the job is a dead
+   * letter, is compensating or has a successor. `data.reason` is then `failed`, `compensating` or
+   * `replaced`, and nothing has changed.
+   * @example
+   * ```ts
+   * const { isNew } = await orders.signalOrAdd("order-7", Approval, true, {
+   *   value: { item: "book", price: 12 },
+   * });
+   * ```
+   */
+  async signalOrAdd<SignalValue = unknown, SignalInput = unknown>(
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput> | string,
+    value: NoInfer<SignalInput>,
+    job: Omit<JobOptions, "id" | "replace" | "maxDelayMs" | "unique"> & { readonly value: Input },
+    options?: WaitOptions,
+  ): Promise<AddResult & { readonly version: number }> {
+    checkOptions("signalOrAdd()", options, waitOptions);
+    checkType("the id of a job", "a string", id, typeof id === "string");
+    checkType("the job of signalOrAdd()", "an object such as { value }", job, job !== undefined);
+    checkOptions("the job of signalOrAdd()", job, signalledJob);
+    const encoded = this.#encodeSignal("signalOrAdd()", id, signal, value);
+    const added = this.#format.newJob(job.value, { ...job, id }, this.#client.context);
+    const span = this.#client.context.tracer?.start(this.#format.spans.add);
+    span?.set(jobIdAttribute, id);
+    const input = { job: tracedJob(added, span), ...encoded };
+    return { id, ...(await inSpan(span, () => this.#run(signalOrAddJob, input, options))) };
   }
 
   /**
@@ -549,9 +589,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * If the job is running, `run.signal` aborts with `JOB_CANCELLED` and the handler's result is
    * ignored. This call does not wait for the handler to stop. The job's unfinished children are
    * cancelled too. If its steps have compensations, a worker runs them first, and the job becomes
-   * `cancelled` only afterwards.
+   * `cancelled` only afterwards. A replacement that waits for the job is deleted.
    *
-   * @returns False if the job has already ended, is `compensating`, or does not exist.
+   * @returns False if there was nothing to cancel, because the job has already ended, is
+   * `compensating`, or does not exist.
    * @example
    * ```ts
    * await mails.add({ to }, { id: "abandoned-cart:ann", delayMs: 3_600_000 });
@@ -578,8 +619,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Deletes a job in any state, without leaving a record. If the job is running, `run.signal`
-   * aborts. If it is unfinished, its children are cancelled, but **its compensations do not run**.
+   * Deletes a job in any state, and any replacement that waits for it. If the job is running,
+   * `run.signal` aborts. If it is unfinished, its children are cancelled, but **its compensations do
+   * not run**. The duplicate window of the id ends, even if the retention has removed the job.
    *
    * @returns False if the job does not exist.
    * @example
@@ -727,6 +769,19 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     return this.#setMode("resume()", "running", options);
   }
 
+  #encodeSignal<SignalValue, SignalInput>(
+    owner: string,
+    id: string,
+    signal: SignalDefinition<SignalValue, SignalInput> | string,
+    value: unknown,
+  ): { readonly signal: string; readonly value: Uint8Array } {
+    if (typeof signal === "string") checkStepName("a signal", signal);
+    else checkSignal(owner, signal);
+    const { name, schema } = typeof signal === "string" ? { name: signal } : signal;
+    const values = new StepValues(this.name, `signal "${name}"`, schema as Schema | undefined);
+    return { signal: name, value: values.encode(value, id), isValidated: schema !== undefined };
+  }
+
   async *#list(
     state: JobState,
     limit: number,
@@ -790,6 +845,12 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 }
 
-function sizeOf({ id, key, value, trace }: NewJob): number {
-  return id.length + (key?.length ?? 0) + value.byteLength + (trace?.byteLength ?? 0);
+function sizeOf({ id, key, unique, value, trace }: NewJob): number {
+  return (
+    id.length +
+    (unique?.length ?? 0) +
+    (key?.length ?? 0) +
+    value.byteLength +
+    (trace?.byteLength ?? 0)
+  );
 }

@@ -6,6 +6,7 @@ import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
 import { hasEnded } from "./operations/job-record.ts";
 import { getJob } from "./operations/reading.ts";
+import { isLatestAt } from "./operations/successors.ts";
 
 /** The job to wait for. `version` is any version at which the job existed. */
 export interface AwaitedJob {
@@ -48,9 +49,10 @@ export async function waitForOutput(
       const { output, point } = await read();
       const job = output?.record;
       if (job !== undefined && (version === undefined || job.addedIn <= version)) {
-        if (hasEnded(job.state)) return job;
-        await live.until(() => live.firstAfter(point.version) !== undefined, signal);
-        const next = live.firstAfter(point.version);
+        const existedAt = version ?? point.version;
+        if (hasEnded(job.state) && isLatestAt(job, existedAt)) return job;
+        await live.until(() => live.firstAfter(point.version, existedAt) !== undefined, signal);
+        const next = live.firstAfter(point.version, existedAt);
         if (next !== undefined) return next;
         continue; // changes were missed
       }

@@ -46,7 +46,7 @@ interface Started {
 /** What the record of a refused child keeps of the error, as its output. */
 type Refusal = Pick<MosaikError, "code" | "detail" | "message" | "data">;
 
-const { replace: _, ...childOptions } = jobOptions;
+const { replace: _, maxDelayMs: __, unique: ___, ...childOptions } = jobOptions;
 
 const failureCodes: Record<ChildFailure, ErrorCode> = {
   failed: "JOB_FAILED",

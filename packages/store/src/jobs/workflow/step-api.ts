@@ -78,7 +78,7 @@ export interface StepOptions<Value = unknown> {
 }
 
 /** Options of {@link JobSteps.startChild}. They are the {@link JobOptions} without `replace`. */
-export type ChildOptions = Omit<JobOptions, "replace">;
+export type ChildOptions = Omit<JobOptions, "replace" | "maxDelayMs" | "unique">;
 
 declare const childResult: unique symbol;
 

@@ -4,6 +4,7 @@ import { decodeKey } from "../../../encoding/key-format.ts";
 import {
   type CollectionRef,
   defineWrite,
+  keyLayout,
   type Requirement,
   type WriteContext,
   type WriteOperation,
@@ -13,6 +14,7 @@ import type { Key, Table } from "../../../engine/table.ts";
 import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
 import { deadlineFrom } from "./deadlines.ts";
+import { holderOfName, openWindow, readWindow } from "./duplicates.ts";
 import {
   batchOf,
   counterLayout,
@@ -31,9 +33,10 @@ import {
   jobStateLayout,
 } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
-import { queueKeys } from "./queue-keys.ts";
+import { valueKey } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
+import { deleteSuccessor, isUnderWay, readSuccessor, storeSuccessor } from "./successors.ts";
 
 /** A job to add. */
 export interface NewJob {
@@ -52,6 +55,12 @@ export interface NewJob {
   readonly trace?: Uint8Array | undefined;
   /** Whether it takes the place of a job with the same id. */
   readonly replace?: boolean | undefined;
+  /** A series of replacements delays the start by at most this time. */
+  readonly maxDelayMs?: number | undefined;
+  /** It is a duplicate while an unfinished job has this name. */
+  readonly unique?: Key | undefined;
+  /** How long its id stays taken at least. Without it, the windows of earlier jobs are ignored too. */
+  readonly duplicateWindowMs?: number | undefined;
   /** The job is refused if the queue has this many unfinished jobs. */
   readonly capacity?: number | undefined;
 }
@@ -70,6 +79,9 @@ export const newJobLayout: Layout<NewJob> = layout.struct({
   deadlineMs: layout.optional(deadlineMsLayout),
   trace: layout.optional(layout.bytes(traceBytesMax)),
   replace: layout.optional(layout.flag),
+  maxDelayMs: layout.optional(durationLayout),
+  unique: layout.optional(encodedText(queueLimits.idLength)),
+  duplicateWindowMs: layout.optional(durationLayout),
   capacity: layout.optional(counterLayout),
 });
 
@@ -84,7 +96,12 @@ const receiptLayout: Layout<AddReceipt> = layout.struct({
   version: layout.uint64,
 });
 
-/** Adds a job. If its id is taken and it replaces nothing, the output is the job that has the id. */
+/** What the producer of a duplicate is told: the id of the job that was there first. */
+export interface Duplicate {
+  readonly original: Key;
+}
+
+/** Adds a job. For a duplicate, the output is the job that was there first. */
 export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrite({
   name: "queue.add",
   needs: (job, { collection }) => [
@@ -94,10 +111,10 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
   input: newJobLayout,
   output: layout.either(storedJobLayout, receiptLayout, (output) => "record" in output),
   run: (table, job, context, collection) => {
-    const [receipt] = enqueueAll(table, [job], context, collection);
-    if (receipt) return receipt;
-    const existing = readJob(table, job.id);
-    invariant(existing !== undefined, "an id that is taken belongs to a job");
+    const [outcome] = enqueueAll(table, [job], context, collection);
+    invariant(outcome !== undefined, "each job has an outcome");
+    if (!("original" in outcome)) return outcome;
+    const existing = readJob(table, outcome.original) ?? removedJob(table, job);
     if (context.mayRead) return existing;
     // A node that may only add could otherwise read any job by adding one with the same id.
     const record = {
@@ -106,18 +123,33 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
       output: null,
       trace: null,
       key: null,
+      unique: null,
     };
     return { ...existing, record, value: job.value };
   },
 });
 
-/** Adds jobs. It returns a receipt for each job, or `null` if its id was taken. */
-export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | null)[]> =
+/** Stands for a job of which only the duplicate window is left. */
+function removedJob(table: Table, job: NewJob): StoredJob {
+  const left = readWindow(table, job.id);
+  invariant(left !== undefined, "an id that is taken belongs to a job or to a duplicate window");
+  const record = { ...recordOf(job, { ...left, order: 0, dueByMs: 0 }), output: null, value: null };
+  return { id: job.id, record, version: left.addedIn, value: job.value };
+}
+
+/** Adds jobs in order, and returns the outcome of each. */
+export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | Duplicate)[]> =
   defineWrite({
     name: "queue.add-many",
     needs: (jobs, { collection }) => needsToAdd(jobs, collection),
     input: batchOf(newJobLayout),
-    output: batchOf(layout.nullable(receiptLayout)),
+    output: batchOf(
+      layout.either(
+        layout.struct({ original: keyLayout }),
+        receiptLayout,
+        (output) => "original" in output,
+      ),
+    ),
     run: enqueueAll,
   });
 
@@ -131,16 +163,18 @@ function enqueueAll(
   jobs: readonly NewJob[],
   context: WriteContext,
   collection: CollectionRef,
-): (AddReceipt | null)[] {
+): (AddReceipt | Duplicate)[] {
   for (const job of jobs) checkIdOwner(job, collection, context);
-  const { queue, areNew } = change(table, context, (queue) => ({
+  const { queue, originals } = change(table, context, (queue) => ({
     queue,
-    areNew: jobs.map((job) => enqueue(queue, job)),
+    originals: jobs.map((job) => enqueue(queue, job)),
   }));
   // The states are read only now, because the end of the write may have started the jobs.
   return jobs.map(({ id }, at) => {
-    if (!areNew[at]) return null;
-    const { state, atMs } = queue.indexedJob(id);
+    const original = originals[at];
+    if (original !== undefined) return { original };
+    const job = queue.indexedJob(id);
+    const { state, atMs } = job.successorIn > 0 ? readSuccessor(table, id) : job;
     return { state, atMs, version: context.version };
   });
 }
@@ -157,34 +191,103 @@ export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteCo
 }
 
 /**
- * Adds a job, and returns false if its id is taken and it replaces nothing.
+ * Adds a job. If the job is a duplicate, it adds nothing and returns the id of the original.
  *
- * @throws `REJECTED` while the queue is draining or full.
+ * @throws `REJECTED` while the queue is draining or full, or if the job to replace could not undo its steps.
  */
-export function enqueue(queue: QueueWrite, job: NewJob): boolean {
-  const { id, value, priority = 0, delayMs = 0, atMs, settings = null } = job;
+export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
+  const { table, context } = queue;
+  const { id, duplicateWindowMs } = job;
   const existing = queue.job(id);
-  if (existing !== undefined && job.replace !== true) return false;
-  const unfinished = existing === undefined || hasEnded(existing.state) ? undefined : existing;
+  if (job.replace !== true) {
+    if (existing !== undefined) return id;
+    if (duplicateWindowMs !== undefined && readWindow(table, id) !== undefined) return id;
+    const holder = holderOfName(table, job.unique);
+    if (holder !== undefined) return holder;
+  }
   if (queue.mode === "draining") {
     const message = "the queue is draining, and accepts no jobs until resume() is called";
     throw new MosaikError("REJECTED", message, { data: { reason: "draining" } });
   }
-  checkRoom(queue, unfinished === undefined ? job.capacity : undefined);
-  if (unfinished !== undefined) {
-    // The record is overwritten rather than deleted, so those who wait for the job get the result of its replacement.
-    queue.discard(id, unfinished);
-  } else if (existing !== undefined) queue.remove(id);
+  if (existing === undefined || hasEnded(existing.state)) checkRoom(queue, job.capacity);
+  let record: JobRecord;
+  if (existing === undefined) {
+    record = recordOf(job, placeOf(queue, job, undefined));
+    queue.move(id, undefined, record);
+  } else if (isUnderWay(existing)) {
+    record = addSuccessor(queue, job, existing);
+  } else {
+    const isPending = existing.attempt === 0 && !hasEnded(existing.state);
+    record = recordOf(job, placeOf(queue, job, isPending ? existing : undefined));
+    queue.replace(id, existing, record);
+  }
+  // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
+  if (record.value === null) table.put(valueKey(record), job.value);
+  if (duplicateWindowMs !== undefined)
+    openWindow(table, id, { addedIn: context.version, atMs: context.now }, duplicateWindowMs);
+  return undefined;
+}
+
+/** Makes a job the successor of a job that is under way, in place of any earlier successor. Returns its record. */
+function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): JobRecord {
+  const { table, context } = queue;
+  const { id } = job;
+  if (hasEnded(predecessor.state)) {
+    const message =
+      "the job with this id is a dead letter that has not undone all of its steps, so it was not replaced; " +
+      "retry or remove it first";
+    throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
+  }
+  const earlier = predecessor.successorIn > 0 ? readSuccessor(table, id) : undefined;
+  if (earlier === undefined) queue.change(id, { ...predecessor, successorIn: context.version });
+  else deleteSuccessor(table, id);
+  const place = placeOf(queue, job, earlier);
+  // Those who wait for an earlier successor get the result of this one.
+  const successor = recordOf(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
+  storeSuccessor(table, id, successor);
+  return successor;
+}
+
+/** When a new job may start, and where it stands among the other jobs. */
+type Place = Pick<JobRecord, "state" | "atMs" | "order" | "addedIn" | "dueByMs">;
+
+/** @param pending - the job that it replaces, if that job has not started. Their delays count together. */
+function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined): Place {
   const { context } = queue;
-  const due = queue.dueIn(atMs === undefined ? delayMs : Math.ceil(atMs - context.wallMs));
-  const isInline = value.length <= queueLimits.inlineValueBytes;
-  if (!isInline) queue.table.put(queueKeys.value + id, value);
-  queue.move(id, unfinished, {
+  const { atMs, maxDelayMs } = job;
+  let delayMs = atMs === undefined ? (job.delayMs ?? 0) : Math.ceil(atMs - context.wallMs);
+  let dueByMs = 0;
+  if (maxDelayMs !== undefined) {
+    dueByMs = Math.min(context.now + maxDelayMs, pending?.dueByMs || Number.POSITIVE_INFINITY);
+    PLANTED: if (globalThis.plantedBug === "endless-debounce") dueByMs = context.now + maxDelayMs;
+    delayMs = Math.min(delayMs, dueByMs - context.now);
+    // An overdue job keeps its place, or steady replacements would keep it at the end of a backlog for ever. The order
+    // of a job with signals cannot be used again, because it names a journal that is being deleted.
+    if (pending?.flow === null && dueByMs <= context.now) {
+      const atMs = Math.min(pending.atMs, context.now);
+      return { state: "waiting", atMs, order: pending.order, addedIn: context.version, dueByMs };
+    }
+  }
+  const due = queue.dueIn(delayMs);
+  return {
     state: due.state,
-    priority,
-    order: context.nextToken(),
-    addedIn: unfinished?.addedIn ?? context.version,
     atMs: due.atMs,
+    order: context.nextToken(),
+    addedIn: context.version,
+    dueByMs,
+  };
+}
+
+function recordOf(job: NewJob, place: Place): JobRecord {
+  return {
+    state: place.state,
+    priority: job.priority ?? 0,
+    order: place.order,
+    addedIn: place.addedIn,
+    successorIn: 0,
+    dueByMs: place.dueByMs,
+    unique: job.unique ?? null,
+    atMs: place.atMs,
     attempt: 0,
     isResuming: false,
     failures: 0,
@@ -194,17 +297,15 @@ export function enqueue(queue: QueueWrite, job: NewJob): boolean {
     token: 0,
     error: "",
     errors: 0,
-    settings,
-    deadline: deadlineFrom(due.atMs, job.deadlineMs),
+    settings: job.settings ?? null,
+    deadline: deadlineFrom(place.atMs, job.deadlineMs),
     output: null,
     trace: job.trace ?? null,
     key: job.key ?? null,
     holdsKey: false,
     flow: null,
-    value: isInline ? value : null,
-  });
-  if (unfinished?.flow) queue.family.gone(unfinished, "replaced");
-  return true;
+    value: job.value.length <= queueLimits.inlineValueBytes ? job.value : null,
+  };
 }
 
 /** @throws `REJECTED` if the queue has `capacity` unfinished jobs. */

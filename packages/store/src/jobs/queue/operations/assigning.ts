@@ -187,7 +187,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     journal: flow?.journal ?? job.order,
     hasRecords: flow !== null && flow.nextNumber + flow.generation > 0,
     continues: isParked(job) ? job.token : 0,
-    value: readJobValue(queue.table, id, job),
+    value: readJobValue(queue.table, job),
     trace: job.trace,
   };
   queue.workers.takeSlot(worker, assignment, rankOf(job));

@@ -23,6 +23,7 @@ export function change<Output>(
 
 /** Starts the jobs that can start, applies the retention, and stores the records. */
 function finish(queue: QueueWrite): void {
+  queue.startSuccessors();
   queue.keys.forgetStarts();
   // Whether more jobs may start depends on the room that these results leave.
   queue.storeResults();

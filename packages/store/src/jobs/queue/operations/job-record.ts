@@ -5,7 +5,7 @@ import type { Entry, Key, ReadonlyTable } from "../../../engine/table.ts";
 import type { Change } from "../../../wire.ts";
 import { counterLayout, durationLayout, errorTextLayout, priorityLayout } from "./fields.ts";
 import { queueLimits } from "./limits.ts";
-import { isOutputKey, queueKeys } from "./queue-keys.ts";
+import { isOutputKey, queueKeys, valueKey } from "./queue-keys.ts";
 
 /**
  * The state of a job.
@@ -80,6 +80,12 @@ export interface JobRecord {
    * used the same id.
    */
   readonly addedIn: number;
+  /** The version of the write that has given it a successor; 0 if it has none. */
+  readonly successorIn: number;
+  /** The time beyond which its replacements must not delay its first start; 0 if there is none. */
+  readonly dueByMs: number;
+  /** The name that no new job can have until this job has ended, encoded like an id. */
+  readonly unique: Key | null;
   /** When it entered its state; for a delayed job, when it is due. */
   readonly atMs: number;
   readonly attempt: number;
@@ -200,6 +206,9 @@ const jobFields = {
   priority: priorityLayout,
   order: layout.uint64,
   addedIn: layout.uint64,
+  successorIn: counterLayout,
+  dueByMs: counterLayout,
+  unique: layout.nullable(keyLayout),
   atMs: layout.uint64,
   attempt: counterLayout,
   isResuming: layout.flag,
@@ -260,8 +269,8 @@ export function readJobRecord(table: ReadonlyTable, id: Key): JobRecord | undefi
 }
 
 /** Reads the value of a job, wherever it is stored. */
-export function readJobValue(table: ReadonlyTable, id: Key, job: JobRecord): Uint8Array {
-  const value = job.value ?? table.get(queueKeys.value + id)?.value;
+export function readJobValue(table: ReadonlyTable, job: JobRecord): Uint8Array {
+  const value = job.value ?? table.get(valueKey(job))?.value;
   invariant(value !== undefined, "every job has a value");
   return value;
 }

@@ -6,11 +6,13 @@ import { wasUndone } from "../../workflow/operations/compensation.ts";
 import { checkRoom } from "./adding.ts";
 import { change } from "./change.ts";
 import { deadlineFrom } from "./deadlines.ts";
+import { closeWindow } from "./duplicates.ts";
 import { batchOf, counterLayout } from "./fields.ts";
 import { hasEnded, type JobRecord, withoutRun } from "./job-record.ts";
 import { type QueueMode, queueModeLayout } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
+import { deleteSuccessor } from "./successors.ts";
 
 /** The jobs to change. A change that adds to the unfinished jobs is refused if there would be more than `capacity`. */
 export interface JobSelection {
@@ -77,7 +79,7 @@ export const cancelJobs: WriteOperation<JobSelection, number> = defineWrite({
     change(
       table,
       context,
-      (queue) => idsToEnd(queue, jobs).filter((id) => queue.cancel(id)).length,
+      (queue) => idsToEnd(queue, jobs).filter((id) => cancel(queue, id)).length,
     ),
 });
 
@@ -92,7 +94,7 @@ export const removeJobs: WriteOperation<JobSelection, number> = defineWrite({
     change(
       table,
       context,
-      (queue) => idsToEnd(queue, jobs).filter((id) => queue.remove(id)).length,
+      (queue) => idsToEnd(queue, jobs).filter((id) => remove(queue, id)).length,
     ),
 });
 
@@ -171,6 +173,26 @@ function promote(queue: QueueWrite, id: Key): boolean {
   const deadline =
     job.attempt === 0 ? deadlineFrom(queue.context.now, job.deadline?.ms) : job.deadline;
   queue.move(id, job, { ...job, ...queue.dueIn(0), deadline });
+  return true;
+}
+
+/** Cancels a job and its successor, and returns false if there was nothing to cancel. */
+function cancel(queue: QueueWrite, id: Key): boolean {
+  const job = queue.job(id);
+  if (job === undefined) return false;
+  if (job.successorIn === 0) return queue.cancel(id, job);
+  queue.dropSuccessor(id, job);
+  queue.cancel(id);
+  return true;
+}
+
+/** Removes a job and its successor, and frees the id. Returns whether there was a job. */
+function remove(queue: QueueWrite, id: Key): boolean {
+  closeWindow(queue.table, id);
+  const job = queue.job(id);
+  if (job === undefined) return false;
+  if (job.successorIn > 0) deleteSuccessor(queue.table, id);
+  queue.remove(id, job);
   return true;
 }
 

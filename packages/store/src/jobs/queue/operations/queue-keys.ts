@@ -10,7 +10,10 @@
  * | `sm` | the mode, unless it is `running` |
  * | `sj` id | the `JobRecord`; watchers follow the prefix `s` |
  * | `sj` id `o` | a result or a progress that is too large for the record; see job-output.ts |
- * | `v` id | a value that is too large for the record of its job |
+ * | `v` order | a value that is too large for the record of the job with that order |
+ * | `n` id | the `JobRecord` of the job that takes over the id next; see successors.ts |
+ * | `i` id | the `WindowRecord` of an id that a client has chosen; it expires when the duplicate window ends |
+ * | `u` name, order | the id of an unfinished job with that `unique` name |
  * | `e` order, number | a `JobError` of the job with that order |
  * | `w`, `d`, `b`, `Z`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
  * | `w` line, order, id | the rank of a waiting job with a key; the lines sort after all pages |
@@ -33,7 +36,7 @@
  * @module
  */
 
-import type { Key } from "../../../engine/table.ts";
+import { counterKey, type Key } from "../../../engine/table.ts";
 
 /** The keys and key prefixes of a queue. */
 export const queueKeys = {
@@ -42,6 +45,9 @@ export const queueKeys = {
   mode: "sm",
   job: "sj",
   value: "v",
+  successor: "n",
+  window: "i",
+  unique: "u",
   error: "e",
   deadline: "E",
   age: "g",
@@ -62,6 +68,11 @@ export const queueKeys = {
   relative: "Q",
   cascade: "U",
 } as const;
+
+/** The key of a large value. It does not depend on the id, so a successor takes over without copying its value. */
+export function valueKey({ order }: { readonly order: number }): Key {
+  return queueKeys.value + counterKey(order);
+}
 
 /** The key of a large output. It continues the key of the job, so that one subscription follows both. */
 export function outputKey(id: Key): Key {

@@ -13,6 +13,7 @@ import {
 import { addJob, addJobs } from "./adding.ts";
 import { change } from "./change.ts";
 import { checkRun, reportRuns } from "./completing.ts";
+import { checkOriginals, findOriginal } from "./duplicates.ts";
 import { cancelJobs, promoteJobs, removeJobs, retryJobs, setQueueMode } from "./managing.ts";
 import { failOverdueJobs } from "./overdue.ts";
 import { queueKeys } from "./queue-keys.ts";
@@ -21,6 +22,7 @@ import { getJob, getJobErrors, getQueueStatus, readJobPage } from "./reading.ts"
 import { registerWorker } from "./registering.ts";
 import { rescueJobs } from "./rescuing.ts";
 import { expireEndedJobs } from "./retention.ts";
+import { signalOrAddJob } from "./signal-or-add.ts";
 
 /** A job queue. It has no plain writes, because its entries only make sense together. */
 export const queueKind: Kind = {
@@ -30,6 +32,9 @@ export const queueKind: Kind = {
   operations: [
     addJob,
     addJobs,
+    findOriginal,
+    checkOriginals,
+    signalOrAddJob,
     retryJobs,
     restartJob,
     promoteJobs,
@@ -52,7 +57,8 @@ export const queueKind: Kind = {
   // A worker follows its mailbox. It may see those of other workers too, whose jobs it could have been given.
   needToRead: (range, queue) =>
     isWithin(range, prefixRange(queueKeys.mailbox)) ? need(queue, "work") : undefined,
-  // The timer is the only entry that expires.
+  // The records of duplicate windows expire too, but nothing follows from that.
+  isTimer: (key) => key === queueKeys.timer,
   expired: (table, _key, _entry, context) => change(table, context, wake),
   dropping: (table, context, queue) => {
     tellRelatives(table, context, queue);

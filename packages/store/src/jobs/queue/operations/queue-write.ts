@@ -14,6 +14,7 @@ import { Family, type FamilyRelay } from "../../workflow/operations/family.ts";
 import { Journals } from "../../workflow/operations/journals.ts";
 import { Backlog } from "./backlog.ts";
 import { indexDeadline } from "./deadlines.ts";
+import { releaseName, takeName } from "./duplicates.ts";
 import { deleteErrors } from "./job-errors.ts";
 import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs } from "./job-index.ts";
 import { deleteOutput, storeJob } from "./job-output.ts";
@@ -36,7 +37,8 @@ import {
   queueHeadLayout,
   readQueueHead,
 } from "./queue-head.ts";
-import { noValue, queueKeys } from "./queue-keys.ts";
+import { noValue, queueKeys, valueKey } from "./queue-keys.ts";
+import { deleteSuccessor, isUnderWay, readSuccessor } from "./successors.ts";
 import { WaitingAges } from "./waiting-ages.ts";
 import { QueueWorkers } from "./workers.ts";
 
@@ -65,6 +67,8 @@ export class QueueWrite {
   readonly family: Family;
   mode: QueueMode;
   readonly #changedJobs = new Map<Key, JobRecord>();
+  /** The jobs with a successor whose state this write has changed. */
+  readonly #predecessors: Key[] = [];
 
   constructor(table: Table, context: WriteContext, relay: FamilyRelay) {
     this.table = table;
@@ -122,35 +126,60 @@ export class QueueWrite {
   }
 
   /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */
-  cancel(id: Key): boolean {
-    const job = this.job(id);
+  cancel(id: Key, job: JobRecord | undefined = this.job(id)): boolean {
     if (job === undefined || hasEnded(job.state) || isCompensating(job)) return false;
     this.#revoke(job);
     this.move(id, job, { ...job, ...withoutRun, state: "cancelled", atMs: this.context.now });
     return true;
   }
 
-  /** Removes a job in any state, and returns whether there was one. */
-  remove(id: Key): boolean {
-    const job = this.job(id);
-    if (job === undefined) return false;
+  /** Removes a job in any state. The job must have no successor. */
+  remove(id: Key, job: JobRecord): void {
     // Those who wait for the job must see how it has ended, even if retention removes it in the same write.
     if (this.#changedJobs.delete(id)) this.#storeJob(id, job);
     this.table.delete(queueKeys.job + id);
-    this.discard(id, job);
+    this.#discard(job);
     this.#leave(id, job);
     indexDeadline(this, id, job, undefined);
-    PLANTED: if (globalThis.plantedBug === "removed-child") return true;
+    PLANTED: if (globalThis.plantedBug === "removed-child") return;
     if (job.flow !== null) this.family.gone(job, "removed");
-    return true;
   }
 
-  /** Ends the run of a job that is being removed or replaced, and deletes what the job has beside its record. */
-  discard(id: Key, job: JobRecord): void {
-    this.#revoke(job);
-    if (job.value === null) this.table.delete(queueKeys.value + id);
-    deleteErrors(this.table, job);
-    this.journals.discard(job);
+  /**
+   * Puts a new job in the place of a job that is not running. The record is overwritten rather than deleted, so those
+   * who wait for an unfinished job get the result of its replacement.
+   */
+  replace(id: Key, job: JobRecord, replacement: JobRecord): void {
+    const isEnded = hasEnded(job.state);
+    // Those who wait for the job must see how it has ended.
+    if (isEnded && this.#changedJobs.has(id)) this.#storeJob(id, job);
+    this.#discard(job);
+    const { addedIn, unique } = isEnded ? replacement : job;
+    this.move(id, job, { ...replacement, addedIn, unique });
+    if (job.flow !== null) this.family.gone(job, "replaced");
+  }
+
+  /** Lets the successors take over from the jobs that are no longer under way. */
+  startSuccessors(): void {
+    for (const id of this.#predecessors.splice(0)) {
+      const job = this.job(id);
+      if (job !== undefined && job.successorIn > 0 && !isUnderWay(job))
+        this.startSuccessor(id, job);
+    }
+  }
+
+  /** Replaces a job with its successor. */
+  startSuccessor(id: Key, job: JobRecord): void {
+    PLANTED: if (globalThis.plantedBug === "successor-lost") return this.dropSuccessor(id, job);
+    const successor = readSuccessor(this.table, id);
+    this.table.delete(queueKeys.successor + id);
+    this.replace(id, job, { ...successor, ...this.dueIn(successor.atMs - this.context.now) });
+  }
+
+  /** Deletes the successor of a job that has one. */
+  dropSuccessor(id: Key, job: JobRecord): void {
+    deleteSuccessor(this.table, id);
+    this.change(id, { ...job, successorIn: 0 });
   }
 
   /** Holds back all starts until a time, whatever the mode is. A pause that lasts longer stays as it is. */
@@ -237,6 +266,14 @@ export class QueueWrite {
     if (exists) table.put(queueKeys.head, layout.encode(queueHeadLayout, head));
   }
 
+  /** Ends the run of a job that is being removed or replaced, and deletes what the job has beside its record. */
+  #discard(job: JobRecord): void {
+    this.#revoke(job);
+    if (job.value === null) this.table.delete(valueKey(job));
+    deleteErrors(this.table, job);
+    this.journals.discard(job);
+  }
+
   #storeJob(id: Key, job: JobRecord): void {
     storeJob(this.table, id, job, this.context);
   }
@@ -246,6 +283,8 @@ export class QueueWrite {
     this.#changedJobs.set(id, job);
     this.head.counts[state]++;
     if (state === "waiting" && isParked(job)) this.head.woken++;
+    if (job.successorIn > 0) this.#predecessors.push(id);
+    if (job.unique !== null) takeName(this.table, job.unique, id, job);
     if (key !== null) this.keys.enter(key, id, job);
     if (state !== "waiting") this.index.add(indexKey(id, job));
     else if (key === null) this.backlog.add(id, job);
@@ -260,6 +299,7 @@ export class QueueWrite {
     if (state === "waiting" && isParked(job)) this.head.woken--;
     // A progress or a result belongs to the state that the job is leaving.
     deleteOutput(this.table, id, job);
+    if (job.unique !== null) releaseName(this.table, job.unique, job);
     if (key !== null) this.keys.leave(key, id, job);
     if (state !== "waiting") this.index.remove(indexKey(id, job));
     else if (key === null) this.backlog.remove(id, job);

@@ -127,7 +127,7 @@ export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   const entry = findJob(table, id);
   if (entry === undefined) return undefined;
   const job = decodeJob(entry.value);
-  const value = readJobValue(table, id, job);
+  const value = readJobValue(table, job);
   const record = { ...job, output: readOutput(table, id, job), value: null };
   return { id, record, version: entry.version, value };
 }

@@ -136,22 +136,32 @@ it("a job that is due or is retried by hand waits for the holder, and then goes 
     expect(started).toEqual([1, 3, 3, 1, 2, 4]);
   }));
 
-it.each(["cancel", "remove", "replace"] as const)(
-  "%s frees the key of a running job, and a replacement goes to the end of the line",
-  (change) =>
-    withQueue({}, async (queue, cluster) => {
-      const started: number[] = [];
-      queue.work((value) => (started.push(value) === 1 ? hang() : undefined), { concurrency: 4 });
-      await queue.add(1, { key: "ann", id: "first" });
-      await queue.add(2, { key: "ann" });
-      await cluster.sleep(1_000);
-      expect(started).toEqual([1]);
-      if (change === "replace") await queue.add(3, { key: "ann", id: "first", replace: true });
-      else await queue[change]("first");
-      await untilIdle(queue, cluster);
-      expect(started).toEqual(change === "replace" ? [1, 2, 3] : [1, 2]);
-    }),
+it.each(["cancel", "remove"] as const)("%s frees the key of a running job", (change) =>
+  withQueue({}, async (queue, cluster) => {
+    const started: number[] = [];
+    queue.work((value) => (started.push(value) === 1 ? hang() : undefined), { concurrency: 4 });
+    await queue.add(1, { key: "ann", id: "first" });
+    await queue.add(2, { key: "ann" });
+    await cluster.sleep(1_000);
+    expect(started).toEqual([1]);
+    await queue[change]("first");
+    await untilIdle(queue, cluster);
+    expect(started).toEqual([1, 2]);
+  }),
 );
+
+it("the replacement of a running job goes to the end of the line of its key", () =>
+  withQueue({}, async (queue, cluster) => {
+    const started: number[] = [];
+    queue.work((value) => started.push(value) && cluster.sleep(2_000), { concurrency: 4 });
+    await queue.add(1, { key: "ann", id: "first" });
+    await queue.add(2, { key: "ann" });
+    await cluster.sleep(1_000);
+    await queue.add(3, { key: "ann", id: "first", replace: true });
+    await queue.add(4, { key: "ann" });
+    await untilIdle(queue, cluster);
+    expect(started).toEqual([1, 2, 3, 4]);
+  }));
 
 it("a job that is lost with its workers keeps its key, also as a suspect", () =>
   withQueue({}, async (queue, cluster) => {

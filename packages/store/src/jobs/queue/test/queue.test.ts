@@ -117,7 +117,10 @@ it("a job is a plain object, and its id makes it unique", () =>
       version: expect.any(Number),
     });
     expect(await queue.get("on")).toBeUndefined();
-    expect(await queue.addMany([{ value: 3, id: "one" }, { value: 4 }])).toBe(1);
+    expect(await queue.addMany([{ value: 3, id: "one" }, { value: 4 }])).toEqual([
+      { id: "one", isNew: false },
+      { id: expect.any(String), isNew: true },
+    ]);
   }));
 
 it("jobs start by priority, then in order, and not before their time", () =>
@@ -147,7 +150,7 @@ it("jobs start by priority, then in order, and not before their time", () =>
 it("more jobs than one write handles are added, listed, woken, started and removed", () =>
   withQueue({ retain: { forMs: 20_000 } }, async (queue, cluster) => {
     const jobs = Array.from({ length: 600 }, (_, value) => ({ value, delayMs: 1_000 }));
-    expect(await queue.addMany(jobs)).toBe(600);
+    expect(await queue.addMany(jobs)).toHaveLength(600);
     const listed = await collect(queue.jobs("delayed", { limit: 300 }));
     expect(listed.map(({ value }) => value)).toEqual(jobs.slice(0, 300).map(({ value }) => value));
     await cluster.sleep(2_000);
@@ -326,20 +329,6 @@ it("waitFor finds the result of a job that has replaced a completed job, and was
       await cluster.sleep(100);
     }
     expect(await Promise.all(jobs.map((job) => queue.waitFor(job)))).toEqual([1, 2, 3]);
-  }));
-
-it("replacing a running job aborts its run, whose result is ignored", () =>
-  withQueue({}, async (queue, cluster) => {
-    const signals: AbortSignal[] = [];
-    queue.work(
-      (value, { signal }) => signals.push(signal) && cluster.sleep(value).then(() => value),
-      { concurrency: 2 },
-    );
-    const job = await queue.add(1_000, { id: "same" });
-    await cluster.until(() => signals.length === 1);
-    await queue.add(2_000, { id: "same", replace: true });
-    expect(await queue.waitFor(job)).toBe(2_000);
-    expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
   }));
 
 it("dead letters and cancelled jobs are kept up to a number and a time, and leave nothing behind", () =>
@@ -600,7 +589,7 @@ it("later calls do not overtake calls that take several writes, and an error end
       queue.retry("299"),
       queue.drain(),
     ]);
-    expect(outcomes).toMatchObject([600, {}, "REJECTED", {}, 300, true, true]);
+    expect(outcomes).toMatchObject([{ length: 600 }, {}, "REJECTED", {}, 300, true, true]);
     const values = (await collect(queue.jobs("waiting"))).map(({ value }) => value);
     expect(values).toEqual(jobs(299, 559).map(({ value }) => value));
   }));

@@ -110,7 +110,8 @@ it("the transaction of a run that has lost its job writes nothing, although its 
     let late: Promise<unknown> | undefined;
     {
       using _ = cluster.memory.partition([node.peer]);
-      await queue.add(2, { id: "order", replace: true });
+      await queue.remove("order");
+      await queue.add(2, { id: "order" });
       late = write("too late");
       await cluster.sleep(100);
       expect(runs[0]?.signal.aborted).toBe(false);
@@ -375,7 +376,8 @@ it("a long job is not blamed for a series of jobs that kill its workers", () =>
         if (isDone) return;
         cluster.kill(node);
         // Each poisonous job is followed by one that nobody suspects yet.
-        await queue.add(0, { id: "poison", replace: true });
+        await queue.remove("poison");
+        await queue.add(0, { id: "poison" });
         await cluster.sleep(1_500);
         await supervise();
       };

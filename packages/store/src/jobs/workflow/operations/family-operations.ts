@@ -31,7 +31,7 @@ export interface ChildStart {
   /** The name of the child's record. */
   readonly name: Key;
   readonly queue: { readonly name: string; readonly codec: string };
-  /** Its `replace` is ignored. */
+  /** Its `replace`, `unique` and `duplicateWindowMs` are ignored. */
   readonly job: NewJob;
 }
 
@@ -130,7 +130,9 @@ function add(
   const link = existing && readLink(table, existing);
   const replace = link !== undefined && isLeftOver(link);
   if (existing !== undefined && replace) refuseIfUnfinished(existing);
-  if (enqueue(children, { ...job, replace })) return storedJob(children, job.id);
+  // The journal of the parent makes a repeated start safe. A window would only keep a retry from starting the child again.
+  const child = { ...job, replace, unique: undefined, duplicateWindowMs: undefined };
+  if (enqueue(children, child) === undefined) return storedJob(children, job.id);
   const message =
     "the queue of the child has another job with its id, which this parent has not started or has started under " +
     "another name; remove that job, leave the id out, or make it from run.id and the name of the child";

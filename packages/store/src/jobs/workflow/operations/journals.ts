@@ -161,7 +161,7 @@ export class Journals {
    * @param isValidated - whether the sender has checked the value against a schema.
    * @throws `REJECTED` if the job cannot keep any more.
    */
-  signal(id: Key, signal: string, value: Uint8Array, isValidated = true): boolean {
+  signal(id: Key, signal: string, value: Uint8Array, isValidated: boolean): boolean {
     const job = this.#host.job(id);
     if (job === undefined || hasEnded(job.state) || isCompensating(job)) return false;
     const { signals, bytes } = this.#flow(id);

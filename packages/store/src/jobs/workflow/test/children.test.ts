@@ -272,7 +272,6 @@ it("a refusal that the handler has acted on stands, until a retry of the job tha
 it.each<[string, (family: Family) => Promise<unknown>]>([
   ["is cancelled", ({ parents }) => parents.cancel("root")],
   ["is removed", ({ parents }) => parents.remove("root")],
-  ["is replaced", ({ parents }) => parents.add(0, { id: "root", replace: true, delayMs: 1e9 })],
   ["loses its queue", ({ node }) => node.data.drop("jobs")],
 ])("a parent that %s cancels its descendants", (_, end) =>
   withFamily({}, async (family) => {

@@ -150,10 +150,11 @@ describe("a step", () => {
           ),
         ]);
       const stale = (await node.open(numbers())).work(handler(1, promise), { leaseMs: 600_000 });
-      const job = await queue.add(1, { id: "a" });
+      await queue.add(1, { id: "a" });
       await cluster.until(() => stale.running === 1);
       cluster.memory.freeze(node.peer);
-      await queue.add(1, { id: "a", replace: true });
+      await queue.remove("a");
+      const job = await queue.add(1, { id: "a" });
       resolve();
       await cluster.sleep(100);
       queue.work(handler(2, cluster.sleep(1_000)));
