@@ -26,10 +26,15 @@ const serialOf = ({ id, priority }: JobStatus): number =>
 export interface Addition extends Task {
   /** An id that the queue chooses is known only once the add is acknowledged. */
   id: string | undefined;
+  readonly hasChosenId: boolean;
   readonly key: string | undefined;
+  readonly unique: string | undefined;
   readonly attempts: number;
   readonly deadlineMs: number | undefined;
   readonly replaces: boolean;
+  readonly hasMaxDelay: boolean;
+  readonly sentMs: number;
+  answeredMs?: number;
   readonly notBeforeMs: number;
   /** Whether the call has resolved with a new job. */
   isAcknowledged: boolean;

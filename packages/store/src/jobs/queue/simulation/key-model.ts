@@ -22,7 +22,7 @@ const suspectLosses = 2;
 /** All promises about keys that were broken. */
 export function* checkKeys(journal: Journal, plan: KeyPlan): Generator<string> {
   yield* checkRates(journal, plan);
-  const addedIn = new Map<number, number>();
+  const addedIn = versionsOfSuccessors(journal);
   /** For each job that could start, the keys that have had their turn since. */
   const passedBy = new Map<number, Set<string | undefined>>();
   let before: Jobs = new Map();
@@ -44,6 +44,21 @@ export function* checkKeys(journal: Journal, plan: KeyPlan): Generator<string> {
     if (plan.rate === undefined) yield* checkTurns(starts, before, after, plan, passedBy);
     before = after;
   }
+}
+
+/** A successor has its place in the line from when it was added, although a watch shows it only when it takes over. */
+function versionsOfSuccessors(journal: Journal): Map<number, number> {
+  const versions = new Map<number, number>();
+  let latest = 0;
+  for (const { serial, version } of journal.additions) {
+    const isSuccessor = journal.steps.some(
+      ({ before, replacedBy }) => replacedBy === serial && before?.hasSuccessor,
+    );
+    // If the answer was lost, it is only known that the add has followed the one before it.
+    latest = version ?? (isSuccessor ? latest : (journal.stepsOf(serial)[0]?.version ?? latest));
+    if (isSuccessor) versions.set(serial, latest);
+  }
+  return versions;
 }
 
 /** One write can end a run and begin the next run of the same job. */

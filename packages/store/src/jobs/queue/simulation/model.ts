@@ -1,5 +1,6 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
 import type { JobState } from "../../index.ts";
+import { checkAdding, isSuperseded } from "./adding-model.ts";
 import { checkEvents } from "./event-model.ts";
 import {
   isDeadlineFailure,
@@ -29,6 +30,7 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkLosses(journal),
     ...checkLimits(journal, plan),
     ...checkAdditions(journal),
+    ...checkAdding(journal, plan),
     ...checkOrder(journal),
     ...checkWrites(journal),
     ...checkPauses(journal),
@@ -158,6 +160,9 @@ function* checkRuns(journal: Journal): Generator<string> {
     }
     if (isDeadlineFailure(lastStep) && run.abortCode === "JOB_CANCELLED")
       yield `${nameOf(run)} was told of a cancellation instead of its deadline`;
+    const hasFailed = run.outcome === "threw" || run.abortCode === "TIMEOUT";
+    if (lastStep.replacedBy !== undefined && !hasFailed)
+      yield `${nameOf(run)} was replaced before it had finished`;
     const lateMs = run.startedMs - lastStep.seenMs;
     if (lateMs > staleStartMs) yield `${nameOf(run)} started ${lateMs} ms after it was taken away`;
     const { hasStoodStill } = run.worker;
@@ -272,12 +277,14 @@ function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
 
 /** An acknowledged job exists, keeps its delay and ends, and whoever waits for it hears how. */
 function* checkAdditions(journal: Journal): Generator<string> {
-  for (const { serial, id, isAcknowledged, notBeforeMs, waited, behaviour } of journal.additions) {
+  for (const addition of journal.additions) {
+    const { serial, id, isAcknowledged, notBeforeMs, waited, behaviour } = addition;
     if (!isAcknowledged) continue;
     const steps = journal.stepsOf(serial);
     const last = steps.at(-1);
-    if (last === undefined) yield `the acknowledged job ${serial} was lost`;
-    else if (last.after !== undefined && !isEnded(last.after.state))
+    if (last === undefined && !isSuperseded(journal, addition))
+      yield `the acknowledged job ${serial} was lost`;
+    if (last?.after !== undefined && !isEnded(last.after.state))
       yield `job ${serial} is still ${last.after.state}`;
     const isHurried = journal.changes.some(
       (change) => change.id === id && (change.kind === "promote" || change.kind === "retry"),

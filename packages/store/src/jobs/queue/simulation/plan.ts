@@ -41,7 +41,16 @@ const faults: readonly (readonly FaultName[])[] = [
   ["isolate-data-node", "isolate-leader"],
 ];
 
-const changes = ["cancel", "remove", "replace", "retry", "promote", "duplicate"] as const;
+const changes = [
+  "cancel",
+  "remove",
+  "replace",
+  "retry",
+  "promote",
+  "duplicate",
+  "unique",
+  "debounce",
+] as const;
 /** What the application does to a job that it has added. */
 export type JobChange = (typeof changes)[number];
 
@@ -65,6 +74,7 @@ export interface Plan {
   readonly capacity: number | undefined;
   /** How many jobs the queue keeps in each state in which jobs end. */
   readonly retainJobs: number;
+  readonly duplicateWindowMs: number;
   /** Whether the seed begins with many quick jobs, after which the workers ask for longer turns. */
   readonly hasRush: boolean;
   readonly keys: KeyPlan | undefined;
@@ -79,6 +89,8 @@ export const settings = {
   rushJobs: 48,
   /** A seed with keys begins with this many quick jobs of one key, and then gives the other keys three each. */
   crowdJobs: 8,
+  /** A debounce consists of this many calls, which follow each other faster than their delay. */
+  debounce: { calls: 5, everyMs: 200, delayMs: 300, maxDelayMs: 500 },
   attempts: 3,
   /** A job that postpones itself does so in this many runs, which its attempts would not allow. */
   postponedRuns: 4,
@@ -111,5 +123,6 @@ export function planOf(dice: Dice): Plan {
         }
       : undefined,
     hasDeadlines: dice.chance(0.35),
+    duplicateWindowMs: dice.pick([0, 2_000, 3_600_000]),
   };
 }

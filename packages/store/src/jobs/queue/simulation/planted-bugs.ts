@@ -63,4 +63,30 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a job that is running outlives its deadline",
     needs: ({ hasDeadlines, behaviours }) => hasDeadlines && behaviours.includes("slow"),
   },
+  {
+    name: "no-window",
+    bug: "an id is free as soon as the retention has removed its job",
+    needs: ({ changes, retainJobs, duplicateWindowMs }) =>
+      changes.includes("duplicate") && retainJobs <= 1 && duplicateWindowMs > 0,
+  },
+  {
+    name: "running-not-unique",
+    bug: "a running job does not keep its unique name",
+    needs: ({ changes, behaviours }) => changes.includes("unique") && behaviours.includes("slow"),
+  },
+  {
+    name: "replace-overlaps",
+    bug: "a replacement does not wait for the running job",
+    needs: ({ changes, behaviours }) => changes.includes("debounce") && behaviours.includes("slow"),
+  },
+  {
+    name: "successor-lost",
+    bug: "the value that waits for a running job never runs",
+    needs: ({ changes, behaviours }) => changes.includes("debounce") && behaviours.includes("slow"),
+  },
+  {
+    name: "endless-debounce",
+    bug: "each call of a debounce starts its maxDelayMs again",
+    needs: ({ changes, keys }) => changes.includes("debounce") && keys === undefined,
+  },
 ];

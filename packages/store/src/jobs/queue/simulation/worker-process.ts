@@ -21,7 +21,7 @@ import { behaviours, type Plan, settings } from "./plan.ts";
 
 /** The definition of the queue. The node that adds jobs has a stricter one, which cannot read every result. */
 export function defineJobs(
-  { rate, globalConcurrency, capacity, retainJobs, keys }: Plan,
+  { rate, globalConcurrency, capacity, retainJobs, keys, duplicateWindowMs }: Plan,
   isStrict = false,
 ) {
   return defineQueue<Task, Outcome>("jobs", {
@@ -35,6 +35,7 @@ export function defineJobs(
     globalConcurrency,
     perKey: { concurrency: keys?.concurrency, rate: keys?.rate },
     capacity,
+    duplicateWindowMs,
   });
 }
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
 import type { FaultName, FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
-import { jobStates, type Queue } from "../../index.ts";
+import { type JobOptions, jobStates, type Queue } from "../../index.ts";
 import {
   affects,
   expectedCodes,
@@ -97,7 +97,7 @@ class Story implements WorkloadRun {
     if (plan.hasRush) {
       const rush = Array.from({ length: settings.rushJobs }, (_, at) =>
         // The slow job keeps a slot, so that its worker has fewer free slots than a turn has jobs.
-        this.#add(strict, undefined, false, [at === 0 ? "slow" : "quick"]),
+        this.#add(strict, {}, [at === 0 ? "slow" : "quick"]),
       );
       await Promise.all([...rush, sim.sleep(1_000)]);
     }
@@ -109,7 +109,7 @@ class Story implements WorkloadRun {
     const crowd = dice.sample(plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
     for (const [at, key] of crowd.entries()) {
       for (let left = at === 0 ? settings.crowdJobs : 3; left > 0; left--)
-        this.#pending.push(this.#add(strict, undefined, false, ["quick"], [key]));
+        this.#pending.push(this.#add(strict, {}, ["quick"], [key]));
     }
 
     for (const endMs = sim.now + settings.activeMs; sim.now < endMs; ) {
@@ -203,8 +203,7 @@ class Story implements WorkloadRun {
 
   async #add(
     queue: Queue<Task, Outcome>,
-    existingId?: string,
-    replace = false,
+    given: Pick<JobOptions, "id" | "replace" | "unique" | "delayMs" | "maxDelayMs"> = {},
     behaviours = this.#stage.plan.behaviours,
     keys = this.#stage.plan.keys?.names,
   ): Promise<void> {
@@ -214,20 +213,25 @@ class Story implements WorkloadRun {
     // Each of these costs five processes, which is most of the time of a seed.
     if (behaviour === "kills" && ++this.#killers > 2) behaviour = "quick";
     // Jobs without an id share a write with those that are added in the same turn.
-    const id = existingId ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
+    const id = given.id ?? (dice.chance(0.4) ? undefined : `job ${serial}`);
     const [key] = keys === undefined ? [] : dice.sample(keys, 1);
-    const delayMs = dice.chance(0.2) ? 1_500 : 0;
+    const { replace = false, unique, maxDelayMs, delayMs = dice.chance(0.2) ? 1_500 : 0 } = given;
     const ownAttempts = dice.chance(0.3) ? dice.between(1, 2) : undefined;
     const deadlineMs = plan.hasDeadlines && dice.chance(0.6) ? dice.between(20, 2_500) : undefined;
     const addition: Addition = {
       serial,
       behaviour,
       id,
+      hasChosenId: id !== undefined,
       key,
+      unique,
       attempts: ownAttempts ?? settings.attempts,
       deadlineMs,
       replaces: replace,
-      notBeforeMs: sim.now + delayMs,
+      hasMaxDelay: maxDelayMs !== undefined,
+      sentMs: sim.now,
+      // The limit of a debounce may cut the delay of a call short.
+      notBeforeMs: maxDelayMs === undefined ? sim.now + delayMs : sim.now,
       isAcknowledged: false,
       waited: undefined,
     };
@@ -236,17 +240,20 @@ class Story implements WorkloadRun {
     const takesTurns = keys !== undefined && id === `job ${serial}` && dice.chance(0.9);
     const priority = takesTurns ? sharedPriority : priorityOf(serial, dice.between(0, 2));
     const options = {
+      ...given,
       id,
       key,
       priority,
       delayMs,
       deadlineMs,
-      replace,
       retry: { attempts: ownAttempts },
     };
     const job = await queue
       .add({ serial, behaviour }, options)
       .catch((error) => this.#failed("add", error));
+    addition.answeredMs = sim.now;
+    if (job?.isNew === false && job.id !== id && isEnded(job.state))
+      journal.violations.push(`a job that has ended has kept its unique name from add ${serial}`);
     if (!job?.isNew) return;
     if (job.priority !== priority) journal.violations.push(`add ${serial} returned another job`);
     addition.id = job.id;
@@ -276,12 +283,26 @@ class Story implements WorkloadRun {
     const target = wanted ?? dice.sample(journal.additions.slice(-5), 1)[0];
     const id = target?.id;
     if (id === undefined) return;
-    if (kind === "replace" || kind === "duplicate") return this.#add(queue, id, kind === "replace");
+    if (kind === "replace" || kind === "duplicate")
+      return this.#add(queue, { id, replace: kind === "replace" });
+    if (kind === "unique") return this.#add(queue, { unique: "the one" });
+    if (kind === "debounce") return this.#debounce(queue, id);
     sim.trace(`${kind} ${id}`);
     journal.changes.push({ kind, id, atMs: sim.now });
     const changing = queue[kind](id).catch((error) => this.#failed(kind, error));
     const isReused = kind === "remove" && dice.chance(0.7);
-    await Promise.all([changing, isReused && this.#add(queue, id)]);
+    await Promise.all([changing, isReused && this.#add(queue, { id })]);
+  }
+
+  async #debounce(queue: Queue<Task, Outcome>, id: string): Promise<void> {
+    const { sim, plan } = this.#stage;
+    const { calls, everyMs, delayMs } = settings.debounce;
+    // An overdue job keeps the place of the job that it replaces, and the model of keys cannot see when a job is overdue.
+    const maxDelayMs = plan.keys === undefined ? settings.debounce.maxDelayMs : undefined;
+    for (let left = calls; left > 0; left--) {
+      this.#pending.push(this.#add(queue, { id, replace: true, delayMs, maxDelayMs }));
+      await sim.sleep(everyMs);
+    }
   }
 
   #failed(what: string, error: unknown): undefined {
