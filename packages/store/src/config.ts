@@ -385,3 +385,5 @@ export const queueSurveyPauseMs = 250;
  * milliseconds.
  */
 export const queueUnservedMs = 300_000;
+/** A job that has been declined for this long appears in the health verdict, in milliseconds. */
+export const queueDeclinedMs = 60_000;

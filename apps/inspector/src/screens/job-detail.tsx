@@ -20,13 +20,13 @@ const changes = [
   },
   {
     change: "promote",
-    states: ["delayed"],
+    states: ["delayed", "declined"],
     label: "Start job now",
     question: "The job will start as soon as a worker is free. Continue?",
   },
   {
     change: "cancel",
-    states: ["waiting", "delayed", "running", "sleeping"],
+    states: ["waiting", "delayed", "running", "sleeping", "declined"],
     label: "Cancel job",
     question:
       "The job will be cancelled, and aborted if it is running. A workflow also cancels its children and runs its compensations. Continue?",
@@ -119,9 +119,10 @@ function Summary({ job }: { readonly job: JobReport }) {
 }
 
 function Contents({ job }: { readonly job: JobReport }) {
-  const { state, value = "–", output, errors = [] } = job;
+  const { state, value = "–", output, errors = [], declineReason } = job;
   return (
     <>
+      {declineReason !== undefined && <Block title="Why it was declined" text={declineReason} />}
       <Block title="Value" text={value} />
       {output !== undefined && (
         <Block title={state === "completed" ? "Result" : "Progress"} text={output} />

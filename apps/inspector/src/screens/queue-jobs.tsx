@@ -21,6 +21,7 @@ const states = [
   "waiting",
   "delayed",
   "sleeping",
+  "declined",
   "completed",
   "cancelled",
 ] as const;
@@ -60,8 +61,10 @@ const columns: readonly Column<JobReport>[] = [
   {
     name: "error",
     title: "Last error",
-    by: ({ error }) => error,
-    cell: ({ error }) => <SafeText text={error.split("\n", 1)[0] ?? ""} max={200} />,
+    by: ({ error, declineReason = error }) => declineReason,
+    cell: ({ error, declineReason = error }) => (
+      <SafeText text={declineReason.split("\n", 1)[0] ?? ""} max={200} />
+    ),
   },
 ];
 

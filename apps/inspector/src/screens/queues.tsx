@@ -49,6 +49,7 @@ const columns: readonly Column<QueueRow>[] = [
   countColumn("delayed", "Delayed", ({ counts }) => counts.delayed),
   countColumn("running", "Running", ({ counts }) => counts.running),
   countColumn("sleeping", "Sleeping", ({ counts }) => counts.sleeping),
+  countColumn("declined", "Declined", ({ counts }) => counts.declined),
   troubleColumn("stuck", "Stuck", ({ stuck }) => stuck),
   troubleColumn("failed", "Failed", ({ counts }) => counts.failed),
 ];

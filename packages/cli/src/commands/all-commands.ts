@@ -571,6 +571,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
             "delayed",
             "running",
             "sleeping",
+            "declined",
             "completed",
             "failed",
             "cancelled",
@@ -626,7 +627,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<job>", "id of the job")
         .option("--from-step <name>", "keep the steps before this one (default: keep none)")
         .action(run(async () => (await import("./queue/change.ts")).restartFailedJob)),
-      command("promote", acting, "make delayed jobs ready to run now")
+      command("promote", acting, "make delayed or declined jobs ready to run now")
         .argument("<name>", queueText)
         .argument("<jobs...>", "ids of the jobs")
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("promote"))),

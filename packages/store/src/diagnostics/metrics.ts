@@ -47,6 +47,7 @@ export const queueMetrics = {
   delayed: jobs("delayed", "Jobs that wait for their start time, or for their next attempt."),
   running: jobs("running", "Jobs that a worker is running."),
   sleeping: jobs("sleeping", "Jobs whose handlers wait for a time, a signal or a child."),
+  declined: jobs("declined", "Jobs that no worker has been able to run so far."),
   completed: jobs("completed", "Completed jobs that the queue still keeps."),
   failed: jobs("failed", "Dead letters: jobs whose attempts have all failed."),
   cancelled: jobs("cancelled", "Cancelled jobs that the queue still keeps."),

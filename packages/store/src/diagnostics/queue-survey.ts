@@ -1,8 +1,14 @@
 import type { Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { metricsIntervalMs, queueSurveyPauseMs, queueUnservedMs } from "../config.ts";
+import {
+  metricsIntervalMs,
+  queueDeclinedMs,
+  queueSurveyPauseMs,
+  queueUnservedMs,
+} from "../config.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
+import { readDeclinedAge } from "../jobs/queue/operations/declining.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { type QueueStatus, readQueueHead } from "../jobs/queue/operations/queue-head.ts";
 import { describeCollections } from "./collections.ts";
@@ -86,12 +92,17 @@ export class QueueSurvey implements Disposable {
     const { name, queue } = report;
     if (queue === undefined) return undefined;
     // Handlers often need a moment to stop, and workers are away during a deployment.
-    const stuck = readQueueHead(this.#node.machine.view(report)).longStuck;
+    const table = this.#node.machine.view(report);
+    const stuck = readQueueHead(table).longStuck;
     const isUnserved =
       queue.workers === 0 && queue.mode !== "paused" && queue.oldestWaitingMs >= queueUnservedMs;
     const unserved = isUnserved ? queue.counts.waiting : 0;
     const deadLetters = queue.counts.failed;
-    return deadLetters + stuck + unserved > 0 ? { name, deadLetters, stuck, unserved } : undefined;
+    // During a rolling deployment, jobs are declined for a moment on their way to a new worker.
+    const isDeclining = readDeclinedAge(table, this.#node.status().now) >= queueDeclinedMs;
+    const declined = isDeclining ? queue.counts.declined : 0;
+    const isTroubled = deadLetters + stuck + unserved + declined > 0;
+    return isTroubled ? { name, deadLetters, stuck, unserved, declined } : undefined;
   }
 
   #setGauges(name: string, status: QueueStatus | undefined): void {

@@ -65,6 +65,8 @@ const dataNode = v.object({
          * waited for five minutes.
          */
         unserved: count,
+        /** The number of declined jobs. It is reported once a job has been declined for a minute. */
+        declined: count,
       }),
     ),
   ),
@@ -103,6 +105,7 @@ const collection = v.object({
         delayed: count,
         running: count,
         sleeping: count,
+        declined: count,
         completed: count,
         failed: count,
         cancelled: count,
@@ -227,6 +230,8 @@ const job = v.object({
   atMs: count,
   error: v.string(),
   ...shownValue,
+  /** Present if it is declined: why the last worker could not run it. */
+  declineReason: v.optional(v.string()),
   /** Present if it is running its compensations, after which it reaches this state. */
   endingAs: v.optional(v.picklist(["failed", "cancelled"])),
   /** Present if it cannot be retried, because its steps were undone or a restart of it was interrupted. */

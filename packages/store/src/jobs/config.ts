@@ -35,6 +35,8 @@ export const turnMs = 20;
 export const latestRunWeight = 1 / 16;
 /** A handler that ignores its aborted signal for this long appears in the health verdict, in milliseconds. */
 export const longStuckMs = 60_000;
+/** The shortest time between two warnings of a worker about the jobs that it declines, in milliseconds. */
+export const declineLogMs = 60_000;
 /**
  * How long a handler that may be busy, although it has open waits, stays in memory before it is dropped, in milliseconds.
  * The time grows with the records of its job, so that replays take only a small share of the life of a large workflow.

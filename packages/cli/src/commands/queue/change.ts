@@ -23,7 +23,7 @@ const modes = { pause: "paused", drain: "draining", resume: "running" } as const
 /** What each change does to jobs, and which jobs it applies to. */
 const jobChanges = {
   retry: { done: "sent back", jobs: "failed or cancelled jobs" },
-  promote: { done: "promoted", jobs: "delayed jobs" },
+  promote: { done: "promoted", jobs: "delayed or declined jobs" },
   cancel: { done: "cancelled", jobs: "unfinished jobs" },
   remove: { done: "removed", jobs: "jobs" },
 } as const;

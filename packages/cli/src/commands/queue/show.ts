@@ -44,7 +44,7 @@ export async function listQueues(environment: Environment, options: ListFlags): 
 }
 
 const countColumn = (
-  state: "workers" | "waiting" | "delayed" | "running" | "sleeping" | "completed",
+  state: "workers" | "waiting" | "delayed" | "running" | "sleeping" | "declined" | "completed",
 ): Column<QueueRow> => ({
   title: state.toUpperCase(),
   of: (queue) => String(queue[state]),
@@ -62,9 +62,9 @@ const queueColumns: readonly Column<QueueRow>[] = [
     style: ({ mode, pausedUntilMs }) =>
       mode === "running" && pausedUntilMs === undefined ? "green" : "yellow",
   },
-  ...(["workers", "waiting", "delayed", "running", "sleeping", "completed"] as const).map(
-    countColumn,
-  ),
+  ...(
+    ["workers", "waiting", "delayed", "running", "sleeping", "declined", "completed"] as const
+  ).map(countColumn),
   {
     title: "FAILED",
     of: ({ failed }) => String(failed),
@@ -107,8 +107,8 @@ const jobColumns: readonly Column<JobReport>[] = [
   { title: "VALUE", of: ({ value = "" }) => value.slice(0, 40), full: ({ value = "" }) => value },
   {
     title: "ERROR",
-    of: ({ error }) => error.split("\n", 1)[0] ?? "",
-    full: ({ error }) => error,
+    of: ({ error, declineReason = error }) => declineReason.split("\n", 1)[0] ?? "",
+    full: ({ error, declineReason = error }) => declineReason,
     style: () => "red",
   },
 ];

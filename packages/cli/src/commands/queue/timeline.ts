@@ -63,6 +63,7 @@ function jobLines(job: JobReport, keptSignals: number, restarts: number): Line[]
   const facts = {
     job: id,
     state: `${state} ${state === "delayed" ? "until" : "since"} ${timeOf(atMs)}`,
+    reason: job.declineReason && firstLineOf(job.declineReason),
     compensating: endingAs && `it will then be ${endingAs}`,
     key,
     parent: parent && nameOf(parent),

@@ -93,9 +93,9 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
   /** The limits for jobs that share a `key`. Default: one job at a time, without a rate limit. */
   readonly perKey?: JobKeyLimits | undefined;
   /**
-   * The maximum number of unfinished jobs (waiting, delayed, running or sleeping). Adding or
-   * retrying a job beyond that fails with `REJECTED`, and `data.reason` is `full`. Default: no
-   * limit.
+   * The maximum number of unfinished jobs (waiting, delayed, running, sleeping or declined).
+   * Adding or retrying a job beyond that fails with `REJECTED`, and `data.reason` is `full`.
+   * Default: no limit.
    */
   readonly capacity?: number | undefined;
   /**

@@ -90,6 +90,7 @@ function reportOf(queue: CollectionRef, { id, record: job, value }: StoredJob): 
     id: String(decodeKey(id)),
     ...(key !== null && { key: String(decodeKey(key)) }),
     ...facts,
+    ...(state === "declined" && job.decline !== null && { declineReason: job.decline.reason }),
     ...(endingAs && { endingAs }),
     ...(mustRestart(job) && { mustRestart: true }),
     ...valueText(queue, value),

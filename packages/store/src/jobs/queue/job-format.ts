@@ -150,6 +150,7 @@ export class JobFormat<Value, Result> {
       losses,
       postponements: job.postponements,
       error: error === "" ? undefined : error,
+      ...(state === "declined" && job.decline !== null && { declineReason: job.decline.reason }),
       progress: undefined,
       result: undefined,
       atMs,

@@ -48,6 +48,11 @@ export interface JobStatus<Result = unknown> {
    */
   readonly error: string | undefined;
   /**
+   * Why the last worker could not run the job, cut to 1,024 characters. It is set only in the state
+   * `declined`.
+   */
+  readonly declineReason?: string;
+  /**
    * The last value that the handler passed to `run.progress()`. It is set only while the job is
    * running.
    */

@@ -435,7 +435,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    *
    * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
    * come last, grouped by key. Running jobs are grouped by worker, sleeping jobs are sorted by the
-   * time at which they wake, and all other jobs are sorted by `atMs`.
+   * time at which they wake, declined jobs by their first decline, and all other jobs by `atMs`.
    *
    * Jobs are read a page at a time, so a job that changes during the iteration may be missed or
    * appear twice. If this node cannot read the value of a job, its `value` is `undefined`, and
@@ -569,9 +569,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Makes a delayed job due now. This ends its initial delay, or the backoff before its next
    * attempt. In a workflow, it also ends the backoff of failed steps, but never a sleep or a wait.
-   * A sleeping workflow resumes, so it gets past a wait that a new release has removed.
+   * A sleeping workflow resumes, so it gets past a wait that a new release has removed. A
+   * declined job is offered to all workers again.
    *
-   * @returns False if the job is neither delayed nor sleeping, and has no step that waits for its next attempt.
+   * @returns False if the job is not delayed, sleeping or declined, and has no step that waits for its next attempt.
    * @example
    * ```ts
    * await mails.add({ to }, { id: "reminder:ann", delayMs: 86_400_000 });

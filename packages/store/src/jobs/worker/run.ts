@@ -145,16 +145,19 @@ export class Run<Value> {
     return Math.min(replayWaitMs, (this.#settings.timeoutMs ?? Number.POSITIVE_INFINITY) / 2);
   }
 
-  /** Calls the handler. It never rejects. */
-  async execute(): Promise<void> {
-    const { format, handler } = this.#init;
-    let value: Value;
+  /** Reads the value of the job. If that fails, it declines the job and returns `undefined`. */
+  read(startBy: number): { readonly value: Value } | undefined {
     try {
-      value = format.decodeValue(this.#assignment.value, this.#id);
+      return { value: this.#init.format.decodeValue(this.#assignment.value, this.#id) };
     } catch (error) {
-      this.#decline(error as Error); // it is an UNREADABLE_VALUE
-      return this.#listener.returned(this.#token, 0);
+      this.#decline(error as Error, startBy); // it is an UNREADABLE_VALUE
+      return undefined;
     }
+  }
+
+  /** Calls the handler. It never rejects. */
+  async execute(value: Value): Promise<void> {
+    const { handler } = this.#init;
     this.#takeSlot();
     const span = this.#span;
     const handleWith = (run: JobRun) => callAs({ scope: this.#scope }, () => handler(value, run));
@@ -349,8 +352,10 @@ export class Run<Value> {
   /**
    * Ends the run, because this release cannot run the job. The job waits for another worker, and
    * loses nothing. Steps that were reported before this call are recorded.
+   *
+   * @param startBy - the deadline of the assignment, if the handler was never called.
    */
-  #decline(reason: Error): void {
+  #decline(reason: Error, startBy?: number): void {
     if (!this.#end({ error: reason })) return;
     const { attempt } = this.#assignment;
     this.#listener.emit({ kind: "declined", id: this.#id, attempt, reason });
@@ -358,7 +363,8 @@ export class Run<Value> {
       kind: "declined",
       id: this.#key,
       token: this.#token,
-      reason: reason.message.slice(0, queueLimits.errorLength).toWellFormed(),
+      reason: reason.message.slice(0, queueLimits.reasonLength).toWellFormed(),
+      startBy,
     });
     if (this.#startedMs !== undefined) this.#abortHandler(reason);
   }

@@ -42,6 +42,7 @@ import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
 import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
+import { DeclineLog } from "./decline-log.ts";
 import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
 import { StartDeadline } from "./start-deadline.ts";
@@ -106,6 +107,7 @@ export class Worker<Value> implements JobWorker {
   /** The starts that have not been reported to the rate limiter yet. */
   readonly #started: StartedRun[] = [];
   readonly #startDeadline: StartDeadline;
+  readonly #declineLog: DeclineLog;
   readonly #streams = new Set<EventStream<WorkerEvent>>();
   /** Changes whenever `close()` may be able to continue. */
   readonly #progress = new WatchSource(0);
@@ -133,6 +135,7 @@ export class Worker<Value> implements JobWorker {
     const { clock, lifecycle } = init.client.context;
     this.#init = init;
     this.#startDeadline = new StartDeadline(clock, init.leaseMs);
+    this.#declineLog = new DeclineLog(init.client.context, init.queue.name);
     this.#sending = new OncePerTurn(clock, () => void this.#send());
     this.#sending.schedule();
     this.#work = lifecycle.addWork(
@@ -253,6 +256,7 @@ export class Worker<Value> implements JobWorker {
   }
 
   #emit(event: WorkerEvent): void {
+    if (event.kind === "declined") this.#declineLog.note(event.id, event.reason);
     for (const stream of this.#streams) stream.push(event);
   }
 
@@ -506,16 +510,19 @@ export class Worker<Value> implements JobWorker {
       return void this.#woken.add(woken);
     }
     if (!isWorking || !isInTime || !hasSlot) return this.#giveBack(token);
+    const { parked } = held;
+    const run = parked ?? new Run(this.#init, listener, assignment);
+    held.parked = undefined;
+    held.run = run;
+    const read = parked === undefined ? run.read(held.startBy) : "is parked";
+    if (read === undefined) return;
     if (assignment.isRateLimited) {
       this.#started.push([token, held.startBy]);
       this.#changed();
     }
-    const { parked } = held;
-    held.parked = undefined;
-    held.run = parked ?? new Run(this.#init, listener, assignment);
     this.#handlers.add(token);
-    if (parked === undefined) void held.run.execute();
-    else parked.resume(assignment);
+    if (read === "is parked") run.resume(assignment);
+    else void run.execute(read.value);
   }
 
   #startWoken(): void {

@@ -77,14 +77,15 @@ test("a key space warns near its quota, and is an error at it", () => {
   expect(at(1e9, "full")).toMatchObject([{ severity: "error", title: "The key space is full" }]);
 });
 
-test("dead letters, stuck handlers and jobs without a worker are warnings", () => {
+test("dead letters, stuck handlers, declined jobs and jobs without a worker are warnings", () => {
   const troubledQueues = [
-    { name: "mails", deadLetters: 2, stuck: 1, unserved: 0 },
-    { name: "reports", deadLetters: 0, stuck: 0, unserved: 7 },
+    { name: "mails", deadLetters: 2, stuck: 1, unserved: 0, declined: 3 },
+    { name: "reports", deadLetters: 0, stuck: 0, unserved: 7, declined: 0 },
   ];
   const { problems } = assess(dataNode("db-1", { troubledQueues }));
   expect(problems.map(({ severity, title }) => `${severity}: ${title}`).sort()).toEqual([
     "warning: The queue mails has dead letters",
+    "warning: The queue mails has jobs that its workers cannot run",
     "warning: The queue mails has stuck handlers",
     "warning: The queue reports has jobs but no worker",
   ]);

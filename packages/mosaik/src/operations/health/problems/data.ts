@@ -142,7 +142,7 @@ function unserved({ dataNodes, groups }: NetworkSnapshot): FoundProblem[] {
 /** Finds dead letters and stuck jobs. All data nodes report the same queues, so one report is enough. */
 function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
   const problems: FoundProblem[] = [];
-  for (const { name, deadLetters, stuck, unserved } of report?.troubledQueues ?? []) {
+  for (const { name, deadLetters, stuck, unserved, declined } of report?.troubledQueues ?? []) {
     const warn = (kind: string, texts: Pick<FoundProblem, "title" | "evidence" | "remedy">) =>
       problems.push(
         found({ id: `${kind} ${name}`, severity: "warning", subject: network, ...texts }),
@@ -160,6 +160,13 @@ function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
         evidence: `${countOf(stuck, "handler")} did not return after being aborted, and each still occupies a worker slot`,
         remedy:
           "restart those workers, and make the handler pass run.signal to everything it awaits",
+      });
+    }
+    if (declined > 0) {
+      warn("declined jobs", {
+        title: `The queue ${name} has jobs that its workers cannot run`,
+        evidence: `it has ${countOf(declined, "declined job")}, and the oldest has waited for more than a minute`,
+        remedy: `read the reasons with \`mosaik queue jobs ${name} --state declined\`, then roll back or deploy a release that can run the jobs`,
       });
     }
     if (unserved > 0) {

@@ -124,6 +124,7 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
       trace: null,
       key: null,
       unique: null,
+      decline: null,
     };
     return { ...existing, record, value: job.value };
   },
@@ -303,6 +304,7 @@ function recordOf(job: NewJob, place: Place): JobRecord {
     trace: job.trace ?? null,
     key: job.key ?? null,
     holdsKey: false,
+    decline: null,
     flow: null,
     value: job.value.length <= queueLimits.inlineValueBytes ? job.value : null,
   };
@@ -310,8 +312,8 @@ function recordOf(job: NewJob, place: Place): JobRecord {
 
 /** @throws `REJECTED` if the queue has `capacity` unfinished jobs. */
 export function checkRoom(queue: QueueWrite, capacity: number = Number.POSITIVE_INFINITY): void {
-  const { waiting, delayed, running, sleeping } = queue.head.counts;
-  if (waiting + delayed + running + sleeping < capacity) return;
+  const { waiting, delayed, running, sleeping, declined } = queue.head.counts;
+  if (waiting + delayed + running + sleeping + declined < capacity) return;
   PLANTED: if (globalThis.plantedBug === "no-capacity" && waiting + running < capacity) return;
   const message = `the queue is full: its capacity is ${capacity} unfinished jobs; try again later, or start more workers`;
   throw new MosaikError("REJECTED", message, { data: { reason: "full", capacity } });

@@ -1,6 +1,7 @@
 import { reserveRetryMs } from "../../../config.ts";
 import { counterKey, type Key, keyAfter, readCounter } from "../../../engine/table.ts";
 import { isOverdue } from "./deadlines.ts";
+import { Offers } from "./declining.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
 import { isParked, type JobRecord, readJobValue, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
@@ -17,14 +18,24 @@ interface HandedOut {
   readonly byWorker: Map<number, JobAssignment[]>;
 }
 
-/** Gives waiting jobs to the workers with free slots, and sends each worker its jobs together. */
+/** Gives waiting and declined jobs to the workers with free slots, and sends each worker its jobs together. */
 export function assignJobs(queue: QueueWrite): void {
   const { table, head, workers } = queue;
-  if (queue.mode === "paused" || head.counts.waiting === 0 || head.workers === 0) return;
+  const { waiting, declined } = head.counts;
+  if (queue.mode === "paused" || waiting + declined === 0 || head.workers === 0) return;
   if (head.pausedUntil > queue.context.now) return queue.wakeBy(head.pausedUntil);
   forgetStarts(queue);
   const handedOut: HandedOut = { jobs: 0, bytes: 0, byWorker: new Map() };
+  const offers =
+    declined === 0
+      ? undefined
+      : new Offers(queue, {
+          mayStartAnother: () => !isAtConcurrency(queue) && mayStartAnother(queue, handedOut),
+          start: (id, job, number) => handOut(handedOut, number, startRun(queue, id, job, number)),
+        });
+  offers?.beforeWaitingJobs();
   dealInTurns(queue, handedOut);
+  offers?.afterWaitingJobs();
   const assignedAt = queue.context.now;
   for (const [number, assignments] of handedOut.byWorker) {
     const { startWithinMs, awaitedToken } = workers.get(number);

@@ -14,12 +14,14 @@ import {
   stepReceiptLayout,
 } from "../../workflow/operations/step-report.ts";
 import { change } from "./change.ts";
+import { declineJob } from "./declining.ts";
 import {
   batchOf,
   counterLayout,
   durationLayout,
   errorTextLayout,
   outputLayout,
+  reasonLayout,
   runFields,
 } from "./fields.ts";
 import { storeError } from "./job-errors.ts";
@@ -60,7 +62,12 @@ export type Report = { readonly id: Key; readonly token: number } & (
   /** The handler was never called, or its job was taken away. It does not count as an attempt. */
   | { readonly kind: "returned"; readonly startBy: number }
   /** The release of this worker cannot run the job. It counts neither as an attempt nor as a failure. */
-  | { readonly kind: "declined"; readonly reason: string }
+  | {
+      readonly kind: "declined";
+      readonly reason: string;
+      /** It is set if the handler was never called, so that the run does not count against the rate limits. */
+      readonly startBy?: number | undefined;
+    }
 );
 
 const reportLayout: Layout<Report> = layout.variant("kind", {
@@ -86,7 +93,7 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     wakeInMs: layout.nullable(durationLayout),
   },
   returned: { ...runFields, startBy: counterLayout },
-  declined: { ...runFields, reason: errorTextLayout },
+  declined: { ...runFields, reason: reasonLayout, startBy: layout.optional(counterLayout) },
 });
 
 /**
@@ -246,12 +253,8 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       return queue.move(id, job, { ...postponed, isResuming: true });
     }
     case "declined":
-      return queue.move(id, job, {
-        ...job,
-        ...withoutRun,
-        ...queue.dueIn(1_000),
-        isResuming: true,
-      });
+      if (report.startBy !== undefined) withdrawStart(queue, report.token, report.startBy);
+      return declineJob(queue, id, job, report.reason);
     case "suspended":
       return queue.journals.suspend(id, report);
     case "failed": {

@@ -18,6 +18,8 @@ export const jobValueLayout: Layout<Uint8Array> = layout.bytes(queueLimits.value
 export const outputLayout: Layout<Uint8Array> = layout.bytes(queueLimits.outputBytes);
 /** The description of an error. */
 export const errorTextLayout: Layout<string> = layout.text(queueLimits.errorLength);
+/** Why a worker has declined a job. */
+export const reasonLayout: Layout<string> = layout.text(queueLimits.reasonLength);
 /** The priority of a job. */
 export const priorityLayout: Layout<number> = signedUpTo(queueLimits.priority);
 /** The encoded name of a step, with room for a prefix such as `undo:`. */

@@ -7,6 +7,7 @@
  * | delayed | `d` time, rank, order, id |
  * | running | `b` worker, token, id |
  * | sleeping | `Z` time, order, id |
+ * | declined | `W` time of the first decline, order, id |
  * | completed, failed, cancelled | `c`, `f` or `x` time, order, id |
  *
  * Jobs enter and leave a state in batches, so neighbouring index keys share an entry of the table, which is called a
@@ -35,6 +36,7 @@ import {
 } from "../../../engine/table.ts";
 import { hasEnded, isParked, type JobRecord, type JobState } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
+import { queueKeys } from "./queue-keys.ts";
 
 /** The prefix of the index of each state. */
 export const indexPrefixes: Readonly<Record<JobState, Key>> = {
@@ -42,6 +44,7 @@ export const indexPrefixes: Readonly<Record<JobState, Key>> = {
   delayed: "d",
   running: "b",
   sleeping: "Z",
+  declined: "W",
   completed: "c",
   failed: "f",
   cancelled: "x",
@@ -75,10 +78,24 @@ export function indexKey(id: Key, job: JobRecord): Key {
       indexPrefixes.sleeping + counterKey(job.flow?.wakeAt || neverMs) + counterKey(order) + id
     );
   }
+  if (state === "declined")
+    return (
+      indexPrefixes.declined + counterKey(job.decline?.sinceMs ?? atMs) + counterKey(order) + id
+    );
   const time = state === "waiting" ? "" : counterKey(atMs);
   // One write wakes only a batch of the jobs that are due together, so the most urgent jobs must be in the first batch.
   const rank = hasEnded(state) ? "" : counterKey(rankOf(job));
   return indexPrefixes[state] + time + rank + counterKey(order) + id;
+}
+
+/** The further index keys of a declined job, by which it is offered to the workers; see declining.ts. */
+export function offerKeys(id: Key, job: JobRecord): Key[] {
+  invariant(job.decline !== null, "a declined job knows when it was declined");
+  const rest = counterKey(job.order) + id;
+  return [
+    queueKeys.declinedByPlace + counterKey(rankOf(job)) + rest,
+    queueKeys.declinedByVersion + counterKey(job.decline.version) + rest,
+  ];
 }
 
 /** The prefix of the index keys of the jobs that a worker is running. */

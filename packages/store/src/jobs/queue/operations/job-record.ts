@@ -3,7 +3,13 @@ import { type Layout, layout } from "@mosaik/primitives/binary";
 import { keyLayout } from "../../../engine/operation.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../engine/table.ts";
 import type { Change } from "../../../wire.ts";
-import { counterLayout, durationLayout, errorTextLayout, priorityLayout } from "./fields.ts";
+import {
+  counterLayout,
+  durationLayout,
+  errorTextLayout,
+  priorityLayout,
+  reasonLayout,
+} from "./fields.ts";
 import { queueLimits } from "./limits.ts";
 import { isOutputKey, queueKeys, valueKey } from "./queue-keys.ts";
 
@@ -14,6 +20,7 @@ import { isOutputKey, queueKeys, valueKey } from "./queue-keys.ts";
  * - `delayed`: it waits for its start time, or for its next attempt.
  * - `running`: a worker has it.
  * - `sleeping`: its handler waits for a time, a signal or a child. It holds no worker.
+ * - `declined`: no worker that has had it could run it, for example because of its schema. It waits for one that can.
  * - `completed`: its handler has returned.
  * - `failed`: it is a dead letter, and runs again only if it is retried.
  * - `cancelled`: it was cancelled, and runs again only if it is retried.
@@ -23,6 +30,7 @@ export type JobState =
   | "delayed"
   | "running"
   | "sleeping"
+  | "declined"
   | "completed"
   | "failed"
   | "cancelled";
@@ -33,10 +41,11 @@ export const jobStates: readonly [
   "delayed",
   "running",
   "sleeping",
+  "declined",
   "completed",
   "failed",
   "cancelled",
-] = ["waiting", "delayed", "running", "sleeping", "completed", "failed", "cancelled"];
+] = ["waiting", "delayed", "running", "sleeping", "declined", "completed", "failed", "cancelled"];
 
 /** The states of jobs that have ended, to which the retention applies. */
 export const endStates: readonly ["completed", "failed", "cancelled"] = [
@@ -111,6 +120,8 @@ export interface JobRecord {
   readonly key: Key | null;
   /** Whether it has a key, and has started since it was added or retried. It then holds the key until it ends. */
   readonly holdsKey: boolean;
+  /** It is set while the job is declined, and while it runs on a worker to which it was then offered. */
+  readonly decline: Decline | null;
   /** It is missing until the job has a step, a wait or a signal. */
   readonly flow: Flow | null;
   /** Its value; `null` if that is large, and has an entry of its own. */
@@ -120,6 +131,17 @@ export interface JobRecord {
 /** The record of a job with its output, however large that is. */
 export interface JobWithOutput extends JobRecord {
   readonly output: Uint8Array | null;
+}
+
+/** Who has declined a job, and why. */
+export interface Decline {
+  /** The latest reason. */
+  readonly reason: string;
+  /** The time of the first decline, and the version of the latest. */
+  readonly sinceMs: number;
+  readonly version: number;
+  /** The numbers of the workers, in rising order. */
+  readonly workers: readonly number[];
 }
 
 /** What a job with steps knows about its journal. */
@@ -201,6 +223,13 @@ const flowLayout: Layout<Flow> = layout.struct({
   restartFrom: layout.nullable(counterLayout),
 });
 
+const declineLayout: Layout<Decline> = layout.struct({
+  reason: reasonLayout,
+  sinceMs: counterLayout,
+  version: counterLayout,
+  workers: layout.list(counterLayout, queueLimits.decliners),
+});
+
 const jobFields = {
   state: jobStateLayout,
   priority: priorityLayout,
@@ -225,6 +254,7 @@ const jobFields = {
   trace: layout.nullable(layout.bytes()),
   key: layout.nullable(keyLayout),
   holdsKey: layout.flag,
+  decline: layout.nullable(declineLayout),
   flow: layout.nullable(flowLayout),
   value: layout.nullable(layout.bytes()),
 };

@@ -124,6 +124,20 @@ export class KeyLines {
     }
   }
 
+  /** The rank of the first job with a key that may start; `Infinity` if there is none. */
+  firstRank(): number {
+    return this.#nextLine(queueKeys.turn, 1)?.rank ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a job that holds its key may start from outside its line, without overtaking or exceeding the rate limit. */
+  mayResume(key: Key, id: Key, job: JobRecord): boolean {
+    const line = this.#line(key);
+    const { keyRateJobs } = this.#init.rules;
+    if (keyRateJobs > 0 && line.recentStarts >= keyRateJobs) return false;
+    const first = this.#firstPlace(line);
+    return first === undefined || lineKey(line, id, job) < first.entry;
+  }
+
   /** Uses up the turn of a job that is being assigned. Returns whether its run counts against the rate limit of a key. */
   takeTurn({ key }: JobRecord, token: number, startBy: number): boolean {
     const { table, head } = this.#init;

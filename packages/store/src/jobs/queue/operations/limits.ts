@@ -44,6 +44,14 @@ export const queueLimits: {
   readonly idleWorkerWaitMs: number;
   /** How often a suspect that waits for the workers of other queues looks again, in milliseconds. */
   readonly suspectRetryMs: number;
+  /** How long a job stays declined before it becomes a dead letter, in milliseconds. It outlasts a long weekend. */
+  readonly declinedMs: number;
+  /** The longest stored reason of a decline, in characters. */
+  readonly reasonLength: number;
+  /** The most workers that a job remembers as having declined it. It is then offered only to newer workers. */
+  readonly decliners: number;
+  /** How many declined jobs a cursor reads from an index at a time. */
+  readonly offersRead: number;
   /** The longest `timeoutMs`, which is the longest time that a timer of JavaScript can wait: almost 25 days. */
   readonly timeoutMs: number;
   /** The longest name of a step, a wait or a signal, in characters. */
@@ -84,6 +92,10 @@ export const queueLimits: {
   suspectLosses: 2,
   idleWorkerWaitMs: 60_000,
   suspectRetryMs: 1_000,
+  declinedMs: 7 * 86_400_000,
+  reasonLength: 1_024,
+  decliners: 128,
+  offersRead: 32,
   timeoutMs: 2 ** 31 - 1,
   stepNameLength: 200,
   steps: 25_000,

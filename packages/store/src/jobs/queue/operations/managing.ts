@@ -159,7 +159,7 @@ export function mustRestart(job: JobRecord | undefined): boolean {
   return job?.flow != null && (wasUndone(job) || job.flow.restartFrom !== null);
 }
 
-/** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps. Returns false if none applies. */
+/** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps or is declined. Returns false if none applies. */
 function promote(queue: QueueWrite, id: Key): boolean {
   const job = queue.job(id);
   if (job === undefined || hasEnded(job.state)) return false;
@@ -168,10 +168,12 @@ function promote(queue: QueueWrite, id: Key): boolean {
     if (!queue.journals.endBackoffs(id)) queue.journals.wake(id);
     return true;
   }
-  if (job.state !== "delayed") return queue.journals.endBackoffs(id);
+  if (job.state !== "delayed" && job.state !== "declined") return queue.journals.endBackoffs(id);
   // The deadline counts from when a job is first due, which is now if the job has never run.
   const deadline =
-    job.attempt === 0 ? deadlineFrom(queue.context.now, job.deadline?.ms) : job.deadline;
+    job.attempt === 0 && job.state === "delayed"
+      ? deadlineFrom(queue.context.now, job.deadline?.ms)
+      : job.deadline;
   queue.move(id, job, { ...job, ...queue.dueIn(0), deadline });
   return true;
 }

@@ -67,6 +67,8 @@ export interface QueueHead {
   woken: number;
   /** The number of runs that count against the rate limit. */
   recentStarts: number;
+  /** The version of the latest write that has declined a job. */
+  declinedIn: number;
   /** When the timer expires; 0 if it is not set. */
   wakeAt: number;
   /** No job starts before this time, because a handler was told to wait. */
@@ -110,6 +112,7 @@ const countsLayout: Layout<JobCounts> = layout.struct({
   delayed: counterLayout,
   running: counterLayout,
   sleeping: counterLayout,
+  declined: counterLayout,
   completed: counterLayout,
   failed: counterLayout,
   cancelled: counterLayout,
@@ -124,6 +127,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   longStuck: counterLayout,
   woken: counterLayout,
   recentStarts: counterLayout,
+  declinedIn: counterLayout,
   wakeAt: counterLayout,
   pausedUntil: counterLayout,
   keys: layout.struct({
@@ -155,6 +159,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
       delayed: 0,
       running: 0,
       sleeping: 0,
+      declined: 0,
       completed: 0,
       failed: 0,
       cancelled: 0,
@@ -165,6 +170,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     longStuck: 0,
     woken: 0,
     recentStarts: 0,
+    declinedIn: 0,
     wakeAt: 0,
     pausedUntil: 0,
     keys: { waiting: 0, turns: 0, plainTurn: 0, recentStarts: 0 },

@@ -15,9 +15,11 @@
  * | `i` id | the `WindowRecord` of an id that a client has chosen; it expires when the duplicate window ends |
  * | `u` name, order | the id of an unfinished job with that `unique` name |
  * | `e` order, number | a `JobError` of the job with that order |
- * | `w`, `d`, `b`, `Z`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
+ * | `w`, `d`, `b`, `Z`, `W`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
  * | `w` line, order, id | the rank of a waiting job with a key; the lines sort after all pages |
  * | `E` time, … | a page of the index of deadlines; see deadlines.ts |
+ * | `X` or `Y`, … | a page of an index by which declined jobs are offered; see declining.ts |
+ * | `V` version, worker | nothing: the index of workers by the version up to which they were offered the declined jobs |
  * | `K` key | the `KeyRecord` of a key that is in use |
  * | `T` rank, turn, key | nothing: the index of the keys whose first job may start |
  * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
@@ -54,6 +56,9 @@ export const queueKeys = {
   mailbox: "a",
   worker: "k",
   freeWorker: "o",
+  offeredWorker: "V",
+  declinedByPlace: "X",
+  declinedByVersion: "Y",
   lease: "l",
   starts: "r",
   keyRecord: "K",

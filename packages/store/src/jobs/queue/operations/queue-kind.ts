@@ -14,6 +14,7 @@ import { addJob, addJobs } from "./adding.ts";
 import { change } from "./change.ts";
 import { checkRun, reportRuns } from "./completing.ts";
 import { checkOriginals, findOriginal } from "./duplicates.ts";
+import { expireDeclinedJobs } from "./declining.ts";
 import { cancelJobs, promoteJobs, removeJobs, retryJobs, setQueueMode } from "./managing.ts";
 import { failOverdueJobs } from "./overdue.ts";
 import { queueKeys } from "./queue-keys.ts";
@@ -78,6 +79,7 @@ function wake(queue: QueueWrite): void {
     queue.move(id, job, { ...job, state: "waiting" });
   }
   for (const id of queue.dueJobs("sleeping", 0)) queue.journals.wake(id);
+  expireDeclinedJobs(queue);
   queue.journals.sweep();
   queue.family.resume();
   expireEndedJobs(queue);

@@ -16,7 +16,7 @@ import { Backlog } from "./backlog.ts";
 import { indexDeadline } from "./deadlines.ts";
 import { releaseName, takeName } from "./duplicates.ts";
 import { deleteErrors } from "./job-errors.ts";
-import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs } from "./job-index.ts";
+import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs, offerKeys } from "./job-index.ts";
 import { deleteOutput, storeJob } from "./job-output.ts";
 import {
   type EndState,
@@ -113,7 +113,7 @@ export class QueueWrite {
     this.#changedJobs.set(id, job);
   }
 
-  /** Changes the state of a job. Every end of a job passes through here, unless it is removed or replaced. */
+  /** Changes the state of a job. Every end of a job passes through here, unless it is shelved, removed or replaced. */
   move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
     if (before !== undefined) this.#leave(id, before);
     // A job that only begins to compensate loses its deadline here, just like one that really ends.
@@ -123,6 +123,14 @@ export class QueueWrite {
     this.#enter(id, job);
     if (hasEnded(job.state)) this.family.ended(job);
     if (after.state !== "completed") this.family.cancelChildren(job);
+  }
+
+  /** Makes a job a dead letter as it is. Its steps stay in effect and its children go on, so a retry can continue it. */
+  shelve(id: Key, before: JobRecord, after: JobRecord): void {
+    this.#leave(id, before);
+    indexDeadline(this, id, before, after);
+    this.#enter(id, after);
+    if (after.flow !== null) this.family.ended(after);
   }
 
   /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */
@@ -204,7 +212,7 @@ export class QueueWrite {
   }
 
   /** A batch of the jobs in a state whose time lies `afterMs` in the past. It sets the timer for the next such job. */
-  dueJobs(state: "delayed" | "sleeping" | EndState, afterMs: number): Iterable<Key> {
+  dueJobs(state: "delayed" | "sleeping" | "declined" | EndState, afterMs: number): Iterable<Key> {
     return this.head.counts[state] === 0 ? [] : this.dueInIndex(indexPrefixes[state], afterMs);
   }
 
@@ -279,8 +287,10 @@ export class QueueWrite {
   }
 
   #enter(id: Key, job: JobRecord): void {
-    const { state, key, atMs } = job;
-    this.#changedJobs.set(id, job);
+    const { state, key, atMs, decline } = job;
+    // In any other state, the job begins anew with all workers.
+    const keepsDecline = decline === null || state === "declined" || state === "running";
+    this.#changedJobs.set(id, keepsDecline ? job : { ...job, decline: null });
     this.head.counts[state]++;
     if (state === "waiting" && isParked(job)) this.head.woken++;
     if (job.successorIn > 0) this.#predecessors.push(id);
@@ -290,6 +300,10 @@ export class QueueWrite {
     else if (key === null) this.backlog.add(id, job);
     if (state === "delayed") this.wakeBy(atMs);
     if (state === "sleeping" && job.flow?.wakeAt) this.wakeBy(job.flow.wakeAt);
+    if (state === "declined" && decline !== null) {
+      for (const offer of offerKeys(id, job)) this.index.add(offer);
+      this.wakeBy(decline.sinceMs + queueLimits.declinedMs);
+    }
     if (hasEnded(state)) this.wakeBy(atMs + this.retention(state).forMs);
   }
 
@@ -303,6 +317,7 @@ export class QueueWrite {
     if (key !== null) this.keys.leave(key, id, job);
     if (state !== "waiting") this.index.remove(indexKey(id, job));
     else if (key === null) this.backlog.remove(id, job);
+    if (state === "declined") for (const offer of offerKeys(id, job)) this.index.remove(offer);
   }
 
   /** Takes a running job from its worker. The run keeps its slot, because the handler may take a while to stop. */

@@ -65,11 +65,15 @@ export function mayGetJobs({ workers, context }: QueueWrite, number: number): bo
  * The worker for a job that may be killing its workers. Suspects run on different nodes. Before a loss would make it a
  * dead letter, a job gets an idle node, so that it is not blamed for a neighbour that nobody suspects yet.
  */
-export function workerForSuspect(queue: QueueWrite, job: JobRecord): number | undefined {
+export function workerForSuspect(
+  queue: QueueWrite,
+  job: JobRecord,
+  free: readonly number[] = queue.workers.listFree(queueLimits.batchJobs),
+): number | undefined {
   const { now } = queue.context;
   // The workers of a busy queue are never idle, and the job must still end.
   const isPatient = rankOf(job) === ranks.lastRun && now < job.atMs + queueLimits.idleWorkerWaitMs;
-  const first = (suits: (worker: WorkerRecord) => boolean) => freeWorkerAmong(queue, suits);
+  const first = (suits: (worker: WorkerRecord) => boolean) => freeWorkerAmong(queue, free, suits);
   const idle = rankOf(job) === ranks.lastRun ? first(({ assigned }) => assigned === 0) : undefined;
   const found = idle ?? (isPatient ? undefined : first(({ suspectToken }) => suspectToken === 0));
   // This queue is not told when a job of another queue ends.
@@ -80,10 +84,11 @@ export function workerForSuspect(queue: QueueWrite, job: JobRecord): number | un
 /** A free worker in a process all of whose workers suit. It looks at each process once, while the budget lasts. */
 function freeWorkerAmong(
   queue: QueueWrite,
+  free: readonly number[],
   suits: (worker: WorkerRecord) => boolean,
 ): number | undefined {
   const seen = new Set<Key>();
-  for (const number of queue.workers.listFree(queueLimits.batchJobs)) {
+  for (const number of free) {
     const { holder } = queue.workers.get(number);
     if (seen.has(holder) || !mayGetJobs(queue, number)) continue;
     seen.add(holder);

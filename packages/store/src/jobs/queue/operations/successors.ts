@@ -13,14 +13,14 @@ import { queueKeys, valueKey } from "./queue-keys.ts";
 
 /**
  * Whether replacing a job would overlap with its run, or would skip the rest of its steps or compensations. A job
- * without steps is not under way while it waits for a retry, so a bad value does not hold up its correction.
+ * without steps is not under way while it waits for a retry or is declined, so a bad value does not hold up its correction.
  */
 export function isUnderWay({ state, attempt, flow }: JobRecord): boolean {
   // A dead letter whose compensations have failed still has steps to undo.
   if (hasEnded(state)) return flow !== null && flow.ending !== null;
   if (flow !== null && flow.records > 0) return true;
   PLANTED: if (globalThis.plantedBug === "replace-overlaps") return false;
-  return attempt > 0 && state !== "delayed";
+  return attempt > 0 && state !== "delayed" && state !== "declined";
 }
 
 /** Whether a job with this record is the one that had its id at a version, or was waiting to take the id over. */

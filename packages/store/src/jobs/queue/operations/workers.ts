@@ -3,6 +3,7 @@ import { type Layout, layout } from "@mosaik/primitives/binary";
 import { keyLayout, type Payer, type WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
+  counterKeyBytes,
   type Key,
   prefixRange,
   type ReadonlyTable,
@@ -35,6 +36,14 @@ export interface WorkerState {
   readonly receivedToken: number;
 }
 
+/** How far a worker has come through the declined jobs; see declining.ts. */
+export interface OfferCursor {
+  /** It was offered all jobs that were declined up to this version. It is 0 during its pass in the order of starting. */
+  readonly version: number;
+  /** The index key at which it goes on; empty at the beginning of a pass. */
+  readonly start: Key;
+}
+
 /** A worker. Its number is the version of the write in which it joined. */
 export interface WorkerRecord {
   /** Its process, as the id of the holder of its lease. */
@@ -53,6 +62,9 @@ export interface WorkerRecord {
   unconfirmedBytes: number;
   /** The token of the assignment whose arrival it has to confirm before it gets another; 0 if there is none. */
   awaitedToken: number;
+  offers: OfferCursor;
+  /** Whether it has declined a job since it was last given one. */
+  hasDeclined: boolean;
   /** As the worker has reported them. */
   stuck: number;
   longStuck: number;
@@ -79,6 +91,8 @@ const workerLayout: Layout<WorkerRecord> = layout.struct({
   isReserved: layout.flag,
   unconfirmedBytes: counterLayout,
   awaitedToken: counterLayout,
+  offers: layout.struct({ version: counterLayout, start: keyLayout }),
+  hasDeclined: layout.flag,
   stuck: counterLayout,
   longStuck: counterLayout,
   startWithinMs: counterLayout,
@@ -114,6 +128,7 @@ export class QueueWorkers {
       throw new MosaikError("ALREADY_EXISTS", "a lease or a write can register only one worker");
     }
     this.#table.put(queueKeys.lease + lease, layout.encode(counterLayout, number));
+    this.#table.put(offeredKey(0, number), noValue);
     openMailbox(this.#table, number);
     this.#changed.set(number, {
       holder: holderOf(lease),
@@ -123,6 +138,8 @@ export class QueueWorkers {
       isReserved: false,
       unconfirmedBytes: 0,
       awaitedToken: 0,
+      offers: { version: 0, start: "" },
+      hasDeclined: false,
       stuck: 0,
       longStuck: 0,
       startWithinMs: 0,
@@ -132,13 +149,14 @@ export class QueueWorkers {
   }
 
   remove(number: number, lease: string): void {
-    const { stuck, longStuck } = this.get(number);
+    const { stuck, longStuck, offers } = this.get(number);
     this.#head.stuck -= stuck;
     this.#head.longStuck -= longStuck;
     this.#head.workers--;
     this.#table.delete(queueKeys.lease + lease);
     this.#table.delete(queueKeys.worker + counterKey(number));
     this.#table.delete(queueKeys.freeWorker + counterKey(number));
+    this.#table.delete(offeredKey(offers.version, number));
     deleteMailbox(this.#table, number);
     this.#changed.delete(number);
   }
@@ -165,6 +183,7 @@ export class QueueWorkers {
     this.#head.lastWorker = number;
     this.#change(number, (worker) => {
       worker.assigned++;
+      worker.hasDeclined = false;
       // Assignments that queue up on a slow link would all arrive too late to start, and be returned again and again.
       worker.unconfirmedBytes += value.length;
       if (worker.unconfirmedBytes >= queueLimits.unconfirmedBytes) worker.awaitedToken = token;
@@ -185,6 +204,34 @@ export class QueueWorkers {
       worker.suspectToken = 0;
       worker.isReserved = false;
     });
+  }
+
+  noteDecline(number: number): void {
+    this.#change(number, (worker) => {
+      worker.hasDeclined = true;
+    });
+  }
+
+  moveCursor(number: number, offers: OfferCursor): void {
+    this.#change(number, (worker) => {
+      if (offers.version !== worker.offers.version) {
+        this.#table.delete(offeredKey(worker.offers.version, number));
+        this.#table.put(offeredKey(offers.version, number), noValue);
+      }
+      worker.offers = offers;
+    });
+  }
+
+  /** The workers with a free slot among the first that were not offered all jobs that were declined up to a version. */
+  listFreeBehind(version: number): number[] {
+    const range = { start: queueKeys.offeredWorker, end: offeredKey(version, 0) };
+    return take(this.#table, range, queueLimits.batchJobs)
+      .map(([key]) => readCounter(key, 1 + counterKeyBytes))
+      .filter((number) => this.isFree(number));
+  }
+
+  isFree(number: number): boolean {
+    return hasFreeSlot(this.get(number));
   }
 
   /** The worker with a free slot whose turn it is. */
@@ -259,6 +306,10 @@ export function heldJob(
 function readWorker(table: ReadonlyTable, number: number): WorkerRecord | undefined {
   const entry = table.get(queueKeys.worker + counterKey(number));
   return entry && layout.decode(workerLayout, entry.value);
+}
+
+function offeredKey(version: number, worker: number): Key {
+  return queueKeys.offeredWorker + counterKey(version) + counterKey(worker);
 }
 
 function hasFreeSlot({ assigned, slots, isReserved, awaitedToken }: WorkerRecord): boolean {

@@ -249,6 +249,7 @@ function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
     delayed: 0,
     running: 0,
     sleeping: 0,
+    declined: 0,
     completed: 0,
     failed: 0,
     cancelled: 0,

@@ -62,6 +62,22 @@ it("jobs in any state are found by the beginning of their ids, and one job is sh
     ]);
   }));
 
+it("a data node reports declined jobs with their reasons, and as trouble after a minute", () =>
+  inCluster(async (cluster) => {
+    const { client, queue, tool } = await start(cluster);
+    const troubles = async () => (await tool.read(DataNodeSection)).troubledQueues;
+    (await client.open(numbers({ schema: z.number().min(0) }))).work(() => {});
+    await queue.add(-1);
+    await cluster.sleep(30_000);
+    expect(await troubles()).toEqual([]);
+    await cluster.sleep(31_000);
+    expect(await troubles()).toMatchObject([{ name: "jobs", declined: 1 }]);
+    const metrics = await tool.read(MetricsSection);
+    expect(metrics[queueMetrics.declined.name]?.numbers).toEqual({ jobs: 1 });
+    const { jobs } = await tool.read(JobsSection, { query: { queue: "jobs", state: "declined" } });
+    expect(jobs).toMatchObject([{ declineReason: expect.stringContaining("Too small") }]);
+  }));
+
 it("a data node reports dead letters, stuck handlers and jobs without a worker", () =>
   inCluster(async (cluster) => {
     const { queue, tool } = await start(cluster);
@@ -69,15 +85,21 @@ it("a data node reports dead letters, stuck handlers and jobs without a worker",
     const worker = queue.work(hang, { concurrency: 2 });
     await queue.waitFor(await queue.add(1)).catch(() => {});
     await queue.add(2);
-    expect(await troubles()).toEqual([{ name: "jobs", deadLetters: 1, stuck: 0, unserved: 0 }]);
+    expect(await troubles()).toEqual([
+      { name: "jobs", deadLetters: 1, stuck: 0, unserved: 0, declined: 0 },
+    ]);
     await cluster.sleep(60_000);
-    expect(await troubles()).toEqual([{ name: "jobs", deadLetters: 1, stuck: 2, unserved: 0 }]);
+    expect(await troubles()).toEqual([
+      { name: "jobs", deadLetters: 1, stuck: 2, unserved: 0, declined: 0 },
+    ]);
     const metrics = await tool.read(MetricsSection);
     expect(metrics[queueMetrics.stuck.name]?.numbers).toEqual({ jobs: 2 });
     expect(metrics[queueMetrics.oldestWaiting.name]?.numbers["jobs"]).toBeGreaterThan(45);
     await worker.close();
     await cluster.sleep(240_000);
-    expect(await troubles()).toEqual([{ name: "jobs", deadLetters: 1, stuck: 0, unserved: 1 }]);
+    expect(await troubles()).toEqual([
+      { name: "jobs", deadLetters: 1, stuck: 0, unserved: 1, declined: 0 },
+    ]);
   }));
 
 it("a queue behind many others gets its metrics, and is reported while it is in trouble", () =>
