@@ -126,8 +126,12 @@ export interface EndedLease {
   /** The collection and the key that the lease was granted for. */
   readonly collection: CollectionRef;
   readonly key: Key;
-  /** `released`: its holder gave it back. `lost`: it expired, its node restarted, or the key space was restored. */
-  readonly reason: "released" | "lost";
+  readonly leaseMs: number;
+  /**
+   * `released`: its holder gave it back. `expired`: its time ran out, or its holder could no longer rely on it. `lost`:
+   * it ended early, for example because its node crashed or the key space was restored.
+   */
+  readonly reason: "released" | "expired" | "lost";
 }
 
 /** A condition for a request: its client must have one of these grants, or a grant that includes one of them. */

@@ -20,6 +20,11 @@ export const workerLeaseMsDefault = 15_000;
 export const workerLeaseMsMin = 1_000;
 export const workerLeaseMsMax = 86_400_000;
 /**
+ * How long a worker keeps a longer lease after the last job that needed it, in milliseconds. A job that was returned
+ * because the exchange took too long then finds the lease ready.
+ */
+export const longLeaseLingerMs = 5_000;
+/**
  * How long after its assignment a handler may still start, in milliseconds. An assignment that
  * arrives later is given back, because its job may have been cancelled or reassigned in the
  * meantime.

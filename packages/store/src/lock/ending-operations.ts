@@ -64,8 +64,9 @@ export const expireLeases: WriteOperation<Silence, void> = defineWrite({
     ];
     for (const [lease, entry] of shortest(leaseBatchMax)) {
       const { leaseMs, isExclusive } = readLease(entry);
-      if (holder.isOver || leaseMs <= silentMs || (isCutShort && !isExclusive))
-        takeAway(table, lease, "the data nodes have ended it", context);
+      const isEarly = holder.isOver || (isCutShort && !isExclusive);
+      if (!isEarly && leaseMs > silentMs) continue;
+      endLease(table, lease, isEarly ? "lost" : "expired", context, "the data nodes have ended it");
     }
     const durations = shortest(1).map(([, entry]) => readLease(entry).leaseMs);
     if (durations.length === 0) removeHolder(id, context);

@@ -408,7 +408,7 @@ export const abandonLease: WriteOperation<string, void> = defineWrite({
   output: layout.nothing,
   run: (table, id, context) => {
     checkHolder(id, context);
-    endLease(table, id, "lost", context);
+    endLease(table, id, "expired", context);
   },
 });
 
@@ -437,12 +437,12 @@ export function endLease(
   if (notice !== undefined) notices.put(id, layout.encode(noticeLayout, notice));
   const entry = leases.get(id);
   if (entry === undefined) return;
-  const { collection, key, isExclusive } = readLease(entry);
+  const { collection, key, leaseMs, isExclusive } = readLease(entry);
   leases.delete(id);
   if (hadNotice) changeHolder(holderOf(id), context, ({ revoked }) => ({ revoked: revoked - 1 }));
   if (!isExclusive)
     changeHolder(holderOf(id), context, ({ nonExclusive }) => ({ nonExclusive: nonExclusive - 1 }));
-  context.leaseEnded({ id, collection, key, reason });
+  context.leaseEnded({ id, collection, key, leaseMs, reason });
 }
 
 function checkHolder(id: string, { peer }: ReadContext): void {

@@ -1,11 +1,11 @@
 import { invariant, MosaikError, sleep } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
-import type { Lease } from "../../client/leases.ts";
 import { readPage } from "../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { type Entry, keyAfter, prefixRange } from "../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
 import { decodeMail, type JobDelivery, mailboxPrefix } from "../queue/operations/mailbox.ts";
+import type { WorkerLease } from "./worker-lease.ts";
 
 /** What a {@link Registration} tells its worker. */
 export interface RegistrationListener {
@@ -25,7 +25,7 @@ export interface RegistrationListener {
 export class Registration {
   /** The number of the worker in the queue. */
   readonly number: number;
-  readonly lease: Lease;
+  readonly lease: WorkerLease;
   readonly #client: KeyspaceClient;
   readonly #queue: CollectionRef;
   readonly #listener: RegistrationListener;
@@ -36,7 +36,7 @@ export class Registration {
   constructor(
     client: KeyspaceClient,
     queue: CollectionRef,
-    lease: Lease,
+    lease: WorkerLease,
     number: number,
     listener: RegistrationListener,
   ) {

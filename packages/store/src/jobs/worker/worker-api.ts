@@ -84,9 +84,10 @@ export interface WorkOptions {
   readonly concurrency?: number | undefined;
   /**
    * How long the worker may be unresponsive before its jobs run elsewhere, in milliseconds, from
-   * 1,000 to 10 minutes. A job may take longer than this, because the worker renews its lease, but
-   * **a handler must not block the event loop for that long.** If the process dies while its
-   * machine stays up, its jobs move without waiting for the lease. Default: 15,000.
+   * 1,000 to 10 minutes. A job may take longer than this, because the worker renews its lease. If a
+   * handler blocks the event loop for that long, its job runs again under a lease that is four
+   * times as long, up to 10 minutes. If the process dies while its machine stays up, its jobs move
+   * without waiting for the lease. Default: 15,000.
    */
   readonly leaseMs?: number | undefined;
   /**

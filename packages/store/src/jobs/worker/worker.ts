@@ -47,6 +47,7 @@ import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
 import { StartDeadline } from "./start-deadline.ts";
 import type { CloseWorkerOptions, JobWorker, WorkerEvent } from "./worker-api.ts";
+import { WorkerLease } from "./worker-lease.ts";
 
 /** The settings of a {@link Worker}. */
 export interface WorkerInit<Value> extends RunInit<Value> {
@@ -336,7 +337,7 @@ export class Worker<Value> implements JobWorker {
     const { client, queue, leaseMs, rules } = this.#init;
     const state = this.#ownState();
     let answered = (_now: number): void => {};
-    const { lease, output } = await client.leases.grant(
+    const { lease: granted, output } = await client.leases.grant(
       { leaseMs, collection: queue, key: "", isExclusive: false },
       (id) => {
         // The request leaves only now, after the search for a data node.
@@ -346,7 +347,8 @@ export class Worker<Value> implements JobWorker {
     );
     answered(output.now);
     this.#hasJoined = true;
-    if (this.#state === "closed") return lease.release();
+    if (this.#state === "closed") return granted.release();
+    const lease = new WorkerLease(client, queue, granted, leaseMs);
     const listener = this.#runListener(output.worker);
     const registration: Registration = new Registration(client, queue, lease, output.worker, {
       delivered: (delivery) => this.#receive(registration, delivery, listener),
@@ -476,7 +478,14 @@ export class Worker<Value> implements JobWorker {
     }
     // A change in the same batch may revoke an assignment, so the handlers start after the whole batch.
     microtasks.soon(() => {
-      for (const assignment of assignments) this.#start(assignment, delivery, listener);
+      for (const assignment of assignments) {
+        const { token, leaseMs } = assignment;
+        if (leaseMs <= this.#init.leaseMs) this.#start(assignment, delivery, listener);
+        else if (this.#held.has(token)) {
+          const extending = registration.lease.extend(token, leaseMs);
+          void extending.then(() => this.#start(assignment, delivery, listener));
+        }
+      }
     });
   }
 
@@ -549,6 +558,7 @@ export class Worker<Value> implements JobWorker {
         (pause !== "lull" || this.#lulled.size < queueLimits.parkedHandlers),
       suspended: (run, report, pause) => {
         const { token, isParked } = report;
+        this.#held.get(token)?.registration.lease.forget(token);
         this.#held.delete(token);
         this.#unpark(token);
         if (run !== undefined && isParked)
@@ -599,7 +609,10 @@ export class Worker<Value> implements JobWorker {
   #addReport(report: Report): void {
     const held = this.#held.get(report.token);
     if (held === undefined) return;
-    if (report.kind !== "progress") this.#held.delete(report.token);
+    if (report.kind !== "progress") {
+      this.#held.delete(report.token);
+      held.registration.lease.forget(report.token);
+    }
     // A new report goes to the end of the line. Frequent progress would otherwise keep every result from being sent.
     this.#reports.delete(report.token);
     const { registration, attempt } = held;

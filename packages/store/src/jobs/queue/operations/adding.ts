@@ -294,6 +294,7 @@ function recordOf(job: NewJob, place: Place): JobRecord {
     failures: 0,
     losses: 0,
     postponements: 0,
+    leaseMs: 0,
     worker: 0,
     token: 0,
     error: "",

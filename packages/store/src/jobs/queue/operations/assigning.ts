@@ -193,6 +193,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     failures: job.failures,
     postponements: job.postponements,
     settings: job.settings,
+    leaseMs: job.leaseMs,
     waitedMs: atMs - job.atMs,
     isRateLimited: hasKeyRate || hasQueueRate,
     journal: flow?.journal ?? job.order,

@@ -104,6 +104,8 @@ export interface JobRecord {
   readonly losses: number;
   /** The number of its runs that a `RetryLaterError` has ended at no cost. */
   readonly postponements: number;
+  /** The shortest lease under which it should run, because a shorter lease has expired; 0 if none has. */
+  readonly leaseMs: number;
   /** The worker and the token of its latest run; 0 if there was none, or if that run has ended without being suspended. */
   readonly worker: number;
   readonly token: number;
@@ -244,6 +246,7 @@ const jobFields = {
   failures: counterLayout,
   losses: counterLayout,
   postponements: counterLayout,
+  leaseMs: counterLayout,
   worker: counterLayout,
   token: counterLayout,
   error: errorTextLayout,

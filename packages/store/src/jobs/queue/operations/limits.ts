@@ -38,6 +38,10 @@ export const queueLimits: {
   readonly unconfirmedBytes: number;
   /** A job becomes a dead letter when this many of its runs were lost with their workers. */
   readonly losses: number;
+  /** When a run is lost because its lease has expired, the later runs of its job get a lease this many times as long. */
+  readonly leaseGrowth: number;
+  /** The longest lease that a job earns in this way, in milliseconds. A ticket allows that much by default. */
+  readonly earnedLeaseMs: number;
   /** After this many lost runs a job is suspected of killing its workers, and never runs beside another suspect. */
   readonly suspectLosses: number;
   /** How long a job waits for an idle worker before its last run, in milliseconds. A supervisor restarts one by then. */
@@ -89,6 +93,8 @@ export const queueLimits: {
   startedBytes: 1_024 * KiB,
   unconfirmedBytes: 1_024 * KiB,
   losses: 5,
+  leaseGrowth: 4,
+  earnedLeaseMs: 600_000,
   suspectLosses: 2,
   idleWorkerWaitMs: 60_000,
   suspectRetryMs: 1_000,

@@ -34,6 +34,8 @@ export interface JobAssignment {
   readonly failures: number;
   readonly postponements: number;
   readonly settings: JobSettings | null;
+  /** The shortest lease under which the handler should start, in milliseconds; 0 if any lease will do. */
+  readonly leaseMs: number;
   /** How long the job has waited for this run, in milliseconds. */
   readonly waitedMs: number;
   /** Whether the run counts against a rate limit, so that the worker should report its start. */
@@ -82,6 +84,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         failures: counterLayout,
         postponements: counterLayout,
         settings: layout.nullable(jobSettingsLayout),
+        leaseMs: counterLayout,
         waitedMs: counterLayout,
         isRateLimited: layout.flag,
         journal: counterLayout,

@@ -20,7 +20,7 @@ import { failOverdueJobs } from "./overdue.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { getJob, getJobErrors, getQueueStatus, readJobPage } from "./reading.ts";
-import { registerWorker } from "./registering.ts";
+import { changeWorkerLease, registerWorker } from "./registering.ts";
 import { rescueJobs } from "./rescuing.ts";
 import { expireEndedJobs } from "./retention.ts";
 import { signalOrAddJob } from "./signal-or-add.ts";
@@ -43,6 +43,7 @@ export const queueKind: Kind = {
     removeJobs,
     setQueueMode,
     registerWorker,
+    changeWorkerLease,
     reportRuns,
     checkRun,
     getJob,
@@ -65,8 +66,8 @@ export const queueKind: Kind = {
     tellRelatives(table, context, queue);
     dropSchedulesOf(queue, context);
   },
-  leaseEnded: (table, { id, reason }, context) =>
-    change(table, context, (queue) => rescueJobs(queue, id, reason === "lost")),
+  leaseEnded: (table, lease, context) =>
+    change(table, context, (queue) => rescueJobs(queue, lease)),
 };
 
 /** Does what has become due, now that the timer has expired, and sets the timer anew. */

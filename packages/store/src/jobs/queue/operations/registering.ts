@@ -1,7 +1,12 @@
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
-import { findOwnLease, leasesCollection } from "../../../lock/lease-operations.ts";
+import {
+  type CollectionRef,
+  defineWrite,
+  type WriteContext,
+  type WriteOperation,
+} from "../../../engine/operation.ts";
+import { findOwnLease, leaseIdLayout, leasesCollection } from "../../../lock/lease-operations.ts";
 import { change } from "./change.ts";
 import { counterLayout } from "./fields.ts";
 import { type QueueRules, queueRulesLayout } from "./queue-head.ts";
@@ -33,11 +38,7 @@ export const registerWorker: WriteOperation<
   }),
   output: layout.struct({ worker: counterLayout, now: counterLayout }),
   run: (table, { lease, state, rules, isNew }, context, collection) => {
-    // Without a lease for this very queue, nothing would ever remove the worker.
-    const leases = context.table(leasesCollection);
-    if (findOwnLease(leases, { id: lease, collection, key: "" }, context) === undefined) {
-      throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
-    }
+    checkWorkerLease(lease, collection, context);
     return change(table, context, (queue) => {
       const { version: worker, now } = context;
       setRules(queue, rules, isNew);
@@ -47,6 +48,29 @@ export const registerWorker: WriteOperation<
     });
   },
 });
+
+/** Moves a worker with all its runs to another lease of its process. The end of the old lease then no longer affects it. */
+export const changeWorkerLease: WriteOperation<
+  { readonly from: string; readonly to: string },
+  void
+> = defineWrite({
+  name: "queue.change-lease",
+  needs: "work",
+  allowance: "always",
+  input: layout.struct({ from: leaseIdLayout, to: leaseIdLayout }),
+  output: layout.nothing,
+  run: (table, { from, to }, context, collection) => {
+    checkWorkerLease(to, collection, context);
+    change(table, context, (queue) => queue.workers.changeLease(from, to));
+  },
+});
+
+/** Without a lease for this very queue, nothing would ever remove a worker. */
+function checkWorkerLease(id: string, collection: CollectionRef, context: WriteContext): void {
+  const leases = context.table(leasesCollection);
+  if (findOwnLease(leases, { id, collection, key: "" }, context) !== undefined) return;
+  throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
+}
 
 /** Stores the rules of a worker. Unless `replaces` is set, rules that the queue has already stay. */
 function setRules(queue: QueueWrite, rules: QueueRules, replaces: boolean): void {

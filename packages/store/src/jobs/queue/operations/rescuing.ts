@@ -1,3 +1,4 @@
+import type { EndedLease } from "../../../engine/operation.ts";
 import { type Key, prefixRange, take } from "../../../engine/table.ts";
 import {
   leasesCollection,
@@ -14,19 +15,20 @@ import type { QueueWrite } from "./queue-write.ts";
 import { type WorkerRecord, workerOfLease } from "./workers.ts";
 
 /** Removes the worker whose lease has ended, and gives its jobs back. */
-export function rescueJobs(queue: QueueWrite, lease: string, isLost: boolean): void {
-  const number = workerOfLease(queue.table, lease);
+export function rescueJobs(queue: QueueWrite, lease: EndedLease): void {
+  const number = workerOfLease(queue.table, lease.id);
   if (number === undefined) return;
   for (const key of queue.index.read(prefixRange(runningPrefix(number)), queueLimits.concurrency)) {
     const id = idInIndex(key);
-    giveBack(queue, id, queue.indexedJob(id), isLost);
+    giveBack(queue, id, queue.indexedJob(id), lease);
   }
-  queue.workers.remove(number, lease);
+  queue.workers.remove(number, lease.id);
 }
 
 /** A job that waits again keeps the token of its run, so that a result which is on its way still counts. */
-function giveBack(queue: QueueWrite, id: Key, job: JobRecord, isLost: boolean): void {
-  const returned = { ...job, ...queue.dueIn(0), output: null };
+function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease): void {
+  const isLost = lease.reason !== "released";
+  const returned = { ...job, ...queue.dueIn(0), output: null, leaseMs: nextLeaseMs(job, lease) };
   PLANTED: if (globalThis.plantedBug === "closing-counts" && !isLost)
     return queue.move(id, job, returned);
   if (!isLost) return queue.move(id, job, { ...returned, isResuming: true });
@@ -48,6 +50,14 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, isLost: boolean): 
     state: "failed",
     losses,
   });
+}
+
+/** A silent worker may only be blocked by the handler, which would then lose every lease of the same length. */
+function nextLeaseMs(job: JobRecord, { reason, leaseMs }: EndedLease): number {
+  PLANTED: if (globalThis.plantedBug === "same-lease") return job.leaseMs;
+  if (reason !== "expired") return job.leaseMs;
+  const { leaseGrowth, earnedLeaseMs } = queueLimits;
+  return Math.max(job.leaseMs, Math.min(leaseGrowth * leaseMs, earnedLeaseMs));
 }
 
 /**

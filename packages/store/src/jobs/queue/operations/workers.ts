@@ -148,6 +148,17 @@ export class QueueWorkers {
     this.#head.workers++;
   }
 
+  /** Moves the worker of a lease to another lease. */
+  changeLease(from: string, to: string): void {
+    const number = workerOfLease(this.#table, from);
+    if (number === undefined || holderOf(from) !== holderOf(to))
+      throw new MosaikError("LEASE_LOST", "the lease of the worker has ended");
+    if (workerOfLease(this.#table, to) !== undefined)
+      throw new MosaikError("ALREADY_EXISTS", "a lease can register only one worker");
+    this.#table.delete(queueKeys.lease + from);
+    this.#table.put(queueKeys.lease + to, layout.encode(counterLayout, number));
+  }
+
   remove(number: number, lease: string): void {
     const { stuck, longStuck, offers } = this.get(number);
     this.#head.stuck -= stuck;

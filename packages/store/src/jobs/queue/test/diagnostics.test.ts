@@ -69,7 +69,7 @@ it("a data node reports declined jobs with their reasons, and as trouble after a
     (await client.open(numbers({ schema: z.number().min(0) }))).work(() => {});
     await queue.add(-1);
     await cluster.sleep(30_000);
-    expect(await troubles()).toEqual([]);
+    expect(await troubles()).toBeUndefined();
     await cluster.sleep(31_000);
     expect(await troubles()).toMatchObject([{ name: "jobs", declined: 1 }]);
     const metrics = await tool.read(MetricsSection);

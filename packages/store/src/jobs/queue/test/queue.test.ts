@@ -26,6 +26,7 @@ it("a job runs once on one of the workers, which take turns, and its result reac
       sleeping: 0,
       completed: 4,
       failed: 0,
+      declined: 0,
       cancelled: 0,
     };
     expect(await queue.status()).toEqual({
@@ -352,8 +353,8 @@ it("dead letters and cancelled jobs are kept up to a number and a time, and leav
       await cluster.sleep(6_000);
       expect(await queue.counts()).toMatchObject({ failed: 2, cancelled: 0 });
       await cluster.sleep(4_000);
-      // The head of the queue, and the four entries of its worker.
-      expect(await entries()).toBe(5);
+      // The head of the queue, and the five entries of its worker.
+      expect(await entries()).toBe(6);
     },
   ));
 

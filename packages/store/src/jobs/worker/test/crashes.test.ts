@@ -100,3 +100,74 @@ it("the lock of a killed worker still lasts its time", () =>
     expect(await Promise.race([next, cluster.sleep(15_000)])).toBeUndefined();
     expect(await next).toBe("locked");
   }));
+
+/** Starts two workers whose handlers block their processes for as many milliseconds as the job says. */
+async function blockingWorkers(cluster: Cluster) {
+  const starts: Client[] = [];
+  for (const node of [await cluster.client(), await cluster.client()]) {
+    (await node.open(numbers())).work(async (ms, run) => {
+      starts.push(node);
+      {
+        using _ = standStill(cluster, node);
+        await cluster.sleep(ms);
+      }
+      return run.transaction(() => run.attempt);
+    });
+  }
+  return starts;
+}
+
+it.each([
+  [20_000, 2],
+  [100_000, 3],
+])("a handler that blocks for %i ms gets longer leases, and completes in run %i", (ms, runs) =>
+  withQueue({}, async (queue, cluster) => {
+    const starts = await blockingWorkers(cluster);
+    expect(await queue.waitFor(await queue.add(ms))).toBe(runs);
+    expect(starts).toHaveLength(runs);
+  }),
+);
+
+/** Lets a job lose its first worker in one way, and start on a second worker. */
+async function secondRun(cluster: Cluster, lose: (node: Client) => void, handler = hang) {
+  const queue = await (await cluster.client()).open(numbers());
+  const [first, second] = [await cluster.client(), await cluster.client()];
+  const firstWorker = (await first.open(numbers())).work(hang);
+  const job = await queue.add(1);
+  await cluster.until(() => firstWorker.running === 1);
+  const worker = (await second.open(numbers())).work(handler);
+  lose(first);
+  while (worker.running === 0) await cluster.sleep(100);
+  cluster.kill(first);
+  return { job, second };
+}
+
+it("a crash under a longer lease is still noticed within three seconds", () =>
+  withQueue({}, async (queue, cluster) => {
+    const { job, second } = await secondRun(cluster, (node) => standStill(cluster, node));
+    queue.work(() => "third");
+    cluster.kill(second);
+    expect(await cluster.within(3_000, queue.waitFor(job))).toBe("third");
+  }));
+
+it("a crash earns no longer lease", () =>
+  withQueue({}, async (queue, cluster) => {
+    const { job, second } = await secondRun(cluster, (node) => cluster.kill(node));
+    queue.work(() => "third");
+    using _ = standStill(cluster, second);
+    expect(await cluster.within(16_000, queue.waitFor(job))).toBe("third");
+  }));
+
+it("a worker returns to its own lease after the job that needed a longer lease", () =>
+  withQueue({}, async (queue, cluster) => {
+    const done = Promise.withResolvers<never>();
+    const silence = (node: Client) => standStill(cluster, node);
+    const { job, second } = await secondRun(cluster, silence, () => done.promise);
+    done.resolve("second" as never);
+    await queue.waitFor(job);
+    await cluster.sleep(6_000);
+    expect(await queue.status()).toMatchObject({ workers: 1 });
+    using _ = standStill(cluster, second);
+    await cluster.sleep(16_000);
+    expect(await queue.status()).toMatchObject({ workers: 0 });
+  }));

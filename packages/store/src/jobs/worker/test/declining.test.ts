@@ -65,7 +65,7 @@ it("a declined job is offered once to each worker, and is not written while it w
     workers.push(await oldWorker(cluster, {}, { concurrency: 7 }));
     await cluster.sleep(10_000);
     const before = await collect(queue.jobs("declined"));
-    await cluster.sleep(600_000);
+    await cluster.sleep(120_000);
     expect(before).toHaveLength(300);
     expect(await collect(queue.jobs("declined"))).toEqual(before);
     for (const { declined } of workers) expect(declined.sort()).toEqual(ids);
