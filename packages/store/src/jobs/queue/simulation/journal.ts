@@ -59,6 +59,8 @@ export interface WorkerFacts {
   /** What `worker.events()` has yielded, and whether that iteration has ended. */
   readonly events: WorkerEvent[];
   hasEventsEnded: boolean;
+  /** The ids of the jobs that it has declined, once for each time. */
+  readonly declined: string[];
 }
 
 /** A call of a handler. */
@@ -106,6 +108,8 @@ export class Journal {
   /** Whether the network and the data nodes have worked throughout, so that the promises about time must hold. */
   isCalm = true;
   hasDataNodeRestarted = false;
+  /** The number of times that a worker was killed, restarted or paused. */
+  disturbances = 0;
 
   /** Notes a change that the watch has yielded. */
   see(id: string, after: JobStatus<Outcome> | undefined, version: number, seenMs: number): void {

@@ -11,6 +11,8 @@ interface Entry {
   readonly job: JobStatus;
   /** Whether it has started since it was added or retried. */
   readonly hasStarted: boolean;
+  /** Whether it has kept the turn that it had used for a worker which has declined it. */
+  readonly keepsTurn?: boolean;
 }
 
 /** The unfinished jobs between two writes, by their serial numbers. */
@@ -20,7 +22,11 @@ type Jobs = ReadonlyMap<number, Entry>;
 const suspectLosses = 2;
 
 /** All promises about keys that were broken. */
-export function* checkKeys(journal: Journal, plan: KeyPlan): Generator<string> {
+export function* checkKeys(
+  journal: Journal,
+  plan: KeyPlan,
+  mayBeDeclined: (serial: number) => boolean,
+): Generator<string> {
   yield* checkRates(journal, plan);
   const addedIn = versionsOfSuccessors(journal);
   /** For each job that could start, the keys that have had their turn since. */
@@ -36,7 +42,11 @@ export function* checkKeys(journal: Journal, plan: KeyPlan): Generator<string> {
       after.delete(serial);
       if (job === undefined || ["completed", "failed", "cancelled"].includes(job.state)) continue;
       const entry = { serial, addedIn: addedIn.get(serial) ?? version, job, hasStarted };
-      if (isStart(step)) starts.push(entry);
+      // One write can decline a job and offer it to the next worker.
+      const isSameAttempt = step.before?.state === "running" && step.before.attempt === job.attempt;
+      const keepsTurn =
+        step.before?.state === "declined" || (isSameAttempt && mayBeDeclined(serial));
+      if (isStart(step)) starts.push({ ...entry, keepsTurn });
       after.set(serial, { ...entry, hasStarted: hasStarted || isStart(step) });
     }
     yield* checkStarts(starts, before, after, plan);
@@ -140,6 +150,7 @@ function* checkTurns(
       if (losses >= suspectLosses || priority > job.priority) continue;
       if (priority < job.priority)
         yield `job ${start.serial} has started before job ${serial}, which has a higher priority`;
+      else if (start.keepsTurn) continue;
       else if (keys.has(key))
         yield `${key ?? "the jobs without a key"} had two turns while job ${serial} could have started`;
       keys.add(key);

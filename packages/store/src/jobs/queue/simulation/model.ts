@@ -12,7 +12,7 @@ import {
   type Step,
 } from "./journal.ts";
 import { checkKeys, isStart } from "./key-model.ts";
-import { type Plan, settings } from "./plan.ts";
+import { mayBeDeclined, type Plan, settings } from "./plan.ts";
 import { checkDeadlines, checkPauses } from "./time-model.ts";
 
 /** The limits that the README states. */
@@ -28,6 +28,8 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkSteps(journal),
     ...checkRuns(journal),
     ...checkLosses(journal),
+    ...checkLongerLeases(journal),
+    ...checkDeclines(journal, plan),
     ...checkLimits(journal, plan),
     ...checkAdditions(journal),
     ...checkAdding(journal, plan),
@@ -36,7 +38,9 @@ export function checkJournal(journal: Journal, plan: Plan): string[] {
     ...checkPauses(journal),
     ...checkDeadlines(journal),
     ...checkEvents(journal),
-    ...(plan.keys === undefined ? [] : checkKeys(journal, plan.keys)),
+    ...(plan.keys === undefined
+      ? []
+      : checkKeys(journal, plan.keys, (serial) => mayBeDeclined(plan, serial))),
   ];
 }
 
@@ -223,6 +227,44 @@ function* checkLosses(journal: Journal): Generator<string> {
   }
 }
 
+/** Once a job was lost with a worker that was only silent, its later runs survive a silence of the same length. */
+function* checkLongerLeases(journal: Journal): Generator<string> {
+  if (!journal.isCalm) return;
+  const silenced = new Set<number>();
+  for (const run of journal.runs) {
+    const { before, after, seenMs = 0 } = lastStepOf(run, journal) ?? {};
+    const isLost = before !== undefined && after !== undefined && after.losses > before.losses;
+    if (!isLost || run.worker.killedMs !== undefined || run.worker.isClosing) continue;
+    if (silenced.has(run.serial) && seenMs - run.startedMs < settings.stallMs)
+      yield `${nameOf(run)} was lost after ${seenMs - run.startedMs} ms, although it had earned a longer lease`;
+    silenced.add(run.serial);
+  }
+}
+
+/** Only an unreadable job is declined, which costs it nothing, and it does not go back and forth between workers. */
+function* checkDeclines(journal: Journal, plan: Plan): Generator<string> {
+  for (const { serial, before, after } of journal.steps) {
+    if (after?.state !== "declined") continue;
+    if (!mayBeDeclined(plan, serial))
+      yield `job ${serial} was declined, but every worker can read it`;
+    if (after.failures !== before?.failures || after.losses !== before.losses)
+      yield `job ${serial} has paid for being declined`;
+  }
+  if (!journal.isCalm) return;
+  for (const worker of journal.workers) {
+    for (const [id, { length }] of Map.groupBy(worker.declined, (id) => id)) {
+      // Each of these may let the job wait again, after which any worker can get it.
+      const jobs = journal.additions.filter((added) => (added.id ?? id) === id);
+      const fresh =
+        jobs.length +
+        journal.changes.filter((change) => change.id === id).length +
+        journal.runs.filter((run) => jobs.some(({ serial }) => serial === run.serial)).length +
+        journal.disturbances;
+      if (length > fresh) yield `a worker has declined ${id} ${length} times`;
+    }
+  }
+}
+
 /** No limit is ever exceeded. */
 function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
   const {
@@ -267,7 +309,7 @@ function* checkLimits(journal: Journal, plan: Plan): Generator<string> {
     if (journal.steps[at + 1]?.version === version) continue; // the changes of a write belong together
     if (counts.running > globalConcurrency) yield `${counts.running} jobs were running`;
     if (counts.running > slots) yield `${counts.running} jobs were given to ${slots} slots`;
-    if (hasGrown && counts.waiting + counts.delayed + counts.running > capacity)
+    if (hasGrown && counts.waiting + counts.delayed + counts.running + counts.declined > capacity)
       yield "a full queue took a job";
     if (hasRules && Math.max(counts.completed, counts.failed, counts.cancelled) > plan.retainJobs) {
       yield `the queue kept too many jobs: ${JSON.stringify(counts)}`;

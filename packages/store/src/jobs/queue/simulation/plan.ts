@@ -20,6 +20,8 @@ export const behaviours = [
   /** It blocks the event loop of its process, or kills the process. */
   "blocks",
   "kills",
+  /** It blocks its process in every run, for longer than the short lease. */
+  "stalls",
   /** It keeps writing with `run.transaction`, and ignores its signal. */
   "writes",
 ] as const;
@@ -80,6 +82,11 @@ export interface Plan {
   readonly keys: KeyPlan | undefined;
   /** Whether some jobs have deadlines. */
   readonly hasDeadlines: boolean;
+  /**
+   * Which workers have schemas that refuse some jobs. `mixed`: all but the first. `rollback`: all, until a further worker
+   * starts after the faults.
+   */
+  readonly deploy: "none" | "mixed" | "rollback";
 }
 
 /** The settings that all seeds share, in milliseconds unless they are counts. */
@@ -98,9 +105,18 @@ export const settings = {
   timeoutMs: 2_500,
   closeMs: 500,
   shortLeaseMs: 1_500,
+  stallMs: 2_000,
   /** It outlasts all faults of a seed together. */
   longLeaseMs: 30_000,
 } as const;
+
+/** A release refuses the jobs whose serial numbers are multiples of one of these numbers. */
+export const refusedMultiples = [2, 3] as const;
+
+/** Whether some release of a seed cannot read a job. */
+export function mayBeDeclined({ deploy }: Plan, serial: number): boolean {
+  return deploy !== "none" && refusedMultiples.some((factor) => serial % factor === 0);
+}
 
 /** The plan of a seed. */
 export function planOf(dice: Dice): Plan {
@@ -124,5 +140,6 @@ export function planOf(dice: Dice): Plan {
       : undefined,
     hasDeadlines: dice.chance(0.35),
     duplicateWindowMs: dice.pick([0, 2_000, 3_600_000]),
+    deploy: dice.pick(["none", "none", "none", "mixed", "rollback"] as const),
   };
 }

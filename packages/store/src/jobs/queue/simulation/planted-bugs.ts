@@ -89,4 +89,24 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "each call of a debounce starts its maxDelayMs again",
     needs: ({ changes, keys }) => changes.includes("debounce") && keys === undefined,
   },
+  {
+    name: "declining-counts",
+    bug: "a declined run counts as an attempt",
+    needs: ({ deploy }) => deploy === "rollback",
+  },
+  {
+    name: "older-workers-skipped",
+    bug: "a job that a newer worker has declined is not offered to the older workers",
+    needs: ({ deploy, workers }) => deploy === "mixed" && workers > 1,
+  },
+  {
+    name: "offered-again",
+    bug: "a job is offered again to a worker that has declined it",
+    needs: ({ deploy, workers }) => deploy === "rollback" && workers > 1,
+  },
+  {
+    name: "same-lease",
+    bug: "a run that was lost to silence earns no longer lease",
+    needs: ({ behaviours }, { faults }) => behaviours.includes("stalls") && faults.length === 0,
+  },
 ];

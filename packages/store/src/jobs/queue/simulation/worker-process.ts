@@ -17,15 +17,19 @@ import {
   type Task,
   type WorkerFacts,
 } from "./journal.ts";
-import { behaviours, type Plan, settings } from "./plan.ts";
+import { behaviours, type Plan, refusedMultiples, settings } from "./plan.ts";
 
-/** The definition of the queue. The node that adds jobs has a stricter one, which cannot read every result. */
+/**
+ * The definition of the queue. The node that adds jobs has a stricter one, which cannot read every result.
+ * A worker of another release cannot read the jobs whose serial numbers are multiples of `refusedMultiple`.
+ */
 export function defineJobs(
   { rate, globalConcurrency, capacity, retainJobs, keys, duplicateWindowMs }: Plan,
   isStrict = false,
+  refusedMultiple?: number,
 ) {
   return defineQueue<Task, Outcome>("jobs", {
-    schema: taskSchema,
+    schema: taskSchema.refine(({ serial }) => !refusedMultiple || serial % refusedMultiple !== 0),
     result: isStrict ? strictOutcomeSchema : outcomeSchema,
     retry: { attempts: settings.attempts, backoffMs: undefined, backoffMaxMs: 300 },
     timeoutMs: settings.timeoutMs,
@@ -67,7 +71,7 @@ export class WorkerProcess implements Program {
   readonly #process: Process;
   readonly #worker: JobWorker;
 
-  constructor(stage: Stage, process: Process) {
+  constructor(stage: Stage, process: Process, readsAll: boolean) {
     const { plan, journal, dice } = stage;
     const concurrency = dice.between(1, 6);
     const leaseMs = dice.pick([settings.shortLeaseMs, settings.longLeaseMs]);
@@ -84,10 +88,12 @@ export class WorkerProcess implements Program {
       failuresLogged: 0,
       events: [],
       hasEventsEnded: false,
+      declined: [],
     };
     journal.workers.push(this.facts);
     this.#trace(`works with ${JSON.stringify(this.facts)}`);
-    const queue = defineJobs(plan).createHandle(process.node.data.client);
+    const refused = readsAll ? undefined : dice.pick(refusedMultiples);
+    const queue = defineJobs(plan, false, refused).createHandle(process.node.data.client);
     this.#worker = queue.work((task, run) => this.#handle(task, run), { concurrency, leaseMs });
     void this.#restartWhenStuck();
     void this.#recordEvents();
@@ -124,7 +130,13 @@ export class WorkerProcess implements Program {
   }
 
   async #recordEvents(): Promise<void> {
-    for await (const event of this.#worker.events()) this.facts.events.push(event);
+    for await (const event of this.#worker.events()) {
+      // A job whose value is unreadable has no run, and so no start that this event would end.
+      if (event.kind === "declined") {
+        this.#trace(`declines ${event.id}`);
+        this.facts.declined.push(event.id);
+      } else this.facts.events.push(event);
+    }
     this.facts.hasEventsEnded = true;
   }
 
@@ -209,6 +221,10 @@ export class WorkerProcess implements Program {
         return run.attempt === 1 ? new Promise(() => {}) : outcome;
       case "blocks":
         if (run.attempt === 1) void sim.inflict("pause-client", { victim: machine });
+        await sleep(clock, 1);
+        return outcome;
+      case "stalls":
+        void sim.inflict("pause-client", { victim: machine, ms: settings.stallMs });
         await sleep(clock, 1);
         return outcome;
       case "kills":

@@ -56,6 +56,8 @@ class Story implements WorkloadRun {
   /** The machine that adds and watches the jobs. */
   readonly #application: Machine;
   readonly #machines: Machine[] = [];
+  /** The machine that starts after the faults, if no other worker can read all jobs. */
+  readonly #rollback: Machine | undefined;
   /** The latest process of each worker's machine. */
   readonly #workers = new Map<Machine, WorkerProcess>();
   /** The calls that are under way. */
@@ -68,20 +70,23 @@ class Story implements WorkloadRun {
     const { sim, plan, dice } = stage;
     this.#stage = stage;
     this.#application = sim.addMachine({ name: "queue application", isSpared: true });
-    for (let slot = 0; slot < plan.workers; slot++) {
-      const machine = sim.addMachine({
+    const addWorker = (slot: number, readsAll: boolean): Machine =>
+      sim.addMachine({
         name: `queue worker ${slot}`,
         keepsIdentity: false,
         isListening: dice.chance(0.8),
         clockErrorMs: dice.between(-5_000, 5_000),
         program: (process) => {
-          const worker = new WorkerProcess(stage, process);
+          const worker = new WorkerProcess(stage, process, readsAll);
           this.#workers.set(process.machine, worker);
           return worker;
         },
       });
-      this.#machines.push(machine);
+    for (let slot = 0; slot < plan.workers; slot++) {
+      const readsAll = plan.deploy === "none" || (plan.deploy === "mixed" && slot === 0);
+      this.#machines.push(addWorker(slot, readsAll));
     }
+    this.#rollback = plan.deploy === "rollback" ? addWorker(plan.workers, true) : undefined;
   }
 
   async start(): Promise<void> {
@@ -127,6 +132,10 @@ class Story implements WorkloadRun {
     const { sim, plan, journal } = this.#stage;
     const queue = await this.#node.open(defineJobs(plan));
     while (this.#pending.length > 0) await Promise.all(this.#pending.splice(0));
+    if (this.#rollback !== undefined) {
+      this.#machines.push(this.#rollback);
+      await this.#rollback.start();
+    }
 
     const isSettled = (): boolean =>
       [...journal.jobs.values()].every(({ state }) => isEnded(state)) &&
@@ -137,7 +146,12 @@ class Story implements WorkloadRun {
       if (!isSettled()) continue;
       // The watch may be behind, or a write with an unknown outcome may still be on its way.
       const counts = await queue.counts().catch(() => undefined);
-      if (counts && counts.waiting + counts.delayed + counts.running === 0 && isSettled()) break;
+      if (
+        counts &&
+        counts.waiting + counts.delayed + counts.running + counts.declined === 0 &&
+        isSettled()
+      )
+        break;
     }
     await this.#audit(queue);
     for (const { value, version } of await collect(
@@ -175,10 +189,12 @@ class Story implements WorkloadRun {
     );
     sim.count("postponements", steps.filter(isPostponement).length);
     sim.count("missedDeadlines", steps.filter(isDeadlineFailure).length);
+    sim.count("declines", journal.workers.flatMap(({ declined }) => declined).length);
     sim.count("fencedWrites", writes.length);
     journal.isCalm = sim.faults.every(
       (fault) => calmFaults.includes(fault.name) || !affects(fault, this.#machines),
     );
+    journal.disturbances = sim.faults.filter(({ name }) => calmFaults.includes(name)).length;
     journal.hasDataNodeRestarted = hasDataNodeRestarted(sim);
     return checkJournal(journal, plan);
   }
