@@ -141,3 +141,12 @@ test("a queue is dropped like a collection", async () => {
   const runs = [drop, [...drop, "--yes"], ["collections", "ls"]];
   await goldenAt(site(), "collections-drop", ...runs.map((args) => ({ args })));
 });
+
+test("declined jobs are listed with their reasons", async () => {
+  const Sizes = defineQueue("sizes", { schema: z.number() });
+  await using _ = (await node.open(Sizes)).work(() => {});
+  const sizes = await node.open(defineQueue("sizes", { schema: z.string() }));
+  await sizes.add("large", { id: "7" });
+  await expect.poll(() => sizes.counts(), { timeout: 30_000 }).toMatchObject({ declined: 1 });
+  await goldenAt(site(), "queue-jobs-declined", ["queue", "jobs", "sizes", "--state", "declined"]);
+});

@@ -354,6 +354,24 @@ describe("a lease", () => {
     }),
   );
 
+  test("that a job has earned is cut to what the ticket of its worker allows", () =>
+    withDataNode(async ({ scene, db }) => {
+      const emails = await db.open(Emails);
+      const { id } = await emails.add("ann");
+      for (const leaseMsMax of [15_000, 30_000]) {
+        const node = await scene.visit([{ class: "join", grants: ["*"], limits: { leaseMsMax } }]);
+        const worker = (await node.open(Emails)).work(() => new Promise<string>(() => {}));
+        expect(await scene.comesTrue(() => worker.running === 1)).toBe(true);
+        scene.network.freeze(node.peer);
+        await scene.world.sleep(leaseMsMax - 3_000);
+        expect(await emails.get(id)).toMatchObject({ state: "running" });
+        await scene.world.sleep(4_000);
+        expect(await emails.get(id)).toMatchObject({ state: "waiting" });
+        await worker.close();
+        scene.network.thaw(node.peer);
+      }
+    }));
+
   test("of a banned holder is not renewed, and passes on after the holder has stopped", () =>
     withDataNode(async ({ scene, db, client }) => {
       const holder = await client("hold:lock:invoice");
