@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import type { Cluster } from "../../../../test/cluster.ts";
+import { type Cluster, inCluster } from "../../../../test/cluster.ts";
 import { defineSignal, type Queue, type WorkOptions } from "../../index.ts";
+import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import {
   collect,
   hang,
@@ -54,21 +55,23 @@ it("a job that its worker cannot read is declined at no cost, and runs on a late
     expect(await queue.errors(job.id)).toEqual([]);
   }));
 
-it("a declined job is offered once to each worker, and is not written while it waits", () =>
-  withQueue({}, async (queue, cluster) => {
+it("a declined job is offered once to each worker, and then causes no writes", () =>
+  inCluster(async (cluster) => {
+    const { machine } = (await cluster.dataNode({ founders: "this-node" })).dataNode;
+    const queue = await (await cluster.client()).open(numbers());
+    // Every write to a queue stores its head.
+    const lastWrite = () => machine.view(numbers()).get(queueKeys.head)?.version;
     const workers = [await oldWorker(cluster), await oldWorker(cluster, {}, { concurrency: 50 })];
-    const ids = negatives(300)
-      .map(({ id }) => id)
-      .sort();
     await queue.addMany(negatives(300));
     await cluster.sleep(10_000);
     workers.push(await oldWorker(cluster, {}, { concurrency: 7 }));
     await cluster.sleep(10_000);
-    const before = await collect(queue.jobs("declined"));
+    const before = lastWrite();
     await cluster.sleep(120_000);
-    expect(before).toHaveLength(300);
-    expect(await collect(queue.jobs("declined"))).toEqual(before);
-    for (const { declined } of workers) expect(declined.sort()).toEqual(ids);
+    expect(before).toBeDefined();
+    expect(lastWrite()).toBe(before);
+    const ids = negatives(300).map(({ id }) => id);
+    for (const { declined } of workers) expect(declined.toSorted()).toEqual(ids.toSorted());
   }));
 
 it("a worker that is busy while others decline a job gets it afterwards", () =>
