@@ -39,8 +39,13 @@ export class SchedulePlan {
     this.nextMs = this.#after(record.doneMs);
   }
 
-  /** The step to take at an agreed wall-clock time, if one is due. It warns of times that will not run. */
-  stepAt(wallMs: number): ScheduleStep | undefined {
+  /**
+   * The step to take at an agreed wall-clock time, if one is due. It warns of times that will not run.
+   *
+   * @param isOverrun - whether {@link nextMs} has passed during the previous run. Only the latest time runs then, so that
+   * the others do not pile up.
+   */
+  stepAt(wallMs: number, isOverrun = false): ScheduleStep | undefined {
     const { doneMs, lastMs, missed } = this.record;
     const aheadMs = doneMs - wallMs;
     if (aheadMs > scheduleRewindMs) {
@@ -58,7 +63,7 @@ export class SchedulePlan {
       if (this.nextMs === this.record.nextMs) return undefined;
       return { atMs: undefined, progress: { doneMs, nextMs: this.nextMs, lastMs, attempts: 0 } };
     }
-    if (wallMs - this.nextMs <= scheduleLateMs) return this.#run(this.nextMs);
+    if (wallMs - this.nextMs <= scheduleLateMs && !isOverrun) return this.#run(this.nextMs);
     const latestMs = this.#times.last(doneMs, wallMs) ?? this.nextMs;
     const period = `from ${iso(this.nextMs)} to ${iso(latestMs)}`;
     if (missed === "once" || wallMs - latestMs <= scheduleLateMs) {

@@ -38,6 +38,8 @@ export class ScheduleRunner {
   readonly #run: (run: ScheduledRun) => unknown;
   readonly #repeatsInterrupted: boolean;
   #known: ScheduleUpdate["known"] = null;
+  /** When this node's latest run began and ended, in agreed wall-clock time. */
+  #latestRun = { fromMs: 0, untilMs: 0 };
   #running: PromiseWithResolvers<void> | undefined;
 
   constructor(
@@ -92,10 +94,12 @@ export class ScheduleRunner {
   async #waitForStep(record: StoredSchedule, signal: AbortSignal): Promise<ScheduleStep> {
     const { clock, log } = this.#client.context;
     const plan = new SchedulePlan(record, log);
+    const { fromMs, untilMs } = this.#latestRun;
+    const isOverrun = fromMs < plan.nextMs && plan.nextMs <= untilMs;
     for (;;) {
       signal.throwIfAborted();
       const { wallMs } = this.#client.time();
-      const step = plan.stepAt(wallMs);
+      const step = plan.stepAt(wallMs, isOverrun);
       if (step !== undefined) return step;
       // The agreed time may jump, so it is read again after each round of the clocks.
       await sleep(clock, Math.min(plan.nextMs - wallMs, clockRoundMs), signal);
@@ -122,6 +126,7 @@ export class ScheduleRunner {
     if (signal.aborted) return this.#advance(started, before, leadership);
 
     const at = new Date(atMs);
+    const fromMs = this.#client.time().wallMs;
     this.#running = Promise.withResolvers();
     try {
       await detached(() => this.#run({ ...leadership, at, attempt }));
@@ -134,6 +139,7 @@ export class ScheduleRunner {
       this.#running.resolve();
       this.#running = undefined;
     }
+    this.#latestRun = { fromMs, untilMs: this.#client.time().wallMs };
     this.#known = { doneMs: started.doneMs, finishedMs: atMs };
     if (attempts === 0) return started;
     // A closing node waits for this before it releases the lease. After the lease is lost, it continues by itself.

@@ -40,11 +40,12 @@ export interface Schedules extends Service {
    * restarts, deploys and changes of the expression. Times follow the clocks of the data nodes, not
    * the clock of this node.
    *
-   * Runs do not overlap. A run that throws is logged and is not retried; use `queue.schedule` if
-   * you need retries. A run that returns counts as finished, even if its signal has aborted. To
-   * have an aborted run repeated on the next node, throw, for example with
-   * `signal.throwIfAborted()`. A closing node lets the current run finish, and aborts its signal
-   * only near the deadline of `node.close()`.
+   * Runs neither overlap nor pile up: of the times that pass during a run, only the latest runs.
+   * A run that throws is logged and is not retried; use `queue.schedule` if you need retries.
+   *
+   * A run that returns counts as finished, even if its signal has aborted. To have an aborted run
+   * repeated on the next node, throw, for example with `signal.throwIfAborted()`. A closing node
+   * lets the current run finish, and aborts its signal only near the deadline of `node.close()`.
    *
    * @param name - any string of 1 to 512 bytes.
    * @param times - a cron expression such as `0 3 * * *`, or an interval such as `{ everyMs: 90_000 }`.

@@ -1,4 +1,4 @@
-import { createLogger } from "@mosaik/primitives";
+import { createLogger, sleep } from "@mosaik/primitives";
 import { describe, expect, test } from "vitest";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../../../test/cluster.ts";
 import type { ScheduledRun, ScheduledRunOptions } from "../../../index.ts";
@@ -69,6 +69,17 @@ describe("node.schedule", () => {
       await cluster.until(() => times.length > before + 2, 20_000);
       // One run makes up for the times in between.
       expect(gaps(times)).toEqual([1, expect.toSatisfy((seconds: number) => seconds > 20)]);
+    }));
+
+  test("does not pile up the times that pass during a slow run", () =>
+    inCluster(async (cluster) => {
+      const node = await aloneAt(cluster, "2027-01-01T12:00:00Z");
+      const times: number[] = [];
+      void node.schedule("report", { everyMs: 1_000 }, async ({ at }) => {
+        if (times.push(at.getTime()) === 1) await sleep(node.clock, 5_500);
+      });
+      await cluster.sleep(10_000);
+      expect(gaps(times)).toEqual([5, 1]);
     }));
 
   test("does not repeat a run that finishes while its node closes", () =>
