@@ -1,10 +1,16 @@
+import { defineConfig } from "tsup";
 import { library } from "../../tooling/config/tsup.shared.ts";
 
-export default library({
-  index: "src/index.ts",
-  node: "src/disk/node/index.ts",
-  memory: "src/disk/memory/index.ts",
-  jobs: "src/jobs/index.ts",
-  history: "src/history/index.ts",
-  "history-node": "src/history/node.ts",
+export default defineConfig({
+  ...library({
+    index: "src/index.ts",
+    node: "src/disk/node/index.ts",
+    memory: "src/disk/memory/index.ts",
+    jobs: "src/jobs/index.ts",
+    history: "src/history/index.ts",
+    "history-node": "src/history/node.ts",
+    "threads-node": "src/jobs/thread/node/index.ts",
+    "threads-browser": "src/jobs/thread/browser.ts",
+  }),
+  external: ["#threads"], // another module in browsers
 });

@@ -173,6 +173,8 @@ export type {
   SignalOutcome,
   Step,
   StepOptions,
+  ThreadRun,
+  ThreadWorkOptions,
   TransactionQueue,
   WorkerEvent,
   WorkOptions,

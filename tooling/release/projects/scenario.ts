@@ -4,7 +4,14 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createNode, defineFunction, defineMap, defineStream, MosaikError } from "mosaik";
+import {
+  createNode,
+  defineFunction,
+  defineMap,
+  defineQueue,
+  defineStream,
+  MosaikError,
+} from "mosaik";
 import { serveHealth } from "mosaik/operations";
 import { z } from "zod";
 
@@ -13,6 +20,7 @@ const Echo = defineFunction("echo", { input: Upload, output: Upload });
 const Tenant = defineFunction("tenant", { input: z.null(), output: z.string().optional() });
 const Words = defineStream("words", { schema: z.object({ word: z.string() }) });
 const Stock = defineMap("stock", { schema: z.number() });
+const Doubles = defineQueue("doubles", { schema: z.number() });
 
 /** Starts three nodes, uses them, and describes what arrived. */
 export async function runScenario(): Promise<string> {
@@ -49,6 +57,11 @@ export async function runScenario(): Promise<string> {
 
     const stock = await byWebSocket.open(Stock);
     await server.transaction((tx) => tx.open(Stock).set("nails", 7));
+
+    const doubles = await server.open(Doubles);
+    doubles.work(new URL("data:text/javascript,export default (n) => 2 * n"));
+    const double = await doubles.waitFor(await doubles.add(4));
+    if (double !== 8) throw new Error(`a handler in a thread has returned ${double}`);
 
     // This error comes from code that is loaded on first use.
     const refusal = await createNode({ network, dir }).catch((error: unknown) => error);

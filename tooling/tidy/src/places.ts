@@ -105,6 +105,7 @@ export const adapters: readonly string[] = [
   "packages/groups/src/storage/node/",
   "packages/store/src/disk/memory/",
   "packages/store/src/disk/node/",
+  "packages/store/src/jobs/thread/node/",
   "packages/mosaik/src/node/",
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/mosaik/src/operations/serve/",

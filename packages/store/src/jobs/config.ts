@@ -77,6 +77,16 @@ export const closeReportsMs = { least: 1_000, most: 10_000 } as const;
 /** How long a closing worker then waits for the release of its lease, in milliseconds. */
 export const closeReleaseMs = 1_000;
 
+/**
+ * How long a handler in a thread may clean up after its signal has aborted, in milliseconds. It is
+ * less than {@link closeReleaseMs}, so that the threads of a worker have ended when it is closed.
+ */
+export const threadGraceMs = 500;
+/** The pause before a thread is replaced that could not load its module, or has crashed without a job. */
+export const threadBackoff = { firstMs: 100, longestMs: 30_000 } as const;
+/** The smallest `heapBytesMax`, in bytes. Node.js needs most of that to start a thread. */
+export const threadHeapBytesMin: number = 16 * 1_024 * 1_024;
+
 /** A batch of jobs or reports is full at this size, in bytes. A larger item is sent alone. */
 export const jobBatchBytes: number = 64 * 1_024;
 /**

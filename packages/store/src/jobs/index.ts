@@ -26,6 +26,7 @@ export type { JobCounts, QueueMode, QueueStatus } from "./queue/operations/queue
 export type { JobScheduleOptions, ListJobsOptions, Queue } from "./queue/queue.ts";
 export type { TransactionQueue } from "./queue/transaction-queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
+export type { ThreadRun, ThreadWorkOptions } from "./thread/thread-api.ts";
 export type {
   CloseWorkerOptions,
   JobHandler,

@@ -11,7 +11,12 @@ import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "../config.ts";
+import {
+  threadHeapBytesMin,
+  workerLeaseMsDefault,
+  workerLeaseMsMax,
+  workerLeaseMsMin,
+} from "../config.ts";
 import {
   type CronOptions,
   listSchedules,
@@ -21,6 +26,8 @@ import {
   type ScheduleTimes,
 } from "../schedule/schedule-records.ts";
 import { jobIdAttribute, tracedJob } from "../spans.ts";
+import type { ThreadWorkOptions } from "../thread/thread-api.ts";
+import { ThreadPool } from "../thread/thread-pool.ts";
 import { Worker, type WorkerInit } from "../worker/worker.ts";
 import type { JobHandler, JobWorker, WorkOptions } from "../worker/worker-api.ts";
 import {
@@ -94,6 +101,7 @@ export interface JobScheduleOptions extends CronOptions, WaitOptions {
 }
 
 const addOptions = { ...jobOptions, ...waitOptions };
+const workOptions = { concurrency: true, leaseMs: true } as const;
 const jobWithValue = { value: true, ...jobOptions };
 const { id: _, replace: __, maxDelayMs: ___, unique: ____, ...signalledJob } = jobWithValue;
 
@@ -238,26 +246,67 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * });
    * ```
    */
-  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker {
-    checkType("the handler of work()", "a function", handler, typeof handler === "function");
-    checkOptions("work()", options, {
-      concurrency: true,
-      leaseMs: true,
-      replayEveryStep: "boolean",
-    });
-    const { concurrency = 1, leaseMs = workerLeaseMsDefault } = options ?? {};
+  work(handler: JobHandler<Value, Returned>, options?: WorkOptions): JobWorker;
+  /**
+   * Starts a worker whose handler runs in worker threads, one for each unit of `concurrency`. The
+   * handler may block its thread for as long as it likes. A timeout, a cancellation, a lost lease
+   * and the end of `close()` terminate the thread, and a crash costs only its job an attempt.
+   *
+   * Values, results and progress are copied, so they must be plain data, which includes dates,
+   * maps, sets and buffers. While the module cannot be loaded, the worker takes no jobs, and its
+   * node reports the problem `thread.failed`.
+   *
+   * @param module - The module whose default export is the handler. The handler receives the job's
+   * value and a {@link ThreadRun}.
+   * @throws `TypeError` for an unknown option, and `RangeError` for an option that is out of range.
+   * @example
+   * ```ts
+   * const worker = reports.work(new URL("./render.ts", import.meta.url), { concurrency: 4 });
+   * ```
+   */
+  work(module: URL, options?: ThreadWorkOptions): JobWorker;
+  work(
+    handler: JobHandler<Value, Returned> | URL,
+    options?: ThreadWorkOptions & WorkOptions,
+  ): JobWorker {
+    const isModule = handler instanceof URL;
+    const expected = 'a function, or a module such as new URL("./handler.js", import.meta.url)';
+    checkType(
+      "the handler of work()",
+      expected,
+      handler,
+      isModule || typeof handler === "function",
+    );
+    checkOptions(
+      "work()",
+      options,
+      isModule
+        ? { ...workOptions, heapBytesMax: true }
+        : { ...workOptions, replayEveryStep: "boolean" },
+    );
+    const { concurrency = 1, leaseMs = workerLeaseMsDefault, heapBytesMax } = options ?? {};
     checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
     checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
-    return new Worker({
+    if (heapBytesMax !== undefined) checkInteger("heapBytesMax", heapBytesMax, threadHeapBytesMin);
+    const init = {
       ...this.#rules,
       client: this.#client,
       queue: this.#queue,
       format: this.#format,
-      handler,
       concurrency,
       leaseMs,
       replaysEveryStep: options?.replayEveryStep ?? false,
+    };
+    if (!isModule) return new Worker({ ...init, handler, threads: undefined });
+    const threads = new ThreadPool({
+      context: this.#client.context,
+      queue: this.name,
+      module: handler,
+      concurrency,
+      heapBytesMax,
+      loadAdapter: () => import("#threads"),
     });
+    return new Worker({ ...init, handler: (value, run) => threads.handle(value, run), threads });
   }
 
   /**

@@ -40,6 +40,7 @@ import type { StartedRun } from "../queue/operations/rate-limit.ts";
 import { registerWorker } from "../queue/operations/registering.ts";
 import type { WorkerState } from "../queue/operations/workers.ts";
 import { orEndless } from "../queue/settings.ts";
+import type { ThreadPool } from "../thread/thread-pool.ts";
 import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
 import { DeclineLog } from "./decline-log.ts";
@@ -54,6 +55,8 @@ export interface WorkerInit<Value> extends RunInit<Value> {
   readonly rules: QueueRules;
   readonly concurrency: number;
   readonly leaseMs: number;
+  /** The threads in which the handler runs, if it is a module. The worker starts and closes them. */
+  readonly threads: ThreadPool | undefined;
 }
 
 /** A job that the worker holds, and whose end it has not reported yet. */
@@ -139,6 +142,7 @@ export class Worker<Value> implements JobWorker {
     this.#declineLog = new DeclineLog(init.client.context, init.queue.name);
     this.#sending = new OncePerTurn(clock, () => void this.#send());
     this.#sending.schedule();
+    init.threads?.start(() => this.#changed());
     this.#work = lifecycle.addWork(
       // With hot reloads, it may be a handler that has caused this, but the node has to wait all the same.
       (withinMs) =>
@@ -156,6 +160,11 @@ export class Worker<Value> implements JobWorker {
     let stuck = 0;
     for (const token of this.#handlers) if (!this.#held.has(token)) stuck++;
     return stuck;
+  }
+
+  /** How many handlers may run at the same time now. */
+  get #slots(): number {
+    return this.#init.threads?.slots ?? this.#init.concurrency;
   }
 
   events(options?: WaitOptions): AsyncIterableIterator<WorkerEvent> {
@@ -230,13 +239,14 @@ export class Worker<Value> implements JobWorker {
     // A registration that is under way may be given jobs. It releases its lease when it finds the worker closed.
     const releasing = this.#registration?.lease.release() ?? this.#joining?.catch(() => {});
     this.#end();
-    if (releasing !== undefined) await waitAtMost(clock, closeReleaseMs, releasing);
+    await waitAtMost(clock, closeReleaseMs, Promise.all([releasing, this.#init.threads?.close()]));
   }
 
   #end(): void {
     this.#state = "closed";
     this.#work[Symbol.dispose]();
     this.#pause?.cancel();
+    void this.#init.threads?.close();
     for (const timer of this.#stuckTimers.values()) timer.cancel();
     this.#dropReports();
     for (const stream of [...this.#streams]) stream.end();
@@ -264,7 +274,7 @@ export class Worker<Value> implements JobWorker {
   #ownState(): WorkerState {
     const { stuck } = this;
     const takesJobs = this.#state === "working" && this.#parked.size < queueLimits.parkedHandlers;
-    const slots = takesJobs ? this.#init.concurrency - stuck : 0;
+    const slots = takesJobs ? Math.max(0, this.#slots - stuck) : 0;
     const jobsInTurn = Math.min(Math.floor(turnMs / this.#averageRunMs), this.#init.concurrency);
     const turnJobs = Math.max(1, jobsInTurn);
     const longStuck = this.#longStuck.size;
@@ -501,7 +511,7 @@ export class Worker<Value> implements JobWorker {
     if (held === undefined || !held.registration.lease.isHeld) return;
     const isWorking = this.#state === "working";
     const hasSlot =
-      this.#handlers.size < this.#init.concurrency ||
+      this.#handlers.size < this.#slots ||
       (waited === "in vain" && held.parked?.holdsLock === true);
     // The queue sends a parked job even if there is no slot. Only a rate limit cares how long it then waits for one.
     const isInTime =
@@ -536,7 +546,7 @@ export class Worker<Value> implements JobWorker {
 
   #startWoken(): void {
     for (const woken of this.#woken) {
-      if (this.#state === "working" && this.#handlers.size >= this.#init.concurrency) return;
+      if (this.#state === "working" && this.#handlers.size >= this.#slots) return;
       woken.start();
     }
   }

@@ -1,0 +1,35 @@
+import type { JobRun, WorkOptions } from "../worker/worker-api.ts";
+
+/**
+ * The second argument of a handler that runs in a worker thread. It has no steps and no
+ * transactions, because the thread has no node. If a workflow needs a thread, start a child job in
+ * the queue of that thread.
+ *
+ * When `signal` aborts, the handler has half a second to clean up, for example to kill a child
+ * process. Its thread is then terminated. A value that `progress` cannot store fails the attempt.
+ *
+ * @example
+ * ```ts
+ * import type { ThreadRun } from "mosaik/advanced";
+ *
+ * // The default export of the module that is passed to `queue.work`.
+ * function render(month: string, run: ThreadRun): string {
+ *   run.progress({ stage: "rendering" });
+ *   return `sales in ${month}`;
+ * }
+ * ```
+ */
+export type ThreadRun = Pick<
+  JobRun,
+  "id" | "attempt" | "token" | "scheduledAt" | "signal" | "progress"
+>;
+
+/** Options of {@link Queue.work} for a handler that runs in worker threads. */
+export interface ThreadWorkOptions extends Omit<WorkOptions, "replayEveryStep"> {
+  /**
+   * The limit of each thread's JavaScript heap, in bytes, at least 16 MiB. A handler that exceeds it
+   * fails its attempt. Buffers and the memory of native addons do not count, and
+   * `--max-old-space-size` overrides it. Default: the limit of the main thread.
+   */
+  readonly heapBytesMax?: number | undefined;
+}

@@ -1,0 +1,123 @@
+import { backoffMs, inspectable, MosaikError, onAbort, sleep } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { threadBackoff } from "../config.ts";
+import { RetryLaterError } from "../failure.ts";
+import type { ThreadRun } from "./thread-api.ts";
+import type { HandlerThread, StartThread, ThreadInit } from "./thread-port.ts";
+
+/** The settings of a {@link ThreadPool}. */
+export interface ThreadPoolInit extends ThreadInit {
+  readonly context: ServiceContext;
+  readonly queue: string;
+  readonly concurrency: number;
+  readonly loadAdapter: () => Promise<{ readonly startThread: StartThread }>;
+}
+
+/**
+ * The threads of one worker.
+ *
+ * 1. Only a thread that has loaded its module counts as a slot. So a module that cannot be loaded gets no jobs, and the
+ *    time that loading takes does not count against a job's `timeoutMs`.
+ * 2. A thread whose run was aborted is never used again, because it may still be working on that job.
+ * 3. A thread is replaced only after it has ended, so there are never more threads than `concurrency`.
+ */
+export class ThreadPool {
+  readonly #init: ThreadPoolInit;
+  readonly #loaded = new Set<HandlerThread>();
+  readonly #idle = new Set<HandlerThread>();
+  readonly #closing = new AbortController();
+  /** The threads that have not ended, including those that are still loading. */
+  readonly #alive = new Set<HandlerThread>();
+  #keepers: Promise<void>[] = [];
+  #problem: Disposable | undefined;
+
+  constructor(init: ThreadPoolInit) {
+    this.#init = init;
+  }
+
+  /** How many jobs can run at the same time now. */
+  get slots(): number {
+    return this.#loaded.size;
+  }
+
+  /** Starts the threads. `changed` is called whenever {@link slots} changes. */
+  start(changed: () => void): void {
+    this.#keepers = Array.from({ length: this.#init.concurrency }, () => this.#keepThread(changed));
+  }
+
+  /** Runs a job in an idle thread. It is the handler of the worker. */
+  async handle(value: unknown, run: ThreadRun): Promise<unknown> {
+    run.signal.throwIfAborted();
+    const [thread] = this.#idle;
+    if (thread === undefined)
+      throw new RetryLaterError("the thread for this job has just ended", { delayMs: 0 });
+    this.#idle.delete(thread);
+    const listening = onAbort(run.signal, (reason) => thread.stop(reason));
+    try {
+      return await thread.run(value, run);
+    } finally {
+      listening[Symbol.dispose]();
+      if (this.#loaded.has(thread) && !run.signal.aborted) this.#idle.add(thread);
+    }
+  }
+
+  /** Terminates all threads, and resolves once they have ended. */
+  async close(): Promise<void> {
+    this.#closing.abort(new MosaikError("CLOSED", "the worker is closed"));
+    this.#clearProblem();
+    for (const thread of this.#alive) thread.stop(this.#closing.signal.reason);
+    await Promise.all(this.#keepers);
+  }
+
+  /** Keeps one thread running until the pool is closed. It never rejects. */
+  async #keepThread(changed: () => void): Promise<void> {
+    const { clock, random } = this.#init.context;
+    const { signal } = this.#closing;
+    for (let failures = 0; !signal.aborted; ) {
+      try {
+        await this.#runThread(changed);
+        failures = 0;
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#reportProblem(error);
+        await sleep(clock, backoffMs(threadBackoff, ++failures, random), signal).catch(() => {});
+      }
+    }
+  }
+
+  /** Starts a thread. It resolves if the thread ends during a job, and rejects if no job is to blame. */
+  async #runThread(changed: () => void): Promise<void> {
+    const { startThread } = await this.#init.loadAdapter();
+    this.#closing.signal.throwIfAborted();
+    return new Promise((resolve, reject) => {
+      const thread = startThread(this.#init, {
+        loaded: () => {
+          this.#clearProblem();
+          this.#loaded.add(thread);
+          this.#idle.add(thread);
+          changed();
+        },
+        exited: (error) => {
+          if (this.#loaded.has(thread) && !this.#idle.has(thread)) resolve();
+          else reject(error);
+          for (const threads of [this.#alive, this.#loaded, this.#idle]) threads.delete(thread);
+          changed();
+        },
+      });
+      this.#alive.add(thread);
+    });
+  }
+
+  #reportProblem(error: unknown): void {
+    if (this.#problem !== undefined) return;
+    const { context, queue, module } = this.#init;
+    const message = `a thread for the queue "${queue}" cannot run ${module}, so it takes no jobs and keeps trying: ${error}`;
+    context.log.error(message, { queue, error: inspectable(error) });
+    this.#problem = context.diagnostics.addProblem("thread.failed", message, { queue });
+  }
+
+  #clearProblem(): void {
+    this.#problem?.[Symbol.dispose]();
+    this.#problem = undefined;
+  }
+}

@@ -1,0 +1,27 @@
+import type { ThreadRun } from "./thread-api.ts";
+
+/** What a thread runs. */
+export interface ThreadInit {
+  /** The module whose default export is the handler. */
+  readonly module: URL;
+  readonly heapBytesMax: number | undefined;
+}
+
+/** What a thread tells its pool. */
+export interface ThreadListener {
+  /** The thread has loaded its module, and can run jobs. */
+  loaded(): void;
+  /** The thread has ended. This is called before a pending {@link HandlerThread.run} rejects. */
+  exited(error: unknown): void;
+}
+
+/** A thread that runs one job at a time. */
+export interface HandlerThread {
+  /** Calls the handler, and settles as it does. If the thread is stopped or crashes, it rejects once the thread has ended. */
+  run(value: unknown, run: ThreadRun): Promise<unknown>;
+  /** Aborts the signal of the handler, if one is running, and terminates the thread. */
+  stop(reason: unknown): void;
+}
+
+/** The port for threads. `#threads` has the adapter of the platform. */
+export type StartThread = (init: ThreadInit, listener: ThreadListener) => HandlerThread;
