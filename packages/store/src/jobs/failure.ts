@@ -15,6 +15,8 @@ import { checkDueTime } from "./queue/settings.ts";
  * ```
  */
 export class PermanentError extends Error {
+  /** Identifies the class across threads, even after a minifier has renamed it. */
+  static override readonly name: string = "PermanentError";
   override name = "PermanentError";
 }
 
@@ -76,6 +78,8 @@ export const postponementsMax = 1_000;
  * ```
  */
 export class RetryLaterError extends Error {
+  /** Identifies the class across threads, even after a minifier has renamed it. */
+  static override readonly name: string = "RetryLaterError";
   override name = "RetryLaterError";
   /** The requested delay in milliseconds, or `undefined` if `at` was given. */
   readonly delayMs: number | undefined;

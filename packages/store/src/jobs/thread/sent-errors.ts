@@ -1,12 +1,12 @@
 import { type ErrorCode, MosaikError } from "@mosaik/primitives";
-import { PermanentError, RetryLaterError } from "../../failure.ts";
+import { PermanentError, RetryLaterError } from "../failure.ts";
 
 /** What a handler has thrown, as its thread sends it. A structured clone would lose the name and the fields of an error. */
 export type SentValue =
   | { readonly kind: "value"; readonly value: unknown }
   | {
       readonly kind: "error";
-      /** The name of its class, and those of the classes above it. */
+      /** The names of its class and of the classes above it, and then its own name. */
       readonly classes: readonly string[];
       readonly fields: readonly (readonly [string, SentValue])[];
       /** The `errors` of an `AggregateError`. */

@@ -1,7 +1,8 @@
 import { backoffMs, inspectable, MosaikError, onAbort, sleep } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { threadBackoff } from "../config.ts";
-import { RetryLaterError } from "../failure.ts";
+import { PermanentError, RetryLaterError } from "../failure.ts";
+import { restoreThrown } from "./sent-errors.ts";
 import type { ThreadRun } from "./thread-api.ts";
 import type { HandlerThread, StartThread, ThreadInit } from "./thread-port.ts";
 
@@ -54,7 +55,13 @@ export class ThreadPool {
     this.#idle.delete(thread);
     const listening = onAbort(run.signal, (reason) => thread.stop(reason));
     try {
-      return await thread.run(value, run);
+      const outcome = await thread.run(value, run);
+      if (outcome.kind === "returned") return outcome.value;
+      const thrown = restoreThrown(outcome.thrown);
+      if (outcome.kind === "threw") throw thrown;
+      // The work has been done, so another attempt would repeat it and then fail in the same way.
+      const message = "the handler has succeeded, but its result cannot leave its thread";
+      throw new PermanentError(message, { cause: thrown });
     } finally {
       listening[Symbol.dispose]();
       if (this.#loaded.has(thread) && !run.signal.aborted) this.#idle.add(thread);

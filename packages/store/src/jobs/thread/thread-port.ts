@@ -1,3 +1,4 @@
+import type { SentValue } from "./sent-errors.ts";
 import type { ThreadRun } from "./thread-api.ts";
 
 /** What a thread runs. */
@@ -15,10 +16,15 @@ export interface ThreadListener {
   exited(error: unknown): void;
 }
 
+/** How a handler has ended. It is `unsendable` if its result cannot be copied. */
+export type ThreadOutcome =
+  | { readonly kind: "returned"; readonly value: unknown }
+  | { readonly kind: "threw" | "unsendable"; readonly thrown: SentValue };
+
 /** A thread that runs one job at a time. */
 export interface HandlerThread {
-  /** Calls the handler, and settles as it does. If the thread is stopped or crashes, it rejects once the thread has ended. */
-  run(value: unknown, run: ThreadRun): Promise<unknown>;
+  /** Calls the handler. If the thread is stopped or crashes, it rejects once the thread has ended. */
+  run(value: unknown, run: ThreadRun): Promise<ThreadOutcome>;
   /** Aborts the signal of the handler, if one is running, and terminates the thread. */
   stop(reason: unknown): void;
 }

@@ -1,15 +1,25 @@
 // The Node.js version of `#threads`.
 import type { MessagePort, Worker } from "node:worker_threads";
 import { threadGraceMs } from "../../config.ts";
-import { PermanentError } from "../../failure.ts";
 import type { JobRun } from "../../worker/worker-api.ts";
 import type { ThreadRun } from "../thread-api.ts";
-import type { HandlerThread, StartThread, ThreadInit, ThreadListener } from "../thread-port.ts";
+import type {
+  HandlerThread,
+  StartThread,
+  ThreadInit,
+  ThreadListener,
+  ThreadOutcome,
+} from "../thread-port.ts";
 import { program, type ThreadData, type ThreadMessage, type ThreadRequest } from "./program.ts";
-import { restoreThrown } from "./sent-errors.ts";
 
 const threads = process.getBuiltinModule("node:worker_threads");
 const v8 = process.getBuiltinModule("node:v8");
+
+/**
+ * Node.js gives a thread that has run out of memory 16 MiB more, in which it has to end. If one garbage collection moves
+ * more than that out of the young generation, the whole process aborts. A collection moves at most a third of this size.
+ */
+const youngGenerationMb = 24;
 
 /** The methods of a run that need a node. */
 const refused: Record<Exclude<keyof JobRun, keyof ThreadRun>, true> = {
@@ -30,7 +40,7 @@ class NodeThread implements HandlerThread {
   readonly #thread: Worker;
   readonly #port: MessagePort;
   readonly #unread = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-  #job: (PromiseWithResolvers<unknown> & Pick<ThreadRun, "progress">) | undefined;
+  #job: (PromiseWithResolvers<ThreadOutcome> & Pick<ThreadRun, "progress">) | undefined;
   /** Why the thread is ending. Whatever its handler does from then on is ignored. */
   #ending: { readonly reason: unknown } | undefined;
   #grace: NodeJS.Timeout | undefined;
@@ -45,12 +55,16 @@ class NodeThread implements HandlerThread {
     };
     this.#listener = listener;
     this.#port = port1;
-    this.#thread = new threads.Worker(program, {
-      eval: true,
+    // With `eval: true`, Node.js would skip what the application preloads with `--import`, such as tsx.
+    const address = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
+    this.#thread = new threads.Worker(address, {
       name: "mosaik job",
       workerData,
       transferList: [port2],
-      resourceLimits: heapBytesMax ? { maxOldGenerationSizeMb: heapBytesMax / 2 ** 20 } : {},
+      resourceLimits: {
+        maxYoungGenerationSizeMb: youngGenerationMb,
+        ...(heapBytesMax !== undefined && { maxOldGenerationSizeMb: heapBytesMax / 2 ** 20 }),
+      },
     });
     port1.on("message", (message) => this.#receive(message));
     port1.on("messageerror", (error) => this.stop(error)); // the job would otherwise wait for ever
@@ -73,7 +87,7 @@ class NodeThread implements HandlerThread {
   async run(
     value: unknown,
     { id, attempt, token, scheduledAt, progress }: ThreadRun,
-  ): Promise<unknown> {
+  ): Promise<ThreadOutcome> {
     this.#send({ kind: "run", value: serialize(value), run: { id, attempt, token, scheduledAt } });
     this.#job = { ...Promise.withResolvers(), progress };
     return this.#job.promise;
@@ -102,14 +116,10 @@ class NodeThread implements HandlerThread {
       case "loaded":
         return this.#listener.loaded();
       case "returned":
-        return job?.resolve(v8.deserialize(message.value));
+        return job?.resolve({ kind: "returned", value: v8.deserialize(message.value) });
       case "threw":
-        return job?.reject(restoreThrown(message.thrown));
-      case "unsendable": {
-        // The work has been done, so another attempt would repeat it and then fail in the same way.
-        const text = "the handler has succeeded, but its result cannot leave its thread";
-        return job?.reject(new PermanentError(text, { cause: restoreThrown(message.thrown) }));
-      }
+      case "unsendable":
+        return job?.resolve(message);
     }
   }
 

@@ -1,5 +1,5 @@
+import type { SentValue } from "../sent-errors.ts";
 import type { ThreadRun } from "../thread-api.ts";
-import type { SentValue } from "./sent-errors.ts";
 
 /** The `workerData` of a thread. */
 export interface ThreadData {
@@ -59,6 +59,7 @@ function describe(thrown, parents = []) {
   if (parents.includes(thrown) || path.length > ${errorDepthMax}) return { kind: "value", value: String(thrown) };
   const classes = [];
   for (let at = thrown; (at = Object.getPrototypeOf(at)); ) classes.push(at.constructor.name);
+  classes.push(thrown.name); // a minifier may have renamed its class
   const fields = [...new Set(["name", "message", "stack", "code", "cause", ...Object.keys(thrown)])]
     .filter((key) => key in thrown)
     .map((key) => [key, describe(thrown[key], path)]);
@@ -110,4 +111,5 @@ import(url).then((exports) => {
   });
   port.postMessage({ kind: "loaded" });
 });
+//# sourceURL=mosaik-thread
 `;

@@ -169,6 +169,7 @@ test("what a handler throws arrives whole, and has the same effect as on the mai
   expect(error).toBeInstanceOf(RangeError);
   expect(error).toMatchObject({ name: "HttpError", message: "too far", status: 416 });
   expect(error.stack).toContain("handler.ts");
+  expect(error.stack).not.toContain("data:");
   expect(isMosaikError(error.cause.errors[0], "NOT_FOUND")).toBe(true);
   expect((await failureOf("null")).error).toBe(null);
 
