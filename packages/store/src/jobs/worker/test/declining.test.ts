@@ -1,6 +1,9 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../../test/cluster.ts";
+import { readPage } from "../../../engine/common-operations.ts";
+import { call } from "../../../engine/operation.ts";
+import { prefixRange } from "../../../engine/table.ts";
 import { defineSignal, type Queue, type WorkOptions } from "../../index.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import {
@@ -57,19 +60,24 @@ it("a job that its worker cannot read is declined at no cost, and runs on a late
 
 it("a declined job is offered once to each worker, and then causes no writes", () =>
   inCluster(async (cluster) => {
-    const { machine } = (await cluster.dataNode({ founders: "this-node" })).dataNode;
-    const queue = await (await cluster.client()).open(numbers());
+    await cluster.dataNodes(1);
+    const node = await cluster.client();
+    const queue = await node.open(numbers());
     // Every write to a queue stores its head.
-    const lastWrite = () => machine.view(numbers()).get(queueKeys.head)?.version;
+    const lastWrite = async () => {
+      const { name, kind, codec } = numbers();
+      const reading = call({ name, kind, codec }, readPage, prefixRange(queueKeys.head));
+      return (await node.data.client.read(reading)).output.entries[0]?.[1].version;
+    };
     const workers = [await oldWorker(cluster), await oldWorker(cluster, {}, { concurrency: 50 })];
     await queue.addMany(negatives(300));
     await cluster.sleep(10_000);
     workers.push(await oldWorker(cluster, {}, { concurrency: 7 }));
     await cluster.sleep(10_000);
-    const before = lastWrite();
+    const before = await lastWrite();
     await cluster.sleep(120_000);
     expect(before).toBeDefined();
-    expect(lastWrite()).toBe(before);
+    expect(await lastWrite()).toBe(before);
     const ids = negatives(300).map(({ id }) => id);
     for (const { declined } of workers) expect(declined.toSorted()).toEqual(ids.toSorted());
   }));

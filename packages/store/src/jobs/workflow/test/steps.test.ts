@@ -589,8 +589,8 @@ describe("a journal", () => {
       expect(await queue.steps(job.id)).toHaveLength(2_500);
       await queue.remove(job.id);
       await cluster.sleep(2_000);
-      // The head, the timer, and the three entries of the worker.
-      expect(await entries()).toBeLessThanOrEqual(5);
+      // The head, the timer, and the four entries of the worker.
+      expect(await entries()).toBeLessThanOrEqual(6);
     }));
 });
 
