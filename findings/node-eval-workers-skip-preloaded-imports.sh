@@ -7,6 +7,9 @@ set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cd "$folder"
+npm init -y >/dev/null
+npm install --silent --no-fund --no-audit node@24.21.0
+PATH="$folder/node_modules/.bin:$PATH"
 node --version
 echo 'globalThis.isPreloaded = true;' >preload.mjs
 cat >look.mjs <<'JS'

@@ -31,21 +31,21 @@ export class RunScope {
 }
 
 /** The run, and the name of its step if there is one, whose function has led to the running code. */
-export interface Caller {
+export interface RunCaller {
   readonly scope: RunScope;
   readonly step?: string;
 }
 
 /** It is created when it is first needed, because in Node 22 such a variable slows down every promise. */
-let callers: AsyncVariable<Caller> | undefined;
+let callers: AsyncVariable<RunCaller> | undefined;
 
 /** Calls a handler or the function of a step. */
-export function callAs<Result>(caller: Caller, run: () => Result): Result {
+export function callAs<Result>(caller: RunCaller, run: () => Result): Result {
   callers ??= createAsyncVariable();
   return callers.run(caller, run);
 }
 
 /** Who has led to the running code; `undefined` outside jobs. */
-export function currentCaller(): Caller | undefined {
+export function currentCaller(): RunCaller | undefined {
   return callers?.getStore();
 }

@@ -49,9 +49,9 @@ export const declineLogMs = 60_000;
 export const lullMs = { least: 10_000, perRecord: 10 } as const;
 /**
  * When a job wakes whose open waits may all have lost their races, in case its handler was busy for longer than the lull
- * and then lost its worker: after at least ten minutes, and after four times the age of its latest outcome.
+ * and then lost its worker: after at least five minutes, and after four times the age of its latest outcome.
  */
-export const recheck = { leastMs: 600_000, factor: 4 } as const;
+export const recheck = { leastMs: 300_000, factor: 4 } as const;
 /** How much of an error a failed step keeps: the errors among its causes, and the characters of each text and of the fields. */
 export const storedErrorLimits = { errors: 8, textLength: 2_000, fieldsLength: 2_000 } as const;
 /** How long a replayed handler may take to reach the next step that its run is looking for, in milliseconds. */

@@ -15,7 +15,7 @@ import type { KeyspaceMachine } from "../../engine/machine.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { type Key, prefixRange, type ReadonlyTable, take } from "../../engine/table.ts";
 import { duplicateWindowMsDefault } from "../config.ts";
-import { isCompensating } from "../workflow/operations/compensation.ts";
+import { isCompensating, mustRestart } from "../workflow/operations/compensation.ts";
 import { readParent } from "../workflow/operations/family-layout.ts";
 import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
 import { signalJob } from "../workflow/operations/step-operations.ts";
@@ -24,7 +24,6 @@ import { readErrors } from "./operations/job-errors.ts";
 import { idInIndex, indexPrefixes, readIndex } from "./operations/job-index.ts";
 import {
   cancelJobs,
-  mustRestart,
   promoteJobs,
   removeJobs,
   retryJobs,

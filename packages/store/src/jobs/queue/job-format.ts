@@ -10,7 +10,7 @@ import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { Values } from "../../encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
-import { isCompensating } from "../workflow/operations/compensation.ts";
+import { isCompensating, mustRestart } from "../workflow/operations/compensation.ts";
 import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
 import { type IdSources, newJobId } from "./job-ids.ts";
 import type { AddReceipt, NewJob } from "./operations/adding.ts";
@@ -143,6 +143,7 @@ export class JobFormat<Value, Result> {
       compensating: isCompensating(job),
       ...(key !== null && { key: String(decodeKey(key)) }),
       ...(flow !== null && flow.signals > 0 && { unreceivedSignals: flow.signals }),
+      ...(mustRestart(job) && { mustRestart: true as const }),
       ...(job.successorIn > 0 && { hasSuccessor: true as const }),
       priority,
       attempt,

@@ -14,6 +14,8 @@ export interface JobStatus<Result = unknown> {
   readonly state: JobState;
   /** The `key` that the job was added with, if any. */
   readonly key?: string;
+  /** Present if `retry` refuses the job, because its steps were undone. It can only be restarted. */
+  readonly mustRestart?: true;
   /** Present while a job that was added with `replace` waits for this job to finish. */
   readonly hasSuccessor?: true;
   /**

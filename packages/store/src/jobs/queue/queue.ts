@@ -494,7 +494,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * @example
    * ```ts
    * for await (const job of mails.jobs("failed")) {
-   *   if (job.error?.includes("ECONNREFUSED")) await mails.retry(job.id);
+   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job.id);
    * }
    * ```
    */
@@ -566,8 +566,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Starts a dead letter or a cancelled job over. Its steps are discarded, and **run again with new
    * idempotency keys**. With `fromStep`, only that step and the later ones are. The signals that
-   * discarded waits had received are kept for the waits that run again, and discarded children are
-   * started anew. `steps(id, { earlier: true })` lists what was discarded.
+   * discarded waits had received are kept for the waits that run again, unless the job was undone.
+   * Discarded children are started anew. `steps(id, { earlier: true })` lists what was discarded.
    *
    * A large workflow takes several writes. If the call is interrupted, repeat it.
    *
@@ -824,7 +824,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     id: string,
     signal: SignalDefinition<SignalValue, SignalInput> | string,
     value: unknown,
-  ): { readonly signal: string; readonly value: Uint8Array } {
+  ): { readonly signal: string; readonly value: Uint8Array; readonly isValidated: boolean } {
     if (typeof signal === "string") checkStepName("a signal", signal);
     else checkSignal(owner, signal);
     const { name, schema } = typeof signal === "string" ? { name: signal } : signal;

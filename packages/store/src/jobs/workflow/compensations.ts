@@ -61,11 +61,13 @@ export class Compensations {
       this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);
     for (const name of [...wanted].sort((a, b) => placeOf(b) - placeOf(a))) {
       const step = found.get(name);
-      if (step !== undefined) await this.#undo(name, step);
+      // The earlier steps wait too, because they must be undone after this one.
+      if (step === undefined)
+        return journal.decline(
+          `this release cannot undo the step "${name}": ${replay.explainMissing()}`,
+        );
+      await this.#undo(name, step);
     }
-    const missing = [...wanted].find((name) => !found.has(name));
-    if (missing !== undefined)
-      journal.decline(`this release cannot undo the step "${missing}": ${replay.explainMissing()}`);
     this.#throwIfAnyFailed();
   }
 

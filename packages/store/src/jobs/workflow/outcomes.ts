@@ -6,10 +6,10 @@ import type { StepRecord } from "./operations/step-layout.ts";
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt">;
 
 /** The place of an outcome in the order in which every run hands them out. */
-export type Place = Pick<StepRecord, "sequence" | "arrival">;
+export type OutcomePlace = Pick<StepRecord, "sequence" | "arrival">;
 
 /** Whether one outcome is handed out before another. Only waits with signals share their sequences. */
-export function comesBefore(a: Place, b: Place): boolean {
+export function comesBefore(a: OutcomePlace, b: OutcomePlace): boolean {
   return (a.sequence - b.sequence || a.arrival - b.arrival) < 0;
 }
 

@@ -7,7 +7,7 @@ import { queueLimits } from "../queue/operations/limits.ts";
 import type { StepValues } from "./define-signal.ts";
 import type { Ending } from "./operations/compensation.ts";
 import type { JournalChange } from "./operations/step-report.ts";
-import type { Place, SeenRecord } from "./outcomes.ts";
+import type { OutcomePlace, SeenRecord } from "./outcomes.ts";
 
 /** What {@link Signals} need of their journal. */
 interface SignalJournal {
@@ -225,7 +225,7 @@ export class Signals {
   }
 
   /** The earliest signal that a wait can receive. `take` stores it as the outcome of that wait. */
-  nextOffer(): { readonly place: Place; take(): Promise<void> } | undefined {
+  nextOffer(): { readonly place: OutcomePlace; take(): Promise<void> } | undefined {
     const journal = this.#journal;
     if (journal.ending !== undefined || this.isProbing) return undefined;
     let first: { readonly signal: SeenRecord; readonly wait: SignalWait } | undefined;

@@ -43,7 +43,7 @@ import type { StepChange } from "./operations/step-report.ts";
 import type { SeenRecord } from "./outcomes.ts";
 import type { Step, StepOptions } from "./step-api.ts";
 import { StepPromise } from "./step-promise.ts";
-import { decodeError, encodeError } from "./stored-error.ts";
+import { decodeStepError, encodeStepError } from "./stored-error.ts";
 
 /** The reason with which steps are rejected that a handler has left behind. It is shared, because capturing a stack is slow. */
 export const handlerEnded: MosaikError = new MosaikError(
@@ -382,7 +382,7 @@ export class Steps {
   #settle(step: OpenStep, key: Key, record: SeenRecord): unknown {
     const { state, output, error, attempts } = record;
     if (state === "completed") return this.decodeResult(output);
-    const cause = output === null ? undefined : decodeError(output);
+    const cause = output === null ? undefined : decodeStepError(output);
     const [firstLine] = error.split("\n", 1);
     if (record.isInDoubt && this.#journal.ending === undefined) {
       // A fallback could have the same effect a second time, and nobody would undo the first.
@@ -538,7 +538,7 @@ export class Steps {
       isInDoubt: step.isInDoubt,
       pauseMs: later?.pausesQueue ? later.delayMs : undefined,
       ...(dueInMs === undefined
-        ? { state: "failed", output: encodeError(thrown) }
+        ? { state: "failed", output: encodeStepError(thrown) }
         : { state: "waiting", dueInMs }),
     });
   }

@@ -13,12 +13,12 @@ interface StoredError {
 }
 
 /** Encodes whatever a step has thrown: its name, message, stack and causes, and its fields that are plain data. */
-export function encodeError(thrown: unknown): Uint8Array {
+export function encodeStepError(thrown: unknown): Uint8Array {
   return encodeUtf8(JSON.stringify(toData(thrown, { errors: storedErrorLimits.errors })));
 }
 
 /** Makes an `Error` of an encoded error. Its class cannot be restored. */
-export function decodeError(bytes: Uint8Array): Error {
+export function decodeStepError(bytes: Uint8Array): Error {
   return fromData(JSON.parse(decodeUtf8(bytes)));
 }
 

@@ -2,7 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import { wasUndone } from "../../workflow/operations/compensation.ts";
+import { mustRestart, wasUndone } from "../../workflow/operations/compensation.ts";
 import { checkRoom } from "./adding.ts";
 import { change } from "./change.ts";
 import { deadlineFrom } from "./deadlines.ts";
@@ -152,11 +152,6 @@ export function retryJob(
     flow,
   });
   return true;
-}
-
-/** Whether a job has lost steps that it would have to build on. */
-export function mustRestart(job: JobRecord | undefined): boolean {
-  return job?.flow != null && (wasUndone(job) || job.flow.restartFrom !== null);
 }
 
 /** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps or is declined. Returns false if none applies. */

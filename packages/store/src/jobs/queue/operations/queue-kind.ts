@@ -13,8 +13,8 @@ import {
 import { addJob, addJobs } from "./adding.ts";
 import { change } from "./change.ts";
 import { checkRun, reportRuns } from "./completing.ts";
-import { checkOriginals, findOriginal } from "./duplicates.ts";
 import { expireDeclinedJobs } from "./declining.ts";
+import { checkOriginals, findOriginal } from "./duplicates.ts";
 import { cancelJobs, promoteJobs, removeJobs, retryJobs, setQueueMode } from "./managing.ts";
 import { failOverdueJobs } from "./overdue.ts";
 import { queueKeys } from "./queue-keys.ts";

@@ -87,3 +87,9 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
 export function wasUndone({ flow }: JobRecord): boolean {
   return flow !== null && flow.ending === null && flow.hasUndone;
 }
+
+/** Whether a job has lost steps that a retry would have to build on. */
+export function mustRestart(job: JobRecord | undefined): boolean {
+  if (job?.flow == null || !hasEnded(job.state)) return false;
+  return wasUndone(job) || job.flow.restartFrom !== null;
+}

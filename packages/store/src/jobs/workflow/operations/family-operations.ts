@@ -13,12 +13,12 @@ import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/op
 import { change } from "../../queue/operations/change.ts";
 import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
 import { hasEnded, type JobRecord } from "../../queue/operations/job-record.ts";
-import { mustRestart, retryJob } from "../../queue/operations/managing.ts";
+import { retryJob } from "../../queue/operations/managing.ts";
 import { readQueueHead } from "../../queue/operations/queue-head.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
 import { heldJob } from "../../queue/operations/workers.ts";
-import { isCompensating } from "./compensation.ts";
+import { isCompensating, mustRestart } from "./compensation.ts";
 import { decodeChild, type FamilyLink, readLink, relativeLayout } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
 import { readStepRecord } from "./step-layout.ts";

@@ -224,17 +224,21 @@ export class Journals {
     return hasEndedAny;
   }
 
-  /** Moves a record to the earlier timeline of a job that is being restarted. A signal that it has received is kept. */
+  /**
+   * Moves a record to the earlier timeline of a job that is being restarted. A signal that it has received is
+   * kept, unless the job was undone: a payment that was refunded must not pay for the order again.
+   */
   retire(id: Key, name: Key, step: StepRecord): void {
     this.#replace(id, name, step, undefined);
-    const { journal, records, compensations } = this.#flow(id);
+    const { journal, records, compensations, hasUndone } = this.#flow(id);
     const key = sectionPrefix(journal, "earlier") + counterKey(step.number) + name;
     this.#table.put(key, layout.encode(stepLayout, step));
     this.#changeFlow(id, {
       records: records - 1,
       compensations: compensations - mayNeedUndoing(step),
     });
-    if (step.kind === "signal" && step.state === "completed") this.#keepSignal(id, step, true);
+    if (step.kind === "signal" && step.state === "completed" && !hasUndone)
+      this.#keepSignal(id, step, true);
   }
 
   /** Deletes the journal of a job. What this write has no time for is left to {@link sweep}. */

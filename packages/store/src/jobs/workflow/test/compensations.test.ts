@@ -437,7 +437,7 @@ it.each<[string, (run: JobRun) => Promise<unknown>, RegExp]>([
       await book(run, log, "hotel");
     });
     expect(await declined).toMatch(error);
-    expect(log).toEqual(["flight", "hotel", "undo flight 7"]);
+    expect(log).toEqual(["flight", "hotel"]);
   }),
 );
 
@@ -450,5 +450,21 @@ it("a step that a release has removed is undone after its rollback, without a co
     await worker.close();
     queue.work((_, run) => release(run).then(() => book(run, log, "hotel")));
     await expect(queue.waitFor(job)).rejects.toMatchObject({ code: "JOB_CANCELLED" });
-    expect(log).toEqual(["flight", "hotel", "undo flight 7", "undo hotel 7"]);
+    expect(log).toEqual(undone);
+  }));
+
+it("a restart after the compensations does not bring back the signal that the job had received", () =>
+  withQueue({}, async (queue, cluster) => {
+    const Verdict = defineSignal("verdict", { schema: z.boolean() });
+    queue.work(async (_, run) => {
+      await book(run, [], "flight");
+      return (await run.waitForSignal(Verdict)).value ? "approved" : refuse();
+    });
+    const job = await queue.add(1);
+    await queue.signal(job.id, Verdict, false);
+    await until(queue, cluster, job.id, "failed");
+    expect(await queue.get(job.id)).toMatchObject({ mustRestart: true });
+    await queue.restart(job.id);
+    await queue.signal(job.id, Verdict, true);
+    expect(await queue.waitFor(job.id)).toBe("approved");
   }));

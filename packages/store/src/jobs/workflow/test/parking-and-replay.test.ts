@@ -104,8 +104,7 @@ describe("parking", () => {
       await cluster.sleep(12_000);
       await old.close();
       queue.work(handler);
-      await cluster.sleep(590_000);
-      await cluster.sleep(100_000);
+      await cluster.sleep(400_000);
       expect(await stateOf(queue, "1")).toBe("completed");
     }));
 
