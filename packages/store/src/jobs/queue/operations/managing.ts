@@ -8,7 +8,7 @@ import { change } from "./change.ts";
 import { deadlineFrom } from "./deadlines.ts";
 import { closeWindow } from "./duplicates.ts";
 import { batchOf, counterLayout } from "./fields.ts";
-import { hasEnded, type JobRecord, withoutRun } from "./job-record.ts";
+import { hasEnded, withoutRun } from "./job-record.ts";
 import { type QueueMode, queueModeLayout } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
