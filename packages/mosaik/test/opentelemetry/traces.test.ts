@@ -442,10 +442,11 @@ it(
       retry: { attempts: 1 },
     });
     const lenient = await api.open(defineQueue("checks", { schema: z.string() }));
-    (await worker.open(Strict)).work(() => "hunter2");
+    const strict = await worker.open(Strict);
+    strict.work(() => "hunter2");
     const store = () => api.transaction((tx) => tx.open(Cards).set("ann", "hunter2"));
     worker.functions.serve(Check, async (step) => {
-      if (step === "value") await lenient.waitFor(await lenient.add("hunter2"));
+      if (step === "value") await strict.get((await lenient.add("hunter2")).id);
       if (step === "result") await lenient.waitFor(await lenient.add("ok"));
       if (step === "wrapped") {
         await store().catch((cause) => {
@@ -460,7 +461,7 @@ it(
       });
     }
     const failed = ended.filter(({ status }) => status.code === SpanStatusCode.ERROR);
-    expect(failed).toHaveLength(11);
+    expect(failed).toHaveLength(10);
     const recorded = JSON.stringify(
       failed.map(({ status, events, attributes }) => [status, events, attributes]),
     );
