@@ -13,7 +13,7 @@ import { applyCompensations, isCompensating } from "../../workflow/operations/co
 import { Family, type FamilyRelay } from "../../workflow/operations/family.ts";
 import { Journals } from "../../workflow/operations/journals.ts";
 import { Backlog } from "./backlog.ts";
-import { indexDeadline } from "./deadlines.ts";
+import { deadlineFrom, indexDeadline } from "./deadlines.ts";
 import { releaseName, takeName } from "./duplicates.ts";
 import { deleteErrors } from "./job-errors.ts";
 import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs, offerKeys } from "./job-index.ts";
@@ -181,7 +181,10 @@ export class QueueWrite {
     PLANTED: if (globalThis.plantedBug === "successor-lost") return this.dropSuccessor(id, job);
     const successor = readSuccessor(this.table, id);
     this.table.delete(queueKeys.successor + id);
-    this.replace(id, job, { ...successor, ...this.dueIn(successor.atMs - this.context.now) });
+    const due = this.dueIn(successor.atMs - this.context.now);
+    // It could not have started before now, so a slow predecessor does not use up its time.
+    const deadline = deadlineFrom(due.atMs, successor.deadline?.ms);
+    this.replace(id, job, { ...successor, ...due, deadline });
   }
 
   /** Deletes the successor of a job that has one. */

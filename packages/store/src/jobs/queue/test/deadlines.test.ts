@@ -125,3 +125,12 @@ it("no job starts after its deadline, even if more jobs reach it together than o
     expect([failed.length, failed.filter(({ attempt }) => attempt > 0).length]).toEqual([jobs, 1]);
     expect(started).toEqual([0]);
   }));
+
+it("the deadline of a replacement counts from when its predecessor lets it start", () =>
+  withQueue({}, async (queue, cluster) => {
+    const worker = queue.work((ms) => cluster.sleep(ms).then(() => ms));
+    await queue.add(10_000, { id: "a" });
+    await cluster.until(() => worker.running === 1);
+    const job = await queue.add(1, { id: "a", replace: true, deadlineMs: 1_000 });
+    expect(await queue.waitFor(job)).toBe(1);
+  }));
