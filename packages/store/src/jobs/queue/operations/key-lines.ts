@@ -51,7 +51,7 @@ interface LinesInit {
  * The changes of one write to the jobs that have a key.
  *
  * 1. The waiting jobs of a key stand in its line: first those that hold the key, then the others, each in the order of
- *    adding. Only the first job of a line can start.
+ *    adding. Parked jobs go before all of them. Only the first job of a line can start.
  * 2. A job holds its key from its first start until it ends. No more jobs take a key than its concurrency allows.
  * 3. A key whose first job may start has one entry in the index of turns, so keys that must wait are never searched.
  *    Each start sends the key to the end of that index. The jobs without a key together have one turn too.

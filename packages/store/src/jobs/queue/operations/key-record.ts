@@ -3,7 +3,7 @@ import { keyLayout } from "../../../engine/operation.ts";
 import { counterKey, type Key, type Range } from "../../../engine/table.ts";
 import { counterLayout } from "./fields.ts";
 import { indexPrefixes } from "./job-index.ts";
-import type { JobRecord } from "./job-record.ts";
+import { isParked, type JobRecord } from "./job-record.ts";
 
 /** A waiting job in the line of its key. */
 export interface PlaceInLine {
@@ -53,7 +53,9 @@ export function lineRange({ number }: KeyRecord): { all: Range; holdersEnd: Key 
 }
 
 /** The key of a waiting job that has a key in the index of waiting jobs. */
-export function lineKey({ number }: KeyRecord, id: Key, { holdsKey, order }: JobRecord): Key {
-  const part = firstLine + 2 * number + (holdsKey ? 0 : 1);
+export function lineKey({ number }: KeyRecord, id: Key, job: JobRecord): Key {
+  const part = firstLine + 2 * number + (job.holdsKey ? 0 : 1);
+  // A parked job must not stand behind a job that needs a slot, because the jobs in the slots may be waiting for it.
+  const order = isParked(job) ? 0 : job.order;
   return indexPrefixes.waiting + counterKey(part) + counterKey(order) + id;
 }

@@ -115,6 +115,21 @@ describe("a step that waits for its next attempt", () => {
       expect(handlers).toBe(3);
     }));
 
+  it("is not held up by an earlier job with its key, while the slot waits for its lock", () =>
+    withQueue({ perKey: { concurrency: 2 } }, async (queue, cluster) => {
+      const node = await cluster.client();
+      (await node.open(numbers({ perKey: { concurrency: 2 } }))).work(async (n, run) => {
+        if (n === 1) return run.sleep("nap", 500);
+        await using _lock = await node.lock("account");
+        await run.step("call", failOnce);
+      });
+      const earlier = await queue.add(1, { key: "ann" });
+      const parked = await queue.add(2, { key: "ann" });
+      await untilState(queue, cluster, parked.id, "sleeping");
+      const jobs = [earlier, parked, await queue.add(3)];
+      await cluster.within(20_000, Promise.all(jobs.map((job) => queue.waitFor(job))));
+    }));
+
   it("obeys a pause of the queue, which does not count towards the job's timeoutMs", () =>
     withQueue({ timeoutMs: 2_000, retry: { attempts: 2 } }, async (queue, cluster) => {
       queue.work((_, run) => run.step("call", failOnce));
