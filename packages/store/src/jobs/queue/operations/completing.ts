@@ -26,7 +26,7 @@ import {
 } from "./fields.ts";
 import { storeError } from "./job-errors.ts";
 import { deleteOutput } from "./job-output.ts";
-import { type JobRecord, withoutRun } from "./job-record.ts";
+import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { confirmStart, type StartedRun, withdrawStart } from "./rate-limit.ts";
@@ -231,11 +231,14 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       const { output } = report;
       return queue.move(id, job, { ...job, state: "completed", atMs, worker: 0, token: 0, output });
     }
-    case "returned": {
+    case "returned":
       withdrawStart(queue, report.token, report.startBy);
-      const attempt = job.attempt - 1;
-      return queue.move(id, job, { ...job, ...withoutRun, ...queue.dueIn(0), attempt });
-    }
+      return queue.move(id, job, {
+        ...job,
+        ...withoutRun,
+        ...withoutAttempt(job),
+        ...queue.dueIn(0),
+      });
     case "postponed": {
       const { error, delayMs, pausesQueue } = report;
       if (pausesQueue) queue.pauseUntil(atMs + delayMs);

@@ -30,7 +30,7 @@ import { isCompensating } from "../../workflow/operations/compensation.ts";
 import { isOverdue } from "./deadlines.ts";
 import { storeError } from "./job-errors.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks, readIndex } from "./job-index.ts";
-import { type JobRecord, withoutRun } from "./job-record.ts";
+import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -42,9 +42,7 @@ export function declineJob(queue: QueueWrite, id: Key, job: JobRecord, reason: s
   const { now, version } = queue.context;
   const { workers: earlier = [], sinceMs = now } = job.decline ?? {};
   const workers = [...earlier, job.worker].sort((a, b) => a - b).slice(-queueLimits.decliners);
-  // The next run continues the attempt of a job with steps. For any other job, the attempt has not begun.
-  const isResuming = job.flow !== null && job.flow.records > 0;
-  let attempt = isResuming ? job.attempt : job.attempt - 1;
+  let { attempt, isResuming } = withoutAttempt(job);
   PLANTED: if (globalThis.plantedBug === "declining-counts") attempt = job.attempt;
   queue.head.declinedIn = version;
   queue.workers.noteDecline(job.worker);

@@ -189,6 +189,15 @@ export function isParked({ state, flow, token }: JobRecord): boolean {
   return flow?.isParked === true && token !== 0 && state !== "running";
 }
 
+/**
+ * The fields of a running job whose run is not to count as an attempt. The next run continues the attempt of a job with
+ * steps, even if it is the run that undoes them. For any other job, the attempt has not begun.
+ */
+export function withoutAttempt(job: JobRecord): Pick<JobRecord, "attempt" | "isResuming"> {
+  const isResuming = job.flow !== null && job.flow.records > 0;
+  return { attempt: isResuming ? job.attempt : job.attempt - 1, isResuming };
+}
+
 /** The fields of a job that no run may report on. */
 export const withoutRun = { worker: 0, token: 0, output: null } as const;
 

@@ -468,3 +468,32 @@ it("a restart after the compensations does not bring back the signal that the jo
     await queue.signal(job.id, Verdict, true);
     expect(await queue.waitFor(job.id)).toBe("approved");
   }));
+
+it("a cancelled job is undone, even if its assignments come too late before and after that", () =>
+  withQueue({}, async (queue, cluster) => {
+    const log: string[] = [];
+    const node = await cluster.client();
+    (await node.open(numbers())).work(async (_, run) => {
+      await book(run, log, "hotel");
+      await run.sleep("nap", 1_000);
+    });
+    const { id } = await queue.add(1);
+    await until(queue, cluster, id, "sleeping");
+    await queue.pause();
+    await until(queue, cluster, id, "waiting");
+    const assignTooLate = async () => {
+      cluster.pause(node);
+      await queue.resume();
+      await queue.pause();
+      await cluster.sleep(2_500);
+      cluster.resume(node);
+      await cluster.within(5_000, until(queue, cluster, id, "waiting"));
+    };
+    await assignTooLate();
+    await queue.cancel(id);
+    await assignTooLate();
+    await queue.resume();
+    await until(queue, cluster, id, "cancelled");
+    expect(log).toEqual(["hotel", "undo hotel 7"]);
+    expect(await queue.get(id)).toMatchObject({ attempt: 1, losses: 0 });
+  }));
