@@ -574,8 +574,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * @returns The names of the discarded steps and waits, or `undefined` if the job does not exist or
    * is neither `failed` nor `cancelled`.
    * @throws `NOT_FOUND` if the job has no step `fromStep`. `REJECTED` if `fromStep` is given although
-   * the steps were undone, if a compensation has failed and needs a {@link retry} first, or if the
-   * queue has reached its `capacity`.
+   * the steps were undone, if a compensation has failed or has never run, which takes a {@link retry}
+   * first, or if the queue has reached its `capacity`.
    * @example
    * ```ts
    * const restarted = await orders.restart("order-7", { fromStep: "ship" });

@@ -235,7 +235,7 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
   const { id } = job;
   if (hasEnded(predecessor.state)) {
     const message =
-      "the job with this id is a dead letter that has not undone all of its steps, so it was not replaced; " +
+      "the job with this id is a dead letter whose steps or children are still in effect, so it was not replaced; " +
       "retry or remove it first";
     throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
   }

@@ -170,6 +170,8 @@ export interface Flow {
   readonly ending: "failed" | "cancelled" | null;
   /** Whether a compensation has been recorded. */
   readonly hasUndone: boolean;
+  /** Whether it has become a dead letter without undoing its steps or cancelling its children, and was not retried since. */
+  readonly isShelved: boolean;
   /** Whether the handler of its suspended run is still in the memory of its worker, where the job has to continue. */
   readonly isParked: boolean;
   /** Whether that handler holds a lock. */
@@ -226,6 +228,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   compensations: counterLayout,
   ending: layout.oneOf([null, "failed", "cancelled"]),
   hasUndone: layout.flag,
+  isShelved: layout.flag,
   isParked: layout.flag,
   holdsLock: layout.flag,
   movedOnAfter: counterLayout,

@@ -135,6 +135,7 @@ export function retryJob(
   checkRoom(queue, capacity);
   const flow = job.flow && {
     ...job.flow,
+    isShelved: false,
     retriedAfter: job.flow.sequence,
     ...(includeCaught && { movedOnAfter: 0 }),
   };

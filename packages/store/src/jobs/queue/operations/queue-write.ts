@@ -129,7 +129,7 @@ export class QueueWrite {
   shelve(id: Key, before: JobRecord, after: JobRecord): void {
     this.#leave(id, before);
     indexDeadline(this, id, before, after);
-    this.#enter(id, after);
+    this.#enter(id, { ...after, flow: after.flow && { ...after.flow, isShelved: true } });
     if (after.flow !== null) this.family.ended(after);
   }
 

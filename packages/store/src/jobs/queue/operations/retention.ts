@@ -31,7 +31,7 @@ function expire(queue: QueueWrite, id: Key): void {
     queue.remove(id, job);
     return;
   }
-  // Only a dead letter with failed compensations keeps its successor waiting.
+  // Only a dead letter that is still under way keeps its successor waiting.
   queue.startSuccessor(id, job);
   queue.wakeBy(queue.context.now);
 }

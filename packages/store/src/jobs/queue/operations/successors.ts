@@ -8,6 +8,7 @@
 import { invariant } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import type { Key, ReadonlyTable, Table } from "../../../engine/table.ts";
+import { hasStepsInEffect } from "../../workflow/operations/compensation.ts";
 import { decodeJob, hasEnded, type JobRecord, jobLayout } from "./job-record.ts";
 import { queueKeys, valueKey } from "./queue-keys.ts";
 
@@ -15,9 +16,11 @@ import { queueKeys, valueKey } from "./queue-keys.ts";
  * Whether replacing a job would overlap with its run, or would skip the rest of its steps or compensations. A job
  * without steps is not under way while it waits for a retry or is declined, so a bad value does not hold up its correction.
  */
-export function isUnderWay({ state, attempt, flow }: JobRecord): boolean {
-  // A dead letter whose compensations have failed still has steps to undo.
-  if (hasEnded(state)) return flow !== null && flow.ending !== null;
+export function isUnderWay(job: JobRecord): boolean {
+  const { state, attempt, flow } = job;
+  // A dead letter may still have steps to undo, or children that have gone on without it.
+  if (hasEnded(state))
+    return hasStepsInEffect(job) || (flow?.isShelved === true && flow.hasChildren);
   if (flow !== null && flow.records > 0) return true;
   PLANTED: if (globalThis.plantedBug === "replace-overlaps") return false;
   return attempt > 0 && state !== "delayed" && state !== "declined";

@@ -88,6 +88,11 @@ export function wasUndone({ flow }: JobRecord): boolean {
   return flow !== null && flow.ending === null && flow.hasUndone;
 }
 
+/** Whether a job that has ended still has steps to undo, because its compensations have failed or have never run. */
+export function hasStepsInEffect({ flow }: JobRecord): boolean {
+  return flow !== null && (flow.ending !== null || (flow.isShelved && flow.compensations > 0));
+}
+
 /** Whether a job has lost steps that a retry would have to build on. */
 export function mustRestart(job: JobRecord | undefined): boolean {
   if (job?.flow == null || !hasEnded(job.state)) return false;

@@ -105,9 +105,10 @@ export class Family {
   gone(job: JobRecord, failure: "removed" | "replaced"): void {
     const link = readLink(this.#table, job);
     if (link !== undefined) this.#unlink(parentKey(job.order), link);
-    if (hasEnded(job.state)) return;
-    if (link !== undefined) this.#tellParent(link, { failure, error: `the child was ${failure}` });
-    this.cancelChildren(job);
+    const isUnfinished = !hasEnded(job.state);
+    if (isUnfinished && link !== undefined)
+      this.#tellParent(link, { failure, error: `the child was ${failure}` });
+    if (isUnfinished || job.flow?.isShelved) this.cancelChildren(job);
   }
 
   /** Cancels the unfinished children of a job. */

@@ -571,6 +571,7 @@ const emptyFlow: Flow = {
   compensations: 0,
   ending: null,
   hasUndone: false,
+  isShelved: false,
   isParked: false,
   holdsLock: false,
   movedOnAfter: 0,

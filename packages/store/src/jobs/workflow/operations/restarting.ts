@@ -9,6 +9,7 @@ import type { Flow, JobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { retryJob } from "../../queue/operations/managing.ts";
 import type { QueueWrite } from "../../queue/operations/queue-write.ts";
+import { hasStepsInEffect } from "./compensation.ts";
 import { childrenPrefix } from "./family-layout.ts";
 import { flowOf } from "./journals.ts";
 import { type ListedRecord, readStepRecords } from "./step-layout.ts";
@@ -90,9 +91,12 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
 /** @throws `REJECTED` if the restart would build on steps that were undone, or forget steps that were not. */
 function firstDiscarded(queue: QueueWrite, job: JobRecord, { fromStep }: Restart): number {
   const { ending, hasUndone, restartFrom } = flowOf(job);
-  if (ending !== null) {
-    const message =
-      "not all steps of the job were undone, and a restart would forget that; call retry() to finish its compensations first";
+  if (hasStepsInEffect(job)) {
+    const advice =
+      ending === null
+        ? "call retry() to continue it, and then cancel() if its steps are to be undone"
+        : "call retry() to finish its compensations first";
+    const message = `not all steps of the job were undone, and a restart would forget that; ${advice}`;
     throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
   }
   if (fromStep === undefined) return 0;
