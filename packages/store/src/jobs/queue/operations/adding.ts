@@ -115,6 +115,8 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
     invariant(outcome !== undefined, "each job has an outcome");
     if (!("original" in outcome)) return outcome;
     const existing = readJob(table, outcome.original) ?? removedJob(table, job);
+    // The retention has removed the original at the end of this very write, so its id is free now.
+    if (existing === undefined) return addJob.run(table, job, context, collection);
     if (context.mayRead) return existing;
     // A node that may only add could otherwise read any job by adding one with the same id.
     const record = {
@@ -130,10 +132,10 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
   },
 });
 
-/** Stands for a job of which only the duplicate window is left. */
-function removedJob(table: Table, job: NewJob): StoredJob {
+/** Stands for a job of which only the duplicate window is left, if that has not ended. */
+function removedJob(table: Table, job: NewJob): StoredJob | undefined {
   const left = readWindow(table, job.id);
-  invariant(left !== undefined, "an id that is taken belongs to a job or to a duplicate window");
+  if (left === undefined) return undefined;
   const record = { ...recordOf(job, { ...left, order: 0, dueByMs: 0 }), output: null, value: null };
   return { id: job.id, record, version: left.addedIn, value: job.value };
 }

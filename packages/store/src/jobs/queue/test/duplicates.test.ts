@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import type { Cluster } from "../../../../test/cluster.ts";
 import { defineQueue, PermanentError, type Queue } from "../../index.ts";
-import { hang, numbers, withQueue } from "../../test/setup.ts";
+import { hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
 
 const forgetful = { retain: { jobs: 0 }, retainFailed: { jobs: 0 } };
 
@@ -172,3 +172,23 @@ describe("a transaction", () => {
       expect(seen).toEqual([true, false]);
     }));
 });
+
+it("an id can be added again in the very write in which the retention removes its job", () =>
+  withQueue({ duplicateWindowMs: 0, retain: { jobs: 3_000 } }, async (queue, cluster) => {
+    await queue.pause();
+    queue.work(hang);
+    await untilWorkers(queue, cluster, 1);
+    const ids = Array.from({ length: 3_000 }, (_, at) => `job ${at}`);
+    await queue.addMany(ids.map((id) => ({ value: 1, id })));
+    await queue.cancelMany(ids);
+    // The lower limit takes several writes to apply, and the calls are among them.
+    const node = await cluster.client();
+    (await node.open(numbers(forgetful))).work(hang);
+    const adding: Promise<unknown>[] = [];
+    for (let ms = 0; ms < 30; ms++) {
+      for (let calls = 0; calls < 5; calls++) adding.push(queue.add(2, { id: "job 1700" }));
+      await cluster.sleep(1);
+    }
+    await Promise.all(adding);
+    expect(await queue.counts()).toMatchObject({ cancelled: 0, waiting: 1 });
+  }));
