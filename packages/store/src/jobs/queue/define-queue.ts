@@ -86,8 +86,9 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
   readonly rate?: JobRate | undefined;
   /**
    * The maximum number of running jobs, across all workers. A run stops counting when it ends,
-   * times out, is cancelled or loses its lease, even if its handler ignores `run.signal`. Default:
-   * no limit.
+   * times out, is cancelled or loses its lease, even if its handler ignores `run.signal`. Only a
+   * handler that holds a lock around a step can exceed the limit: if the step's retry has waited for
+   * five seconds, it runs anyway, because the running jobs may want that lock. Default: no limit.
    */
   readonly globalConcurrency?: number | undefined;
   /** The limits for jobs that share a `key`. Default: one job at a time, without a rate limit. */
