@@ -416,7 +416,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Sends a signal to the unfinished job with an id. If there is no such job, it adds one and sends
    * the signal to that job, in the same write. A completed or cancelled job with the id is
-   * replaced, even within the duplicate window. The node needs the grant `manage:queue:NAME`.
+   * replaced, even within the duplicate window, and the new job gets the signals that a completed
+   * job has not received. The node needs the grant `manage:queue:NAME`.
    *
    * @param signal - As in {@link signal}, and so is `value`.
    * @param job - The `value` and the options of the job. They are used only if the job is added.

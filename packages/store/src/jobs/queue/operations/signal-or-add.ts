@@ -2,11 +2,13 @@ import { invariant, MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
 import { isCompensating } from "../../workflow/operations/compensation.ts";
+import { readUnreceived } from "../../workflow/operations/step-layout.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "./adding.ts";
 import { change } from "./change.ts";
 import { outputLayout } from "./fields.ts";
 import { hasEnded, type JobRecord } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
+import { noValue } from "./queue-keys.ts";
 
 /** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. */
 export const signalOrAddJob: WriteOperation<
@@ -34,8 +36,16 @@ export const signalOrAddJob: WriteOperation<
       const isNew = existing === undefined || hasEnded(existing.state);
       if (isNew) {
         checkIdOwner(job, collection, context);
+        // They came too late for the job that has completed, and their senders were told that a job would get them.
+        const unreceived = existing?.state === "completed" ? readUnreceived(table, existing) : [];
         // A replacement is never a duplicate, so the signal has a job to go to even within the duplicate window.
         enqueue(queue, { ...job, replace: true });
+        for (const {
+          signals: [name = ""],
+          output,
+          isVerified,
+        } of unreceived)
+          queue.journals.signal(job.id, name, output ?? noValue, isVerified);
       }
       const isSent = queue.journals.signal(job.id, signal, value, isValidated);
       invariant(isSent, "an unfinished job that is not compensating accepts signals");

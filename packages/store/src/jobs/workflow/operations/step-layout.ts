@@ -168,6 +168,17 @@ export function* readStepRecords(
     yield [name, layout.decode(stepLayout, value), name];
 }
 
+/** The signals that no wait of a job has received, in the order of their arrival. */
+export function readUnreceived(table: ReadonlyTable, job: JobRecord): StepRecord[] {
+  const signals: StepRecord[] = [];
+  if (!job.flow?.signals) return signals;
+  // Their names are numbers, which sort before the names of all steps.
+  for (const [, record] of readStepRecords(table, job)) {
+    if (record.state === "unreceived" && signals.push(record) === job.flow.signals) break;
+  }
+  return signals;
+}
+
 /** The records that restarts have discarded, in the order of their numbers, from the place `start` on. */
 export function* readEarlierRecords(
   table: ReadonlyTable,

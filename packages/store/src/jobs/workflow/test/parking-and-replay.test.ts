@@ -320,3 +320,24 @@ describe("waits", () => {
       ]);
     }));
 });
+
+it("signalOrAdd passes a signal that came during the last step on to the next job", () =>
+  withQueue({}, async (queue, cluster) => {
+    const got: unknown[] = [];
+    queue.work(async (_, run) => {
+      for (let at = 0; ; at++) {
+        const notice = await run.waitForSignal(Approval, { name: `${at}`, timeoutMs: 100 });
+        if (notice.timedOut) return run.step("mail", () => cluster.sleep(1_000));
+        await run.step(`note:${at}`, () => got.push(notice.value));
+      }
+    });
+    for (const [name, afterMs] of [
+      ["ann", 500],
+      ["bob", 2_000],
+      ["cyd", 2_000],
+    ] as const) {
+      await queue.signalOrAdd("digest", Approval, name, { value: 1 });
+      await cluster.sleep(afterMs);
+    }
+    expect(got).toEqual(["ann", "bob", "cyd"]);
+  }));
