@@ -500,7 +500,8 @@ export class Run<Value> {
       retryInMs === undefined &&
       !this.#workflow?.steps.isStepFailure(thrown);
     const reported = isCutShort ? new Error(cutShortMessage, { cause: thrown }) : thrown;
-    const error = describeFailure(reported);
+    const error =
+      retryInMs === undefined ? this.#describeDeadLetter(reported) : describeFailure(reported);
     this.#listener.report({
       kind: "failed",
       id: this.#key,
@@ -523,6 +524,16 @@ export class Run<Value> {
       log.warn("a job has failed for good, and will undo its steps", facts);
     else if (retryInMs === undefined) log.warn("a job has failed, and is a dead letter now", facts);
     else log.warn("a job has failed, and will be retried", { ...facts, retryInMs });
+  }
+
+  /** An operator whose retry fails in the same way has to learn that it has kept some failures. */
+  #describeDeadLetter(thrown: unknown): string {
+    const error = describeFailure(thrown);
+    const [name, ...others] = this.#workflow?.steps.caughtFailures(thrown) ?? [];
+    if (name === undefined || this.#isCompensating) return error;
+    const more = others.length > 0 ? ` and ${others.length} more` : "";
+    const hint = `\nThe handler has caught the failure of "${name}"${more} and gone on, so only a retry with includeCaught runs that again.`;
+    return error.slice(0, queueLimits.errorLength - hint.length).toWellFormed() + hint;
   }
 
   #postpone(thrown: unknown, later: Postponement): void {

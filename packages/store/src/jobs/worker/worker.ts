@@ -127,6 +127,8 @@ export class Worker<Value> implements JobWorker {
   #averageRunMs = turnMs;
   /** The token of the latest assignment that has asked for a receipt. */
   #receivedToken = 0;
+  /** Defined while the worker has too many parked handlers to take new jobs. */
+  #fullProblem: Disposable | undefined;
   #hasJoined = false;
   #isBusy = false;
   #isTurnOfSteps = false;
@@ -262,8 +264,26 @@ export class Worker<Value> implements JobWorker {
   }
 
   #changed(): void {
+    if (this.#parked.size > 0 || this.#fullProblem !== undefined) this.#reportIfFull();
     this.#sending.schedule();
     if (this.#state !== "working") this.#progress.set(this.#progress.value + 1);
+  }
+
+  /** The problem lasts until half of the handlers have gone on, so that it does not come and go with each of them. */
+  #reportIfFull(): void {
+    const { client, queue } = this.#init;
+    const { parkedHandlers } = queueLimits;
+    if (this.#parked.size <= parkedHandlers / 2 || this.#state === "closed") {
+      this.#fullProblem?.[Symbol.dispose]();
+      this.#fullProblem = undefined;
+    } else if (this.#parked.size >= parkedHandlers && this.#fullProblem === undefined) {
+      const message =
+        `a worker of the queue "${queue.name}" takes no new jobs while ${parkedHandlers} of its handlers wait for the ` +
+        "next attempt of a step; mend what those steps call, or start more workers";
+      const facts = { queue: queue.name };
+      client.context.log.warn(message, facts);
+      this.#fullProblem = client.context.diagnostics.addProblem("worker.full", message, facts);
+    }
   }
 
   #emit(event: WorkerEvent): void {

@@ -82,7 +82,9 @@ export class Compensations {
   /** Gives an interrupted step its remaining attempts, because a compensation needs its result. */
   async #finish(name: string, step: FoundStep | undefined): Promise<void> {
     if (step === undefined || this.#record(name)?.state !== "waiting") return;
-    await this.#settle(() => this.#init.steps.step(name, step.run, step.options));
+    // An attempt that hangs would keep the job from ending.
+    const timeoutMs = Math.min(step.options?.timeoutMs ?? interruptedStepMs, interruptedStepMs);
+    await this.#settle(() => this.#init.steps.step(name, step.run, { ...step.options, timeoutMs }));
     if (!this.#record(name)?.isInDoubt) this.#unfinished.delete(name);
   }
 

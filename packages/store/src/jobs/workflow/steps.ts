@@ -133,6 +133,8 @@ export class Steps {
   readonly #refusals = new Map<Error, StepChange>();
   /** Defined while refusals are being stored. */
   #storingRefusals: Promise<unknown> | undefined;
+  /** A step has completed that began after the outcomes up to this sequence. */
+  #movedOnAfter = 0;
   #handlerEnd: "returned" | "threw" | undefined;
   /** Tells {@link finish} that a step has come further. */
   #onProgress: (() => void) | undefined;
@@ -300,6 +302,17 @@ export class Steps {
     await Promise.allSettled(names.map((name) => this.#journal.store({ action: "throw", name })));
   }
 
+  /** The names of the failed steps and children that a retry keeps, because the handler has gone on from them. */
+  caughtFailures(thrown: unknown): string[] {
+    const behind = errorsBehind(thrown);
+    return [...this.#failures].flatMap(([error, key]) => {
+      const { sequence = 0, kind } = this.#journal.get(key) ?? {};
+      const stands =
+        !behind.has(error) && kind !== "compensation" && sequence <= this.#movedOnAfter;
+      return stands ? [String(decodeKey(key))] : [];
+    });
+  }
+
   /** The names of the steps that are left in the middle of their attempts, because the handler has returned. */
   leftBehind(): string[] {
     return [...this.#open].flatMap(({ name, hasFailed }) => (hasFailed ? [name] : []));
@@ -381,7 +394,10 @@ export class Steps {
   /** The first run also gets a decoded result or error, so that it cannot behave differently from a later run. */
   #settle(step: OpenStep, key: Key, record: SeenRecord): unknown {
     const { state, output, error, attempts } = record;
-    if (state === "completed") return this.decodeResult(output);
+    if (state === "completed") {
+      this.#movedOnAfter = Math.max(this.#movedOnAfter, step.after);
+      return this.decodeResult(output);
+    }
     const cause = output === null ? undefined : decodeStepError(output);
     const [firstLine] = error.split("\n", 1);
     if (record.isInDoubt && this.#journal.ending === undefined) {

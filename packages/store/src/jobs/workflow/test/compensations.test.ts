@@ -497,3 +497,21 @@ it("a cancelled job is undone, even if its assignments come too late before and 
     expect(log).toEqual(["hotel", "undo hotel 7"]);
     expect(await queue.get(id)).toMatchObject({ attempt: 1, losses: 0 });
   }));
+
+it("a cancelled job ends although its interrupted step hangs again, and has no timeoutMs", () =>
+  withQueue({}, async (queue, cluster) => {
+    const log: string[] = [];
+    const signals: AbortSignal[] = [];
+    const hotel = ({ signal }: { signal: AbortSignal }) =>
+      new Promise((_, reject) => signals.push(signal) && signal.addEventListener("abort", reject));
+    queue.work(async (_, run) => {
+      await book(run, log, "flight");
+      await run.step("hotel", hotel, { compensate: () => log.push("undo hotel") });
+    });
+    const job = await queue.add(1);
+    await cluster.until(() => signals.length === 1);
+    await queue.cancel(job.id);
+    await expect(queue.waitFor(job)).rejects.toThrow(/"hotel".*may have had an effect/);
+    expect(log).toEqual(["flight", "undo flight 7"]);
+    expect(signals.filter(({ aborted }) => !aborted)).toEqual([]);
+  }));

@@ -156,15 +156,20 @@ describe("a step that waits for its next attempt", () => {
     }));
 
   it("keeps its worker from taking new jobs once it has too many such handlers", () =>
-    withQueue({ retry: { backoffMs: 60_000 } }, async (queue, cluster) => {
+    withQueue({}, async (queue, cluster) => {
       const count = queueLimits.parkedHandlers + 200;
-      queue.work((_, run) => run.step("call", failOnce), { concurrency: 50 });
+      const { log, lines } = recordingLogger();
+      const own = await (await cluster.client({ log })).open(
+        numbers({ retry: { backoffMs: 60_000 } }),
+      );
+      own.work((_, run) => run.step("call", failOnce), { concurrency: 50 });
       await queue.addMany(Array.from({ length: count }, (_, value) => ({ value })));
       await cluster.sleep(30_000);
       const { sleeping, waiting } = await queue.counts();
       expect(sleeping).toBeGreaterThanOrEqual(queueLimits.parkedHandlers);
       expect(sleeping).toBeLessThanOrEqual(queueLimits.parkedHandlers + 50);
       expect(waiting).toBe(count - sleeping);
+      expect(lines.filter(([message]) => message.includes("takes no new jobs"))).toHaveLength(1);
       await cluster.sleep(120_000);
       expect(await queue.counts()).toMatchObject({ sleeping: 0, waiting: 0, failed: 0 });
     }));
@@ -517,6 +522,7 @@ describe("a dead letter", () => {
       isDown = false;
       await queue.retry(job.id);
       await expect(queue.waitFor(job.id)).rejects.toThrow("refused");
+      expect((await queue.get(job.id))?.error).toMatch(/caught the failure of "a".*includeCaught/);
       await queue.retry(job.id, { includeCaught: true });
       await queue.waitFor(job.id);
     }));
