@@ -4,6 +4,7 @@ import { smallBudgets } from "../../../packages/store/src/engine/simulation/budg
 import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
 import { streams } from "../../../packages/store/src/history/simulation/workload.ts";
 import { queue } from "../../../packages/store/src/jobs/queue/simulation/workload.ts";
+import { shop } from "../../../packages/store/src/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/src/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/src/simulation/workload.ts";
 import { topics } from "../../../packages/streams/src/topics/simulation/workload.ts";
@@ -20,6 +21,8 @@ const solitary: readonly Workload[] = [
   quota,
   // Its clients must live through the whole run, and its floods would make every seed of `all` slow.
   greedy,
+  // Half of its seeds must be free of faults, and its deploys would make every seed of `all` slow.
+  shop,
   // It may end with two key spaces.
   firstNode,
 ];

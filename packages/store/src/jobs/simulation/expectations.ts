@@ -1,9 +1,22 @@
 // What the faults of a seed mean for the workloads of queues and workflows.
+import { isMosaikError } from "@mosaik/primitives";
 import type { FaultRecord, Machine, Simulation } from "@mosaik/simulator";
 import type { KeyspaceMember } from "../../data-node/member.ts";
 
 /** The errors with which a call may fail while there are faults. */
 export const expectedCodes: readonly string[] = ["UNAVAILABLE", "NO_QUORUM", "UNKNOWN_OUTCOME"];
+
+/** Repeats a call for as long as the faults make it fail. */
+export async function insist<Value>(sim: Simulation, call: () => Promise<Value>): Promise<Value> {
+  for (;;) {
+    try {
+      return await call();
+    } catch (error) {
+      if (!isMosaikError(error) || !expectedCodes.includes(error.code)) throw error;
+      await sim.sleep(200);
+    }
+  }
+}
 
 /** False if a fault hits only a client of another workload. */
 export function affects({ victim }: FaultRecord, workers: readonly Machine[]): boolean {

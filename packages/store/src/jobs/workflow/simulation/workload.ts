@@ -1,4 +1,4 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives";
 import type {
   Dice,
   Machine,
@@ -11,7 +11,7 @@ import type {
 import type { KeyspaceMachine } from "../../../engine/machine.ts";
 import type { Queue } from "../../index.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
-import { affects, expectedCodes, mayResync } from "../../simulation/expectations.ts";
+import { affects, insist, mayResync } from "../../simulation/expectations.ts";
 import { collect } from "../../test/setup.ts";
 import {
   defineWorkflows,
@@ -115,7 +115,7 @@ class Story implements WorkloadRun {
     for (const { serial, parent, key } of plan.workflows) {
       if (parent !== undefined) continue;
       const options = { id: `order ${serial}`, priority: priorityOf(serial), key };
-      await this.#insist(() => orders.add(serial, options));
+      await insist(this.#sim, () => orders.add(serial, options));
       await this.#sim.sleep(this.#dice.between(0, 300));
     }
     await this.#untilIdle(queues);
@@ -133,7 +133,7 @@ class Story implements WorkloadRun {
     for (const machine of this.#machines) machine.remove();
     await Promise.all(this.#machines.map((machine) => machine.stop()));
     const ledger = await this.#node.open(Ledger);
-    for (const { value } of await this.#insist(() => collect(ledger.jobs("waiting"))))
+    for (const { value } of await insist(this.#sim, () => collect(ledger.jobs("waiting"))))
       journal.commits.push(value ?? -1);
     await Promise.all(queues.map((queue) => this.#audit(queue)));
     await this.#checkLeftovers();
@@ -187,7 +187,9 @@ class Story implements WorkloadRun {
       // could otherwise start a child and end between the two counts.
       let unfinished = 0;
       for (const queue of queues) {
-        const { waiting, delayed, running, sleeping } = await this.#insist(() => queue.counts());
+        const { waiting, delayed, running, sleeping } = await insist(this.#sim, () =>
+          queue.counts(),
+        );
         unfinished += waiting + delayed + running + sleeping;
       }
       await sim.sleep(100);
@@ -211,7 +213,7 @@ class Story implements WorkloadRun {
       if (deadLetters.length === 0 || standstills.length > retriesMax) return;
       for (const { serial, job } of deadLetters) {
         this.#sim.trace(`retry workflow ${serial}`);
-        await this.#insist(async () => {
+        await insist(this.#sim, async () => {
           // A call that has failed may have retried the job, which may even have ended again since.
           if ((await orders.get(job.id))?.version === job.version) await orders.retry(job.id);
         });
@@ -225,12 +227,12 @@ class Story implements WorkloadRun {
     const journal = this.#journal;
     for (const { name, until } of instructions.filter((one) => one.kind === "squatted")) {
       const squatters = await this.#node.open(Squatters);
-      await this.#insist(() => squatters.add(0, { id: name }));
+      await insist(this.#sim, () => squatters.add(0, { id: name }));
       const leave = async (): Promise<void> => {
         const isNeeded = (): boolean =>
           journal.observationsOf(serial, until).length === 0 && !journal.endOf(serial);
         while (isNeeded() && !this.#isOver) await this.#sim.sleep(50);
-        await this.#insist(() => squatters.remove(name));
+        await insist(this.#sim, () => squatters.remove(name));
       };
       this.#track(leave());
     }
@@ -241,18 +243,6 @@ class Story implements WorkloadRun {
       .catch((error) => this.#journal.violations.push(`a call has failed with ${error}`))
       .finally(() => this.#pending.delete(tracked));
     this.#pending.add(tracked);
-  }
-
-  /** Repeats a call for as long as the faults make it fail. */
-  async #insist<Value>(call: () => Promise<Value>): Promise<Value> {
-    for (;;) {
-      try {
-        return await call();
-      } catch (error) {
-        if (!isMosaikError(error) || !expectedCodes.includes(error.code)) throw error;
-        await this.#sim.sleep(200);
-      }
-    }
   }
 
   async #observe(queue: Queue<number, number>): Promise<void> {
@@ -288,7 +278,7 @@ class Story implements WorkloadRun {
     const { serial, intervention } = workflow;
     const send = async (signal: string, afterMs: number): Promise<void> => {
       await this.#sim.sleep(afterMs);
-      await this.#insist(async () => {
+      await insist(this.#sim, async () => {
         const sent = { serial, signal, acknowledgedMs: undefined as number | undefined };
         const value = journal.signals.push(sent) - 1;
         this.#sim.trace(`signal ${signal} with ${value} to workflow ${serial}`);
@@ -311,7 +301,7 @@ class Story implements WorkloadRun {
       await this.#sim.sleep(afterMs === "hanging" ? this.#dice.between(0, 50) : afterMs);
       this.#sim.trace(`${kind} workflow ${serial}`);
       journal.interventions.add(serial);
-      if ((await this.#insist(() => queue[kind](id))) && kind === "cancel")
+      if ((await insist(this.#sim, () => queue[kind](id))) && kind === "cancel")
         journal.cancelled.add(serial);
     };
     this.#track(intervene());
@@ -403,9 +393,9 @@ class Story implements WorkloadRun {
 
   async #endedJobs(queue: Queue<number, number>): Promise<EndedJob[]> {
     const states = ["completed", "failed", "cancelled"] as const;
-    const lists = states.map((state) => this.#insist(() => collect(queue.jobs(state))));
+    const lists = states.map((state) => insist(this.#sim, () => collect(queue.jobs(state))));
     const reads = (await Promise.all(lists)).flat().map(async (job) => {
-      const timeline = await this.#insist(() => queue.steps(job.id));
+      const timeline = await insist(this.#sim, () => queue.steps(job.id));
       return { serial: serialOf(job.priority), job, timeline };
     });
     return Promise.all(reads);
@@ -415,7 +405,7 @@ class Story implements WorkloadRun {
   async #audit(queue: Queue<number, number>): Promise<void> {
     const removals = (await this.#endedJobs(queue)).map(({ serial, job, timeline }) => {
       this.#journal.timelines.set(serial, timeline);
-      return this.#insist(() => queue.remove(job.id));
+      return insist(this.#sim, () => queue.remove(job.id));
     });
     await Promise.all(removals);
   }

@@ -1,0 +1,236 @@
+import { isMosaikError } from "@mosaik/primitives";
+import type {
+  Dice,
+  Machine,
+  Process,
+  Program,
+  Simulation,
+  Workload,
+  WorkloadRun,
+} from "@mosaik/simulator";
+import type { SignalDefinition } from "../../../index.ts";
+import { affects, insist } from "../../../simulation/expectations.ts";
+import { Books, type SentSignal } from "./books.ts";
+import { checkOrder } from "./model.ts";
+import { busyMs, type Order, type Plan, planOf, type Release } from "./plan.ts";
+import { plantedBugs } from "./planted-bugs.ts";
+import {
+  Checkout,
+  definitionsOf,
+  docks,
+  Fulfilment,
+  type Host,
+  Limiter,
+  Note,
+  type Numbered,
+  numberOf,
+  Reserved,
+  Withdrawal,
+} from "./shop.ts";
+
+/** How long the orders may take after the last fault and the last deploy, in milliseconds. */
+const endingMsMax = 180_000;
+/** Without faults, a worker closes within this time, because it only finishes its running steps. In milliseconds. */
+const closeMsMax = 3_000;
+
+/**
+ * Runs a shop while releases are deployed and rolled back. Without any command from an operator, every order must end
+ * shipped or refunded.
+ */
+export const shop: Workload<Plan> = {
+  name: "shop",
+  plan: planOf,
+  conditions: ({ dataNodes, faults }) => ({
+    dataNodes,
+    faults,
+    faultEveryMs: 2_000,
+    stormMs: busyMs,
+  }),
+  // These take recorded steps back.
+  excludedFaults: ["restore", "recover"],
+  plantedBugs,
+  create: (sim, plan, dice) => new Story(sim, plan, dice),
+};
+
+const { Orders, Approval } = definitionsOf("new");
+const idOf = ({ number }: Order): string => `order ${number}`;
+
+class Story implements WorkloadRun {
+  readonly #sim: Simulation;
+  readonly #plan: Plan;
+  readonly #dice: Dice;
+  readonly #books: Map<Order, Books>;
+  /** The machine that takes the orders and sends the signals. */
+  readonly #website: Machine;
+  /** The machines of the workers, each with the release that its next process will run. */
+  readonly #installed = new Map<Machine, Release>();
+  readonly #hosts: Host[] = [];
+  #isCalm = true;
+  #isOver = false;
+
+  constructor(sim: Simulation, plan: Plan, dice: Dice) {
+    this.#sim = sim;
+    this.#plan = plan;
+    this.#dice = dice;
+    this.#books = new Map(plan.orders.map((order) => [order, new Books()]));
+    this.#website = sim.addMachine({ name: "shop website", isSpared: true });
+    for (let slot = 0; slot < plan.workers; slot++) {
+      const program = (process: Process) => this.#work(process);
+      this.#installed.set(sim.addMachine({ name: `shop worker ${slot}`, program }), "old");
+    }
+    sim.onFault((fault) => {
+      if (!this.#isOver && affects(fault, [...this.#installed.keys()])) this.#isCalm = false;
+    });
+  }
+
+  async start(): Promise<void> {
+    await this.#sim.untilSettled();
+    await Promise.all([this.#website, ...this.#installed.keys()].map((machine) => machine.start()));
+  }
+
+  async act(): Promise<void> {
+    const customers = [...this.#books].map(([order, books]) => this.#buy(order, books));
+    await Promise.all([...customers, this.#deploy()]);
+  }
+
+  async settle(): Promise<void> {
+    const sim = this.#sim;
+    const orders = await this.#node.open(Orders);
+    const reservations = await this.#node.open(Reserved);
+    for (const endMs = sim.now + endingMsMax; sim.now < endMs; await sim.sleep(500)) {
+      const { completed, failed, cancelled } = await insist(sim, () => orders.counts());
+      if (completed + failed + cancelled === this.#books.size) break;
+    }
+    await this.#checkLeaks();
+    for (const [order, books] of this.#books) {
+      const job = await insist(sim, () => orders.get(idOf(order)));
+      const timeline = await insist(sim, () => orders.steps(idOf(order)));
+      const reserved = (await insist(sim, () => reservations.get(idOf(order)))) ?? 0;
+      books.end = job && { job, timeline, reserved };
+      sim.count(job?.state === "completed" ? "shippedOrders" : "refusedOrders");
+      sim.count("refunds", books.count("refund"));
+      sim.count("unreceivedSignals", timeline.filter(({ state }) => state === "unreceived").length);
+    }
+    this.#isOver = true;
+  }
+
+  *check(): Generator<string> {
+    if (!this.#isOver) return;
+    for (const [order, books] of this.#books) {
+      for (const problem of checkOrder(order, books, this.#plan, this.#isCalm))
+        yield `${idOf(order)} ${problem}`;
+    }
+  }
+
+  get #node() {
+    const { process } = this.#website;
+    if (process === undefined) throw new Error("the website of the shop does not run");
+    return process.node;
+  }
+
+  /** Rolls each release out to one worker after the other, so that releases run side by side. */
+  async #deploy(): Promise<void> {
+    const { deploys, reusesName } = this.#plan;
+    const machines = [...this.#installed.keys()].slice(0, reusesName ? -1 : undefined);
+    const pauseMsMax = Math.round((2 * busyMs) / (deploys.length * machines.length));
+    for (const release of deploys) {
+      for (const machine of machines) {
+        await this.#sim.sleep(this.#dice.between(0, pauseMsMax));
+        this.#installed.set(machine, release);
+        // A machine that is down gets the release when it starts.
+        await machine.restart("close", this.#dice.between(0, 300));
+      }
+    }
+  }
+
+  /** Plays the customer of an order, and the operator who cancels it. */
+  async #buy(order: Order, books: Books): Promise<void> {
+    const sim = this.#sim;
+    const dice = this.#dice;
+    const id = idOf(order);
+    const orders = await this.#node.open(Orders);
+    // The website is deployed too, so its values may have either format, whatever the workers run.
+    const format = (number: number): Numbered => (dice.chance(0.3) ? { number } : number);
+    const send = async <Value>(
+      signal: SignalDefinition<Value>,
+      wrap: (number: number) => Value,
+    ) => {
+      await sim.sleep(dice.pick([0, dice.between(0, 1_000)]));
+      await insist(sim, async () => {
+        const sent: SentSignal = { name: signal.name, answer: "unknown" };
+        const number = books.signals.push(sent) - 1;
+        sent.answer = (await orders.signal(id, signal, wrap(number))) ? "accepted" : "refused";
+        sim.trace(`${id} has ${sent.answer} the signal ${number} (${sent.name})`);
+      });
+    };
+    const cancel = async (): Promise<void> => {
+      const isDue = () => books.executions.some(({ name }) => name === order.cancelledIn);
+      if (order.cancelledIn === undefined || !(await sim.until(isDue, busyMs))) return;
+      await sim.sleep(dice.pick([0, dice.between(0, 2_000)]));
+      sim.trace(`cancel ${id}`);
+      books.isCancelled = true;
+      await insist(sim, () => orders.cancel(id));
+    };
+
+    await sim.sleep(dice.between(0, busyMs - 2_000));
+    const value = format(order.number);
+    await insist(sim, () => orders.add(value, { id }));
+    const cancelling = cancel();
+    for (let left = order.notes; left > 0; left--) await send(Note, Number);
+    await send(Checkout, Number);
+    // With a reused name, an order may be bound to the old release, which must be able to read its approval.
+    if (order.decision === "approval")
+      await send(Approval, this.#plan.reusesName ? Number : format);
+    if (order.decision === "withdrawal") await send(Withdrawal, Number);
+    if (order.hasLateNote) await send(Note, Number);
+    // An impatient customer submits the order again.
+    if (dice.chance(0.3)) await insist(sim, () => orders.add(value, { id }));
+    await cancelling;
+  }
+
+  #work(process: Process): Program {
+    const sim = this.#sim;
+    const plan = this.#plan;
+    const { machine, node, dice } = process;
+    const release = this.#installed.get(machine) ?? "old";
+    const trace = (line: string): void => sim.trace(`${machine.name} ${line}`);
+    const host: Host = { plan, process, release, limiter: new Limiter(), trace };
+    this.#hosts.push(host);
+    trace(`runs the ${release} release`);
+    const orders = definitionsOf(release, plan.flaw).Orders.createHandle(node.data.client);
+    const worker = orders.work(
+      (value, run) => {
+        const [order, books] = [...this.#books][numberOf(value)] ?? [];
+        if (order === undefined || books === undefined) throw new Error(`${run.id} is not planned`);
+        return new Fulfilment(host, order, books, run).handle();
+      },
+      { concurrency: dice.between(1, 4), leaseMs: 2_000 },
+    );
+    return {
+      close: async () => {
+        const startMs = sim.now;
+        await worker.close();
+        if (this.#isCalm && sim.now - startMs > closeMsMax && !this.#isOver)
+          sim.violation(`${machine.name} took ${sim.now - startMs} ms to hand its jobs over`);
+      },
+    };
+  }
+
+  /** Now that the orders have ended, no handler may hold a permit or a lock, although the workers still run. */
+  async #checkLeaks(): Promise<void> {
+    const sim = this.#sim;
+    const holders = () =>
+      this.#hosts.filter(({ process, limiter }) => process.isAlive && limiter.calls > 0);
+    await sim.until(() => holders().length === 0, 10_000);
+    for (const { process } of holders())
+      sim.violation(`${process.machine.name} has leaked a permit`);
+    for (const dock of docks) {
+      try {
+        await (await insist(sim, () => this.#node.lock(dock))).release();
+      } catch (error) {
+        if (!isMosaikError(error, "TIMEOUT")) throw error;
+        sim.violation(`the lock "${dock}" has leaked`);
+      }
+    }
+  }
+}
