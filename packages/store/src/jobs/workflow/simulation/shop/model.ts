@@ -21,7 +21,7 @@ export function* checkOrder(
   yield* checkOutcome(order, books, end);
   yield* checkEffects(books, end);
   yield* checkSignals(books, end);
-  if (isCalm) yield* checkCost(books, end, plan);
+  if (isCalm) yield* checkCost(order, books, end, plan);
 }
 
 /** The customer, the bank and the carrier decide whether an order is shipped. A deploy has no say. */
@@ -37,8 +37,10 @@ function* checkOutcome(order: Order, books: Books, { job, timeline }: End): Gene
   if (!isGood) yield "is completed, although it had to be refused";
   // The handler waits neither for the slower quote nor for the audit.
   for (const name of ["quote:air", "quote:sea", "mail", "audit"]) {
-    const state = timeline.find((step) => step.name === name)?.state;
-    if (state !== "completed") yield `is completed, but its step ${name} is ${state ?? "missing"}`;
+    const { state = "missing", attempts = 0 } = timeline.find((step) => step.name === name) ?? {};
+    // A step that has lost a race and thrown gets no further attempt once the handler has returned.
+    const isGivenUp = name === "quote:sea" && state === "abandoned" && attempts > 0;
+    if (state !== "completed" && !isGivenUp) yield `is completed, but its step ${name} is ${state}`;
   }
 }
 
@@ -84,7 +86,7 @@ function* checkSignals({ signals }: Books, { job, timeline }: End): Generator<st
 }
 
 /** Graceful shutdowns and declined jobs repeat no step, and cost no attempt. */
-function* checkCost(
+function* checkCost({ bank }: Order,
   { executions, isCancelled }: Books,
   { job }: End,
   plan: Plan,
@@ -92,7 +94,11 @@ function* checkCost(
   // A cancellation interrupts a step, which then runs again in order to be undone.
   if (isCancelled) return;
   const calls = Map.groupBy(executions, ({ name, attempt }) => `attempt ${attempt} of ${name}`);
-  for (const [call, { length }] of calls) if (length > 1) yield `has run ${call} ${length} times`;
+  for (const [call, { length }] of calls) {
+    // A postponed attempt is not counted, so the next one has the same number.
+    const planned = bank === "busy" && call === "attempt 1 of charge" ? 2 : 1;
+    if (length !== planned) yield `has run ${call} ${length} times`;
+  }
   const mayThrow = plan.flaw === "handler-throws" && plan.deploys.includes("bad");
   if (job.losses > 0 || (job.state === "completed" && job.attempt > 1 && !mayThrow))
     yield `has had ${job.attempt} attempts and ${job.losses} losses`;
