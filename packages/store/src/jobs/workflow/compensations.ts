@@ -2,7 +2,7 @@ import { type Clock, waitAtMost } from "@mosaik/primitives";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import type { Key } from "../../engine/table.ts";
 import { interruptedStepLosses, interruptedStepMs } from "../config.ts";
-import { PermanentError } from "../failure.ts";
+import { PermanentError, RetryLaterError } from "../failure.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
 import { undoPrefix } from "./define-signal.ts";
@@ -50,6 +50,11 @@ export class Compensations {
     }
     const replay = new Replay({ ...this.#init, sequence: ending.sequence, wanted });
     const found = await replay.find(handle, run);
+    // Declining would be wrong, because this release has the steps, and no other may ever come.
+    if (replay.wasHeldUp && ending.failures === 0) {
+      const message = "the handler was held up on its way to the steps that have to be undone";
+      throw new RetryLaterError(message, { delayMs: this.#init.waitMs });
+    }
     // The interrupted step may be what caused the job's timeouts or crashes. It must not also block
     // the compensations.
     if (ending.failures === 0 && ending.losses < interruptedStepLosses) {

@@ -6,7 +6,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import { encodeKey } from "../../encoding/key-format.ts";
-import { describeFailure } from "../failure.ts";
+import { describeFailure, isPermanent } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
@@ -65,6 +65,10 @@ export class Replay {
   #skipped: string | undefined;
   #blocked: string | undefined;
   #thrown: string | undefined;
+  /** How many outcomes the handler had got when a call of it last got none; `undefined` once a step has been skipped. */
+  #withheldAt: number | undefined;
+  /** Whether the handler has ended, and if so whether another run would end in the same way. */
+  #end: "final" | "transient" | undefined;
 
   constructor(init: ReplayInit) {
     this.#init = init;
@@ -78,9 +82,17 @@ export class Replay {
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
-    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).catch(
+    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).then(
+      () => {
+        if (!this.#isOver) this.#end = "final";
+      },
       (thrown) => {
-        if (thrown !== replayEnded) this.#thrown = describeFailure(thrown).split("\n", 1)[0];
+        if (this.#isOver) return;
+        this.#thrown = describeFailure(thrown).split("\n", 1)[0];
+        const isOfSkippedStep = this.#skipped !== undefined && thrown instanceof TypeError;
+        const isFinal =
+          isOfSkippedStep || isPermanent(thrown) || this.#init.steps.isStepFailure(thrown);
+        this.#end = isFinal ? "final" : "transient";
       },
     );
     this.#turn.schedule();
@@ -90,6 +102,16 @@ export class Replay {
       this.#stop();
     }
     return this.#found;
+  }
+
+  /**
+   * Whether the handler was kept from a wanted step by something that may pass, such as a lock that another job holds.
+   * It has then thrown an ordinary error, or was still busy with its own work.
+   */
+  get wasHeldUp(): boolean {
+    if (this.#found.size === this.#init.wanted.size) return false;
+    if (this.#end !== undefined) return this.#end === "transient";
+    return this.#withheldAt !== this.#init.journal.handedOut;
   }
 
   /** Says why a wanted step was not found, as far as that is known. */
@@ -182,6 +204,7 @@ export class Replay {
 
   /** What the handler gets for a call that has no outcome. */
   #withhold(kind: StepKind | "wait"): Promise<never> {
+    if (!this.#isOver) this.#withheldAt = this.#init.journal.handedOut;
     if (kind !== "step" && kind !== "child") return never();
     const withheld = this.#over.promise.then(() => this.#init.journal.rejectLater(replayEnded));
     withheld.catch(() => {});
@@ -200,6 +223,7 @@ export class Replay {
     else if (this.#seen.size > 2 * queueLimits.steps)
       this.#stop(); // a loop that only a real result would end
     else {
+      if (this.#skips.length === 0) this.#withheldAt = undefined;
       skip();
       this.#turn.schedule();
     }

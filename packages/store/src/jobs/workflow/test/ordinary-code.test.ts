@@ -61,6 +61,33 @@ describe("code around a step", () => {
       expect(log).toEqual(["charge", "refund"]);
     }));
 
+  it.each([5_000, 600_000])(
+    "is undone in reverse order although its replay has to wait for a lock (waitMs %i)",
+    (waitMs) =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        const log: string[] = [];
+        const book = (run: JobRun, name: string) =>
+          run.step(name, () => {}, { compensate: () => log.push(name) });
+        (await node.open(numbers())).work(async (_, run) => {
+          await book(run, "charge");
+          {
+            await using _lock = await node.lock("dock", { waitMs });
+            await book(run, "ship");
+          }
+          await run.waitForSignal(Approval);
+        });
+        const job = await queue.add(1);
+        await untilState(queue, cluster, job.id, "sleeping");
+        const lock = await node.lock("dock");
+        await queue.cancel(job.id);
+        await cluster.sleep(60_000);
+        await lock.release();
+        await cluster.within(60_000, untilState(queue, cluster, job.id, "cancelled"));
+        expect(log).toEqual(["ship", "charge"]);
+      }),
+  );
+
   it.each<[string, (run: JobRun) => Promise<unknown>]>([
     ["a sleep", (run) => run.sleep("nap", 1)],
     ["a signal that has arrived", (run) => run.waitForSignal(Approval)],
