@@ -60,7 +60,7 @@ export class Compensations {
     if (ending.failures === 0 && ending.losses < interruptedStepLosses) {
       const finishing = [...this.#unfinished].map((name) => this.#finish(name, found.get(name)));
       // The run stays awake between their attempts, so that the time limit covers all of them.
-      await journal.busy(waitAtMost(clock, interruptedStepMs, Promise.all(finishing)));
+      await journal.awakeDuring(waitAtMost(clock, interruptedStepMs, Promise.all(finishing)));
     }
     const placeOf = (name: string): number =>
       this.#unfinished.has(name) ? Number.MAX_SAFE_INTEGER : (this.#record(name)?.sequence ?? 0);

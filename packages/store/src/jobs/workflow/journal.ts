@@ -93,6 +93,7 @@ export class Journal {
   #head: Omit<StepPage, "records"> | undefined;
   #busy = 0;
   #holds = 0;
+  #staysAwake = false;
   #reading: Promise<void> | undefined;
   #needsRead: "all" | "news" | undefined;
   /** Defined while the run is suspended. It has a promise once somebody waits for the run to continue. */
@@ -305,6 +306,17 @@ export class Journal {
     return this.busy(work.finally(() => this.#holds--));
   }
 
+  /** Keeps the job from sleeping until a promise has settled. Unlike {@link busy}, it lets the job be handed over. */
+  async awakeDuring(work: Promise<unknown>): Promise<void> {
+    this.#staysAwake = true;
+    try {
+      await work;
+    } finally {
+      this.#staysAwake = false;
+      this.#turn.schedule();
+    }
+  }
+
   /** If the run is suspended, asks for its job back, and returns a promise that resolves when it has got it. */
   awake(): Promise<void> | undefined {
     const suspension = this.#suspension;
@@ -327,6 +339,7 @@ export class Journal {
   /** Makes the run hand its job over at the next boundary between steps. */
   leave(): void {
     this.#isLeaving = true;
+    this.#turn.schedule();
   }
 
   /** Hands the job over as soon as no step is running, so that its handler is replayed. Rejects when the run ends. */
@@ -434,7 +447,9 @@ export class Journal {
     if (this.#end !== undefined || this.#suspension !== undefined || this.#holds > 0) return;
     this.#timer?.cancel();
     const isIdle = this.#busy === 0 && this.#reading === undefined;
-    if (this.#isAtBoundary && isIdle) return this.#suspend("hand-over");
+    // A run that compensates has nothing but steps to finish, so it is at a boundary whenever none is running.
+    const isAtBoundary = this.#isAtBoundary || (this.#isLeaving && this.ending !== undefined);
+    if (isAtBoundary && isIdle) return this.#suspend("hand-over");
     const next = this.#outcomes.next(this.#sequence);
     const offer = this.signals.nextOffer();
     const isOfferNext =
@@ -452,7 +467,7 @@ export class Journal {
       this.#outcomes.handOutNext();
       this.#turn.schedule();
     } else if (this.signals.isProbing) this.#timer = this.signals.endProbeLater();
-    else if (!isIdle || !this.#pause()) this.#setTimer();
+    else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
   }
 
   /** Suspends a run that is idle, and returns false if the handler does not wait or cannot be dropped. */

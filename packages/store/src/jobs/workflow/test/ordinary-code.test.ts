@@ -460,6 +460,27 @@ describe("a closing worker", () => {
       expect(await queue.waitFor(job)).toBe(2);
     }));
 
+  it.each<[string, (run: JobRun) => Promise<unknown>]>([
+    ["looks for a step to undo", (run) => run.waitForSignal(Approval)],
+    [
+      "waits for the next attempt of an interrupted step",
+      (run) => run.step("charge", failOnce, { compensate: () => {} }),
+    ],
+  ])("hands over at once while it %s", (_, handler) =>
+    withQueue({ retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
+      const old = queue.work((_, run) => run.step("charge", hang, { compensate: () => {} }));
+      const job = await queue.add(1);
+      await cluster.sleep(500);
+      await old.close({ timeoutMs: 0 });
+      await queue.cancel(job.id);
+      const worker = queue.work((_, run) => handler(run));
+      await cluster.sleep(500);
+      expect(worker.running).toBe(1);
+      await cluster.within(1_000, worker.close());
+      expect(await queue.get(job.id)).toMatchObject({ state: "waiting", failures: 0 });
+    }),
+  );
+
   it("finishes the steps under a lock before it hands over", () =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
