@@ -206,6 +206,8 @@ export class Worker<Value> implements JobWorker {
     const until = (ms: number, holds: () => boolean): Promise<boolean> =>
       waitAtMost(clock, ms, Promise.resolve(condition(this.#progress, holds)));
     if (this.#state === "working") this.#state = "stopping";
+    PLANTED: if (globalThis.plantedBug === "closing-interrupts")
+      this.#abortAll(new MosaikError("CLOSED", "planted"));
     for (const { run } of this.#held.values()) run?.leave();
     for (const run of [...this.#parked.values(), ...this.#lulled.values()]) run.leave();
     this.#startWoken();
@@ -545,6 +547,7 @@ export class Worker<Value> implements JobWorker {
       };
       const { clock } = this.#init.client.context;
       const timer = clock.after(queueLimits.slotWaitMs, () => startAfter("in vain"));
+      PLANTED: if (globalThis.plantedBug === "parked-starves") timer.cancel();
       const woken = { timer, start: () => startAfter("for a slot") };
       return void this.#woken.add(woken);
     }

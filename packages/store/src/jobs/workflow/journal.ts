@@ -338,6 +338,7 @@ export class Journal {
 
   /** Makes the run hand its job over at the next boundary between steps. */
   leave(): void {
+    PLANTED: if (globalThis.plantedBug === "closing-goes-on" && this.ending !== undefined) return;
     this.#isLeaving = true;
     this.#turn.schedule();
   }
@@ -400,6 +401,7 @@ export class Journal {
 
   /** Gives the job up at no cost, because this release cannot continue it. */
   decline(message: string, cause?: unknown): never {
+    PLANTED: if (globalThis.plantedBug === "declining-fails") this.fail(message, cause);
     const reason = new Error(message, cause === undefined ? undefined : { cause });
     this.#init.decline(reason);
     throw reason;
@@ -421,6 +423,7 @@ export class Journal {
     this.#init.scope.onUnlock = undefined;
     // The handler may have called a helper function that it does not await yet.
     ignoreRejectionsWith(reason);
+    PLANTED: if (globalThis.plantedBug === "no-unwinding") return;
     this.rejectSteps(reason);
     const waits = this.#outcomes.drop("wait");
     for (const reject of [...(dropsWaits ? [] : waits), ...this.#rejections]) reject(reason);

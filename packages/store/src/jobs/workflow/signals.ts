@@ -252,6 +252,8 @@ export class Signals {
     try {
       this.#read(wait, signal);
     } catch (error) {
+      PLANTED: if (globalThis.plantedBug === "unreadable-signal-dropped")
+        return journal.store({ action: "drop", arrival, error: "planted" });
       // The schema of its sender has accepted the value, so there is a release that can read it.
       if (signal.isVerified)
         journal.decline(`this release cannot read the signal "${name}"`, error);

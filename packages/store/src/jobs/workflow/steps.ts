@@ -352,6 +352,7 @@ export class Steps {
   }
 
   #hasStepsToWaitFor(): boolean {
+    PLANTED: if (globalThis.plantedBug === "unawaited-step-dropped") return false;
     for (const step of this.#open) if (step.isAttempting || this.#mustEnd(step)) return true;
     return false;
   }
@@ -493,6 +494,7 @@ export class Steps {
       const message = `the step "${step.name}" ran for longer than its timeoutMs of ${timeoutMs} ms`;
       const error = new MosaikError("TIMEOUT", message);
       step.isInDoubt = step.hasCompensation;
+      PLANTED: if (globalThis.plantedBug === "timeout-is-certain") step.isInDoubt = false;
       reject(error);
       controllerOf(attempt).abort(error);
     });
@@ -609,6 +611,7 @@ export class Steps {
       attempt: attempt.number,
       get idempotencyKey() {
         const parts = [queue.name, id, journalNumber, generation, attempt.step.name];
+        PLANTED: if (globalThis.plantedBug === "key-per-attempt") parts.push(attempt.number);
         // 128 bits are 32 characters, which even the strictest providers accept.
         return encodeHex(sha256(encodeUtf8(JSON.stringify(parts))).subarray(0, 16));
       },

@@ -86,7 +86,8 @@ function* checkSignals({ signals }: Books, { job, timeline }: End): Generator<st
 }
 
 /** Graceful shutdowns and declined jobs repeat no step, and cost no attempt. */
-function* checkCost({ bank }: Order,
+function* checkCost(
+  { bank }: Order,
   { executions, isCancelled }: Books,
   { job }: End,
   plan: Plan,
@@ -99,7 +100,9 @@ function* checkCost({ bank }: Order,
     const planned = bank === "busy" && call === "attempt 1 of charge" ? 2 : 1;
     if (length !== planned) yield `has run ${call} ${length} times`;
   }
-  const mayThrow = plan.flaw === "handler-throws" && plan.deploys.includes("bad");
+  // The handler itself throws in one bad release, and when an outage makes its wait for a lock time out.
+  const hasBadHandler = plan.flaw === "handler-throws" && plan.deploys.includes("bad");
+  const mayThrow = hasBadHandler || plan.orders.some(({ carrier }) => carrier === "outage");
   if (job.losses > 0 || (job.state === "completed" && job.attempt > 1 && !mayThrow))
     yield `has had ${job.attempt} attempts and ${job.losses} losses`;
 }

@@ -17,7 +17,8 @@ export interface Order {
   /** Whether the customer sends one more note at the end, for which nothing waits. */
   readonly hasLateNote: boolean;
   readonly decision: "approval" | "withdrawal" | "timeout";
-  readonly carrier: "fine" | "down" | "refuses";
+  /** An `outage` lasts for half a minute, during which the order keeps its lock. */
+  readonly carrier: "fine" | "down" | "outage" | "refuses";
   /** The step at whose start an operator cancels the job. */
   readonly cancelledIn: string | undefined;
 }
@@ -72,9 +73,12 @@ export function planOf(dice: Dice, seed: number): Plan {
       notes: dice.between(0, 3),
       hasLateNote: dice.chance(0.3),
       decision: dice.chance(0.75) ? "approval" : dice.pick(["withdrawal", "timeout"]),
-      carrier: dice.pick(["fine", "fine", "fine", "down", "down", "refuses"]),
+      carrier:
+        number === 0 && dice.chance(0.3)
+          ? "outage"
+          : dice.pick(["fine", "fine", "fine", "down", "down", "refuses"]),
       cancelledIn: dice.chance(0.25)
-        ? dice.pick(["charge", "insure", "quote:air", "ship"])
+        ? dice.pick(["charge", "insure", "quote:air", "ship", "sms"])
         : undefined,
     })),
   };

@@ -61,6 +61,8 @@ export interface Host {
   readonly process: Process;
   readonly release: Release;
   readonly limiter: Limiter;
+  /** The number of handlers that are waiting for a lock. */
+  lockWaits: number;
   trace(line: string): void;
 }
 
@@ -139,11 +141,15 @@ export class Fulfilment {
 
   async #ship(): Promise<void> {
     const { number, carrier } = this.#order;
-    await using _lock = await this.#host.process.node.lock(docks[number % docks.length] ?? "");
+    const host = this.#host;
+    host.lockWaits++;
+    const dock = docks[number % docks.length] ?? "";
+    await using _lock = await host.process.node.lock(dock).finally(() => host.lockWaits--);
     await this.#undoable("ship", "recall", (step, apply) => {
       if (this.#has("step-throws")) throw new TypeError("the bad release has a bug");
       if (carrier === "refuses") throw new PermanentError("there is no such address");
       if (carrier === "down") failOnce(step);
+      if (carrier === "outage" && step.attempt <= 5) throw new Error("503");
       apply();
     });
   }

@@ -8,7 +8,7 @@ import type {
   Workload,
   WorkloadRun,
 } from "@mosaik/simulator";
-import type { SignalDefinition } from "../../../index.ts";
+import type { JobWorker, SignalDefinition } from "../../../index.ts";
 import { affects, insist } from "../../../simulation/expectations.ts";
 import { Books, type SentSignal } from "./books.ts";
 import { checkOrder } from "./model.ts";
@@ -29,7 +29,7 @@ import {
 } from "./shop.ts";
 
 /** How long the orders may take after the last fault and the last deploy, in milliseconds. */
-const endingMsMax = 180_000;
+const endingMsMax = 300_000;
 /** Without faults, a worker closes within this time, because it only finishes its running steps. In milliseconds. */
 const closeMsMax = 3_000;
 
@@ -194,7 +194,7 @@ class Story implements WorkloadRun {
     const { machine, node, dice } = process;
     const release = this.#installed.get(machine) ?? "old";
     const trace = (line: string): void => sim.trace(`${machine.name} ${line}`);
-    const host: Host = { plan, process, release, limiter: new Limiter(), trace };
+    const host: Host = { plan, process, release, limiter: new Limiter(), lockWaits: 0, trace };
     this.#hosts.push(host);
     trace(`runs the ${release} release`);
     const orders = definitionsOf(release, plan.flaw).Orders.createHandle(node.data.client);
@@ -206,14 +206,34 @@ class Story implements WorkloadRun {
       },
       { concurrency: dice.between(1, 4), leaseMs: 2_000 },
     );
-    return {
-      close: async () => {
-        const startMs = sim.now;
-        await worker.close();
-        if (this.#isCalm && sim.now - startMs > closeMsMax && !this.#isOver)
-          sim.violation(`${machine.name} took ${sim.now - startMs} ms to hand its jobs over`);
-      },
-    };
+    void this.#watchDeclines(host, worker);
+    return { close: () => this.#close(host, worker) };
+  }
+
+  /** The new release can run every order, so an order that it declines may wait for ever. */
+  async #watchDeclines({ release, trace }: Host, worker: JobWorker): Promise<void> {
+    for await (const event of worker.events()) {
+      if (event.kind !== "declined") continue;
+      trace(`declines ${event.id}: ${event.reason.message}`);
+      this.#sim.count("declines");
+      if (release === "new" && !this.#plan.reusesName)
+        this.#sim.violation(`the new release has declined ${event.id}: ${event.reason.message}`);
+    }
+  }
+
+  /** A closing worker waits only for the steps that are running, and for the locks that its handlers have asked for. */
+  async #close(host: Host, worker: JobWorker): Promise<void> {
+    const sim = this.#sim;
+    let isClosed = false;
+    const closing = worker.close().then(() => {
+      isClosed = true;
+    });
+    for (let sinceMs = sim.now; !isClosed && this.#isCalm && !this.#isOver; await sim.sleep(20)) {
+      if (host.lockWaits > 0) sinceMs = sim.now;
+      if (sim.now - sinceMs > closeMsMax)
+        return sim.violation(`${host.process.machine.name} does not hand its jobs over`);
+    }
+    await closing;
   }
 
   /** Now that the orders have ended, no handler may hold a permit or a lock, although the workers still run. */
