@@ -66,6 +66,8 @@ export class Journal {
   /** The number of outcomes that the handler has got, and the highest sequence among them. */
   handedOut = 0;
   handedSequence = 0;
+  /** What the latest of those outcomes belongs to. */
+  handedKind: StepKind | undefined;
   /** Whether the handler got an outcome in this turn of the event loop. */
   isReacting = false;
   readonly #init: JournalInit;
@@ -446,6 +448,7 @@ export class Journal {
 
   /** Hands out the earliest outcome that the handler has asked for. If there is none, it suspends the run if it can. */
   #advance(): void {
+    if (this.isReacting) this.signals.turnEnded();
     this.isReacting = false;
     if (this.#end !== undefined || this.#suspension !== undefined || this.#holds > 0) return;
     this.#timer?.cancel();
@@ -454,7 +457,14 @@ export class Journal {
     const isAtBoundary = this.#isAtBoundary || (this.#isLeaving && this.ending !== undefined);
     if (isAtBoundary && isIdle) return this.#suspend("hand-over");
     const next = this.#outcomes.next(this.#sequence);
-    const offer = this.signals.nextOffer();
+    const isOccupied =
+      !isIdle ||
+      next !== undefined ||
+      this.#outcomes.isAsked("step") ||
+      this.#init.scope.lock !== undefined;
+    // The signals that were held back come last, when the handler can only be waiting for them.
+    const offer =
+      this.signals.nextOffer(false) ?? (isOccupied ? undefined : this.signals.nextOffer(true));
     const isOfferNext =
       offer !== undefined && (next === undefined || comesBefore(offer.place, next));
     // The handler can no longer begin the waits that would race with these outcomes, so they are left to the next run.
@@ -466,6 +476,7 @@ export class Journal {
     } else if (next !== undefined) {
       this.handedOut++;
       this.handedSequence = Math.max(this.handedSequence, next.sequence);
+      this.handedKind = next.kind;
       this.isReacting = true;
       this.#outcomes.handOutNext();
       this.#turn.schedule();

@@ -6,6 +6,7 @@ import type { Key } from "../../engine/table.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { StepValues } from "./define-signal.ts";
 import type { Ending } from "./operations/compensation.ts";
+import type { StepKind } from "./operations/step-layout.ts";
 import type { JournalChange } from "./operations/step-report.ts";
 import type { OutcomePlace, SeenRecord } from "./outcomes.ts";
 
@@ -15,8 +16,10 @@ interface SignalJournal {
   readonly sequence: number;
   readonly handedOut: number;
   readonly handedSequence: number;
+  readonly handedKind: StepKind | undefined;
   readonly isReacting: boolean;
   get(name: Key): SeenRecord | undefined;
+  records(): ReadonlyMap<Key, SeenRecord>;
   learn(name: Key, record: SeenRecord): void;
   store(change: JournalChange): Promise<void>;
   refresh(): Promise<void>;
@@ -47,8 +50,16 @@ export interface SignalWait {
   /** How many outcomes the handler had got when it last listened to this wait, and when it got that of this wait. */
   listenedAt?: number;
   handedAt?: number;
+  /** Whether it seems to have lost a race to another wait. */
+  hasLost?: boolean;
   /** Whether it was abandoned, and the handler has since begun the wait that took over its signal. */
   isReplaced?: boolean;
+}
+
+/** A signal that a wait can receive. `take` stores it as the outcome of that wait. */
+export interface SignalOffer {
+  readonly place: OutcomePlace;
+  take(): Promise<void>;
 }
 
 /** A signal that a wait has received. */
@@ -66,6 +77,9 @@ export interface Received {
  * handler had gone on past the old wait, and did not react to its signal, the run finds out the truth with a **probe**:
  * the job is replayed without that signal. If the handler reaches the new wait all the same, the old wait has lost, and
  * the new wait takes over its signal. Otherwise the old wait keeps it, and the job is replayed once more.
+ *
+ * The handler may also use the old wait in its next race, which a wait that has settled would win at once. So a wait
+ * that has lost gets no signal while an earlier signal is left for other waits, unless the handler has nothing else to do.
  */
 export class Signals {
   readonly #init: SignalsInit;
@@ -83,7 +97,14 @@ export class Signals {
   /** The waits whose signals this run withholds as a probe, and those that earlier probes have found to be lost. */
   #doubted: SignalWait[] = [];
   readonly #abandoned = new Set<SignalWait>();
+  /** The names of the signals for which the handler has begun a wait. */
+  readonly #awaited = new Set<string>();
+  /** The waits that the handler has begun, and those whose outcomes it has got. */
+  readonly #begun = new Set<Key>();
+  readonly #handed = new Set<Key>();
   #wentOnAt = 0;
+  /** Whether a wait has ended without a reaction of the handler, so that it can win a later race at once. */
+  #hasSettledWait = false;
 
   constructor(init: SignalsInit) {
     this.#init = init;
@@ -119,7 +140,7 @@ export class Signals {
 
   /** Notes that the handler begins or listens to a step or a wait, and so has gone on from its earlier waits. */
   wentOn(): void {
-    const { handedOut, isReacting } = this.#journal;
+    const { handedOut, handedKind, isReacting } = this.#journal;
     if (handedOut === this.#wentOnAt) return;
     this.#wentOnAt = handedOut;
     for (const wait of this.#watched) {
@@ -129,10 +150,30 @@ export class Signals {
       // The winner of a race is the first outcome after the race began. After `Promise.all`, the handler goes on as soon
       // as it gets the last outcome, and has had all others by then.
       const isHeard = handedAt === listenedAt + 1 || (handedAt !== undefined && isReacting);
-      if (!isHeard) this.#passed.add(wait);
+      if (isHeard) continue;
+      this.#passed.add(wait);
+      // After a step, it is more likely to be listening in the background.
+      wait.hasLost = handedKind !== "step";
     }
     if (!isReacting) return;
     for (const wait of this.#passed) if (wait.handedAt === handedOut) this.#passed.delete(wait);
+  }
+
+  /** Notes that the handler has had its turn to react to its latest outcome. */
+  turnEnded(): void {
+    const { handedOut, handedKind } = this.#journal;
+    if (handedKind !== "step" && handedOut !== this.#wentOnAt) this.#hasSettledWait = true;
+  }
+
+  /** Notes that the handler begins a step. Its latest race may have been won at once, without any new outcome. */
+  beginsStep(): void {
+    this.wentOn();
+    if (!this.#hasSettledWait) return;
+    for (const wait of this.#watched) {
+      this.#passed.add(wait);
+      wait.hasLost = true;
+    }
+    this.#watched.clear();
   }
 
   /**
@@ -191,6 +232,7 @@ export class Signals {
         .catch(() => {});
     }
     wait.listenedAt = this.#journal.handedOut;
+    wait.hasLost = false;
     this.#passed.delete(wait);
     if (wait.handedAt === undefined) this.#watched.add(wait);
   }
@@ -199,6 +241,8 @@ export class Signals {
   async receive(wait: SignalWait, listening: Promise<void>): Promise<Received | undefined> {
     const journal = this.#journal;
     const { state, isInDoubt } = journal.get(wait.name) ?? {};
+    this.#begun.add(wait.name);
+    for (const signal of wait.readers.keys()) this.#awaited.add(signal);
     if (state === "abandoned") this.#abandoned.add(wait);
     else if (isInDoubt && journal.ending === undefined) this.#doubted.push(wait);
     if (this.#abandoned.has(wait) || this.#doubted.includes(wait)) return journal.afterEnd("wait");
@@ -207,6 +251,7 @@ export class Signals {
     await listening;
     const record = await journal.waitOutcome(wait.name, "signal");
     wait.handedAt = journal.handedOut;
+    this.#handed.add(wait.name);
     this.#close(wait);
     if (record.state === "timed-out") return undefined;
     try {
@@ -224,8 +269,8 @@ export class Signals {
     this.#open.clear();
   }
 
-  /** The earliest signal that a wait can receive. `take` stores it as the outcome of that wait. */
-  nextOffer(): { readonly place: OutcomePlace; take(): Promise<void> } | undefined {
+  /** The earliest signal that a wait can receive. With `isIdle`, that includes the signals that were held back. */
+  nextOffer(isIdle: boolean): SignalOffer | undefined {
     const journal = this.#journal;
     if (journal.ending !== undefined || this.isProbing) return undefined;
     let first: { readonly signal: SeenRecord; readonly wait: SignalWait } | undefined;
@@ -236,12 +281,39 @@ export class Signals {
         const timedOutAt = journal.get(wait.name)?.sequence || Number.POSITIVE_INFINITY;
         return wait.listenedAt !== undefined && signal.sequence < timedOutAt;
       });
-      if (wait !== undefined) first = { signal, wait };
+      if (wait !== undefined && !this.#holdsBack(signal, wait, isIdle)) first = { signal, wait };
     }
     if (first === undefined) return undefined;
     const { signal, wait } = first;
-    const { arrival } = signal;
-    return { place: { sequence: arrival, arrival }, take: () => this.#take(signal, wait) };
+    // A signal that has come back has a later sequence than its arrival, so it overtakes nothing that was handed out meanwhile.
+    return { place: signal, take: () => this.#take(signal, wait) };
+  }
+
+  /** Whether a wait must not get a signal yet, because the handler would get its signals out of order. */
+  #holdsBack(signal: SeenRecord, wait: SignalWait, isIdle: boolean): boolean {
+    const journal = this.#journal;
+    const isEarlier = (other: SeenRecord | undefined): other is SeenRecord =>
+      other !== undefined &&
+      other.arrival > 0 &&
+      other.arrival < signal.arrival &&
+      this.#awaited.has(other.signals[0] ?? "");
+    const kept = [...this.#inbox.values()].map(([other]) => other).filter(isEarlier);
+    // An earlier signal that has been given to a wait comes first, in this run and in every replay.
+    let isBehind = kept.some((other) => other.sequence > other.arrival);
+    let hasSuccessor = false;
+    for (const [name, record] of journal.records()) {
+      isBehind ||= isEarlier(record) && !this.#handed.has(name);
+      hasSuccessor ||=
+        record.state === "waiting" &&
+        record.signals.includes(signal.signals[0] ?? "") &&
+        !this.#begun.has(name);
+    }
+    if (!wait.hasLost) return isBehind && !isIdle;
+    PLANTED: if (globalThis.plantedBug === "loser-overtakes") return false;
+    // An earlier run has begun a newer wait for this signal, and this run will get there too.
+    if (hasSuccessor) return true;
+    const isUnheard = [...this.#passed].some(({ name }) => isEarlier(journal.get(name)));
+    return (isBehind || isUnheard || kept.length > 0) && !isIdle;
   }
 
   async #take(signal: SeenRecord, wait: SignalWait): Promise<void> {

@@ -196,6 +196,7 @@ export class Steps {
       step.isListenedTo = true;
       this.#unheard.delete(step);
     };
+    if (this.callingStep === undefined) this.#journal.signals.beginsStep();
     return this.begin({ name, kind, onListen }, (key) => this.#runStep(step, key));
   }
 

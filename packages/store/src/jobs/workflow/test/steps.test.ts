@@ -482,6 +482,40 @@ describe("a wait", () => {
       expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
     }));
 
+  it.each(["itself", "through then()"])(
+    "that enters every race %s does not overtake earlier signals",
+    (how) =>
+      withQueue({}, async (queue, cluster) => {
+        const job = await queue.add(1);
+        for (const vote of [1, 2, 3]) await queue.signal(job.id, Vote, vote);
+        await queue.signal(job.id, Stop, 0);
+        queue.work(async (_, run) => {
+          const wait = run.waitForSignal(Stop);
+          const stop = how === "itself" ? wait : wait.then((outcome) => outcome);
+          for (const votes: unknown[] = []; ; ) {
+            const name = `vote:${votes.length}`;
+            const { value } = await Promise.race([stop, run.waitForSignal(Vote, { name })]);
+            if (value === 0) return votes;
+            votes.push(await run.step(`count ${name}`, () => cluster.sleep(100).then(() => value)));
+          }
+        });
+        expect(await cluster.within(2_000, queue.waitFor(job))).toEqual([1, 2, 3]);
+      }),
+  );
+
+  it("that has lost a race to a wait which had already ended gives its signal back", () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        const limit = run.sleep("limit", 100);
+        await Promise.race([limit, run.step("quick", () => {})]);
+        await run.step("slow", () => cluster.sleep(500));
+        await Promise.race([limit, run.waitForSignal(Vote)]);
+        await run.step("remind", () => queue.signal(run.id, Vote, 7));
+        return (await run.waitForSignal(Vote, { name: "again" })).value;
+      });
+      expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe(7);
+    }));
+
   it("that has lost a race through finally() gives its signal back", () =>
     withQueue({}, async (queue, cluster) => {
       const job = await queue.add(1);
