@@ -170,7 +170,7 @@ export class Handler {
     }
   }
 
-  /** Races the promises of the run themselves, as the guide asks, and notes the outcome of each round. */
+  /** Races its waits in the style of the loop, and notes the outcome of each round. */
   async #loop(loop: Loop): Promise<void> {
     const { journal, reach } = this.#host;
     const { serial } = this.#workflow;
@@ -181,14 +181,19 @@ export class Handler {
       const racers = loop.racers.filter(({ signal }) => isLimited || signal !== undefined);
       const waitOf = (racer: Racer): Promise<RaceResult> => {
         const kept = racer.use === "fresh" ? undefined : waits.get(racer);
-        const wait = kept ?? this.#beginRacer(racer, name, isLimited);
+        const begin = () => this.#beginRacer(racer, name, isLimited);
+        const hasHelper = loop.style === "helpers" && racer.use === "fresh";
+        const wait = kept ?? (hasHelper ? (async () => await begin())() : begin());
         waits.set(racer, wait);
         return wait;
       };
-      for (const racer of racers) if (racer.use === "early") void waitOf(racer);
+      for (const racer of racers)
+        if (racer.use === "early" && loop.style !== "run.race") void waitOf(racer);
       if (loop.work !== undefined) await this.#step({ kind: "step", name, work: loop.work });
       await reach(serial, `racing in ${name}`);
-      const result = await Promise.race(racers.map(waitOf));
+      const result = await (loop.style === "run.race"
+        ? this.#race(name, racers, isLimited)
+        : Promise.race(racers.map(waitOf)));
       const outcome = typeof result === "object" ? outcomeOf(result) : (result ?? "slept");
       this.#note(name, outcome);
       await reach(serial, `after ${name}`);
@@ -200,6 +205,18 @@ export class Handler {
         if (hasWon) waits.delete(racer);
       }
     }
+  }
+
+  async #race(round: string, racers: readonly Racer[], isLimited: boolean): Promise<RaceResult> {
+    const signals = Object.fromEntries(
+      racers.flatMap(({ signal }) => (signal === undefined ? [] : [[signal, signalNamed(signal)]])),
+    );
+    const timeoutMs = isLimited ? racers.find(({ ms }) => ms !== undefined)?.ms : undefined;
+    const { winner, value } = await this.#run.race(`${round} race`, signals, { timeoutMs });
+    const sent = value === undefined ? "timeout" : this.#host.journal.signals[value]?.signal;
+    if (winner !== sent)
+      throw new PermanentError(`the winner of ${round} is ${winner}, not ${sent}`);
+    return value ?? "timed out";
   }
 
   #beginRacer(racer: Racer, round: string, isLimited: boolean): Promise<RaceResult> {

@@ -44,6 +44,7 @@ export interface Change {
 /** An entry of the timeline of a job, as far as the model needs it. */
 export interface TimelineEntry {
   readonly name: string;
+  readonly kind: string;
   readonly state: string;
   readonly result?: unknown;
   readonly child?: { readonly id: string };
@@ -54,12 +55,24 @@ export interface EndedJob {
   readonly serial: number;
   readonly job: JobStatus<number>;
   readonly timeline: readonly TimelineEntry[];
+  /** The timeline before its last restart. */
+  readonly earlier: readonly TimelineEntry[];
+}
+
+/** What the application has done about a dead letter. */
+export interface Remedy {
+  readonly kind: "retry" | "restart";
+  readonly fromStep?: string | undefined;
+  /** What `restart()` has returned, unless a call of it has failed. */
+  discarded?: readonly string[] | undefined;
 }
 
 /** All jobs at a time when none of them was left to run. */
 export interface Standstill {
   readonly atMs: number;
   readonly jobs: readonly EndedJob[];
+  /** What was then done about the dead letters without parents, by their serial numbers. */
+  readonly remedies: Map<number, Remedy>;
 }
 
 /** Everything that the application has done and seen in one seed. */

@@ -58,10 +58,12 @@ export interface Racer {
   readonly isLabelled: boolean;
 }
 
-/** A loop over `Promise.race`, which ends when it gets the signal that the application sends last. */
+/** A loop over races, which ends when it gets the signal that the application sends last. */
 export interface Loop {
   readonly kind: "loop";
   readonly name: string;
+  /** With `helpers`, each fresh wait enters `Promise.race` through an async function. `run.race` has only fresh waits. */
+  readonly style: "Promise.race" | "helpers" | "run.race";
   readonly racers: readonly Racer[];
   /** The work of the step before each race, if there is such a step. */
   readonly work: Work | undefined;
@@ -419,6 +421,7 @@ class Author {
     return {
       kind: "loop",
       name,
+      style: this.#pick("Promise.race", "Promise.race", "helpers", "run.race"),
       racers,
       work: this.#pick(undefined, "quick", "slow", "slow"),
       sends: [...sent, stop].map((signal) => ({

@@ -15,8 +15,23 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ kind }) => kind === "loops",
   },
   {
+    name: "loser-overtakes",
+    bug: "a wait that is used in every race gets its signal before the earlier signals of the others",
+    needs: ({ kind }) => kind === "loops",
+  },
+  {
     name: "retry-keeps-failure",
     bug: "a retry does not run the failed step again",
+    needs: ({ kind }) => kind === "retries",
+  },
+  {
+    name: "restart-keeps-keys",
+    bug: "the steps that a restart has discarded run again with their old idempotency keys",
+    needs: ({ kind }) => kind === "retries",
+  },
+  {
+    name: "restart-ignores-step",
+    bug: "a restart from a step also discards the earlier steps",
     needs: ({ kind }) => kind === "retries",
   },
   {

@@ -1,12 +1,12 @@
-// What `queue.retry()` promises for workflows. The retries of a seed divide its history into periods. The timelines at
-// the end of a period say what each workflow has to do in the next period.
+// What `queue.retry()` and `queue.restart()` promise for workflows. These calls divide the history of a seed into
+// periods. The timelines at the end of a period say what each workflow has to do in the next period.
 import type { EndedJob, Execution, Journal, Standstill } from "./journal.ts";
 import { lossesMax, reportsDoubt, stepsOf } from "./model.ts";
 import { type Plan, partsOf, undoName, type Workflow } from "./plan.ts";
 
 /**
- * What a workflow does in a period. It `starts` with no records, `continues` from the point of failure, only `undoes`
- * the steps whose compensations have failed, or `rests` and does not run at all.
+ * What a workflow does in a period. It `starts` as a new job, `continues` with the records that it has kept, only
+ * `undoes` the steps whose compensations have failed, or `rests` and does not run at all.
  */
 type Task = "starts" | "continues" | "undoes" | "rests";
 
@@ -15,8 +15,9 @@ interface Period {
   /** The number of retries before the period. */
   readonly number: number;
   readonly task: Task;
-  /** The number of the period in which the workflow has last started. Records and keys last until the next start. */
-  readonly start: number;
+  /** The names of the records that a restart has discarded before the period. */
+  readonly discarded: readonly string[];
+  /** The job before the period, without the discarded records, and after it. */
   readonly before: EndedJob | undefined;
   readonly after: EndedJob | undefined;
   /** Whether the run with a token belongs to the period. */
@@ -25,7 +26,7 @@ interface Period {
 
 /** All promises that were broken in a seed with retries. */
 export function checkRetries(journal: Journal, plan: Plan): string[] {
-  const checks = [checkTasks, checkDoubt, checkRecords, checkEnd];
+  const checks = [checkTasks, checkDoubt, checkRestarts, checkRecords, checkEnd];
   const problems = plan.workflows.flatMap((workflow) => {
     const periods = periodsOf(workflow, journal, plan);
     return checks
@@ -59,38 +60,79 @@ function jobOf(workflow: Workflow, at: Standstill | undefined, plan: Plan): Ende
   return jobs.find(({ job }) => job.id === id);
 }
 
-/** What the guide says that a workflow does when the dead letters without parents are retried. */
+/** How the compensations of a job have ended. */
+export function undoingOf({ timeline }: EndedJob): "none" | "completed" | "failed" {
+  const undoings = timeline.filter(({ name }) => name.startsWith(undoName("")));
+  if (undoings.length === 0) return "none";
+  return undoings.every(({ state }) => state === "completed") ? "completed" : "failed";
+}
+
+/** The records that a restart has to discard: that of `fromStep` and those after it, or all of them. */
+function discardedAfter(workflow: Workflow, at: Standstill | undefined, plan: Plan): string[] {
+  const remedy = at?.remedies.get(workflow.serial);
+  if (remedy?.kind !== "restart") return [];
+  const { timeline = [] } = jobOf(workflow, at, plan) ?? {};
+  const names = timeline.filter(({ state }) => state !== "unreceived").map(({ name }) => name);
+  return names.slice(remedy.fromStep === undefined ? 0 : names.indexOf(remedy.fromStep));
+}
+
+/** What the guide says that a workflow does when the dead letters without parents are retried or restarted. */
 function taskAfter(workflow: Workflow, at: Standstill | undefined, plan: Plan): Task {
   const ended = jobOf(workflow, at, plan);
   const family = familyOf(workflow, plan);
   if (family !== undefined) {
     const parentTask = taskAfter(family.parent, at, plan);
     if (parentTask !== "continues") return parentTask === "starts" ? "starts" : "rests";
+    if (discardedAfter(family.parent, at, plan).some((name) => name === family.start))
+      return "starts";
     const hasFailed = entryOf(jobOf(family.parent, at, plan), family.start)?.state === "failed";
-    if (hasFailed && !family.isFatal) return "rests";
+    if (hasFailed && !family.isFatal && hasMovedOn(family.parent, family.start, at, plan))
+      return "rests";
   }
   if (ended === undefined) return "starts";
   if (ended.job.state === "completed") return "rests";
-  const undoings = ended.timeline.filter(({ name }) => name.startsWith(undoName("")));
-  if (undoings.length === 0) return "continues";
-  return undoings.every(({ state }) => state === "completed") ? "starts" : "undoes";
+  if (at?.remedies.get(workflow.serial)?.kind === "restart") return "continues";
+  // A child whose steps were undone is replaced by a new job.
+  return ({ none: "continues", completed: "starts", failed: "undoes" } as const)[undoingOf(ended)];
+}
+
+/**
+ * Whether a workflow has moved on from a failure that it has caught: a later instruction has completed a step,
+ * received a signal or started a child.
+ */
+function hasMovedOn(
+  workflow: Workflow,
+  failed: string | undefined,
+  at: Standstill | undefined,
+  plan: Plan,
+): boolean {
+  const parts = partsOf(workflow);
+  const caughtAt = parts.findLastIndex(
+    (part) => part.name === failed || (part.kind === "child" && part.started === failed),
+  );
+  return parts.slice(caughtAt + 1).some(({ kind, name }) => {
+    const entry = entryOf(jobOf(workflow, at, plan), name);
+    if (kind === "start") return entry?.child !== undefined;
+    return (kind === "step" || kind === "signal") && entry?.state === "completed";
+  });
 }
 
 function periodsOf(workflow: Workflow, { standstills }: Journal, plan: Plan): Period[] {
   // The token of a run is higher than the version of every earlier write, and lower than that of its job's end.
   const versionOf = (at: Standstill | undefined): number =>
     Math.max(0, ...(at?.jobs.map(({ job }) => job.version) ?? []));
-  let start = 0;
   return standstills.map((end, number) => {
     const beginning = standstills[number - 1];
     const task = taskAfter(workflow, beginning, plan);
-    if (task === "starts") start = number;
+    const discarded = discardedAfter(workflow, beginning, plan);
+    const ended = jobOf(workflow, beginning, plan);
+    const kept = ended?.timeline.filter(({ name }) => !discarded.includes(name)) ?? [];
     const [low, high] = [versionOf(beginning), versionOf(end)];
     return {
       number,
       task,
-      start,
-      before: jobOf(workflow, beginning, plan),
+      discarded,
+      before: ended && { ...ended, timeline: kept },
       after: jobOf(workflow, end, plan),
       hasRun: (token) => token > low && token <= high,
     };
@@ -108,7 +150,7 @@ function during<Occasion extends { readonly serial: number; readonly token: numb
   );
 }
 
-/** A retry runs what has failed with all of its attempts, and nothing that has completed or whose failure was caught. */
+/** A retry runs what has failed with all of its attempts, and nothing that has completed or that the handler has moved on from. */
 function* checkTasks(
   workflow: Workflow,
   periods: readonly Period[],
@@ -134,7 +176,10 @@ function* checkTasks(
       const mayRun =
         task === "undoes"
           ? state !== "completed" && undoState === "failed"
-          : state !== "completed" && (state !== "failed" || work === "broken");
+          : state !== "completed" &&
+            (state !== "failed" ||
+              work === "broken" ||
+              !hasMovedOn(workflow, name, journal.standstills[number - 1], plan));
       if (runs.length > 0 && !mayRun)
         yield `ran the step ${name} after retry ${number}, although it was ${state ?? "not reached"}`;
       if (undoings.length > 0 && undoState === "completed")
@@ -180,29 +225,65 @@ function* checkDoubt(
   }
 }
 
-/** Outcomes, idempotency keys and signals last through every retry that continues, and through none that starts over. */
+/** A restart says what it has discarded, keeps that as the earlier timeline, and gives the signals to the same waits again. */
+function* checkRestarts(
+  { serial }: Workflow,
+  periods: readonly Period[],
+  journal: Journal,
+): Generator<string> {
+  for (const { number, discarded, after } of periods) {
+    const { remedies, jobs = [] } = journal.standstills[number - 1] ?? {};
+    const remedy = remedies?.get(serial);
+    if (remedy?.kind !== "restart" || after === undefined) continue;
+    if (String(remedy.discarded ?? discarded) !== String(discarded))
+      yield `says that restart ${number} has discarded ${remedy.discarded}, and not ${discarded}`;
+    const before = jobs.find((ended) => ended.serial === serial);
+    for (const name of discarded) {
+      const { kind, state, result } = entryOf(before, name) ?? {};
+      const listed = after.earlier.findLast((entry) => entry.name === name);
+      if (listed?.state !== state || listed?.result !== result)
+        yield `has lost the earlier timeline of ${name} in restart ${number}`;
+      const isKept = after.timeline.some((entry) => entry.kind === kind && entry.result === result);
+      const wasUndone = before !== undefined && undoingOf(before) === "completed";
+      if (kind === "signal" && state === "completed" && !wasUndone && !isKept)
+        yield `has lost the signal of ${name} in restart ${number}`;
+    }
+  }
+}
+
+/** Divides the periods into the lives of a record. It begins anew with each new job, and with each restart that does not keep it. */
+function livesOf(name: string, periods: readonly Period[]): Period[][] {
+  const lives: Period[][] = [];
+  for (const period of periods) {
+    const isDiscarded = period.discarded.length > 0 && entryOf(period.before, name) === undefined;
+    if (period.task === "starts" || isDiscarded) lives.push([]);
+    lives.at(-1)?.push(period);
+  }
+  return lives;
+}
+
+/** The outcome and the idempotency key of a record last for as long as it does, and no longer. */
 function* checkRecords(
   workflow: Workflow,
   periods: readonly Period[],
   journal: Journal,
 ): Generator<string> {
-  for (const [start, sharing] of Map.groupBy(periods, (period) => period.start)) {
-    const executions = during(journal.executions, workflow, ...sharing);
-    const observations = during(journal.observations, workflow, ...sharing);
-    for (const [name, own] of Map.groupBy(executions, (one) => one.name)) {
+  const undoings = stepsOf(workflow).map(({ name }) => ({ kind: "undo", name: undoName(name) }));
+  for (const part of [...partsOf(workflow), ...undoings]) {
+    const { kind, name } = part;
+    for (const life of livesOf("started" in part ? part.started : name, periods)) {
+      const own = during(journal.executions, workflow, ...life).filter((one) => one.name === name);
       const keys = new Set(own.map(({ idempotencyKey }) => idempotencyKey));
       const sharesKey = (one: Execution) => keys.has(one.idempotencyKey) && !own.includes(one);
-      if (keys.size > 1) yield `has changed the idempotency key of ${name} without starting over`;
+      if (keys.size > 1) yield `has changed the idempotency key of ${name} without discarding it`;
       if (journal.executions.some(sharesKey))
-        yield `shares the idempotency key of ${name} with another start or another step`;
+        yield `shares the idempotency key of ${name} with a discarded step or another step`;
       const commits = journal.commits.filter((number) => own.some((one) => one.number === number));
       if (commits.length > 1)
         yield `has committed the transaction of ${name} ${commits.length} times`;
-    }
-    for (const { kind, name } of partsOf(workflow)) {
       // A run that compensates gets nothing from a step without a record, which the handler notes as "done".
       const outcomes = new Set(
-        observations
+        during(journal.observations, workflow, ...life)
           .filter((one) => one.name === name && one.outcome !== "done")
           .map(({ outcome }) => outcome),
       );
@@ -210,11 +291,14 @@ function* checkRecords(
         yield `got both ${[...outcomes].join(" and ")} from the ${kind} ${name}`;
       const [outcome] = outcomes;
       if (typeof outcome !== "number") continue;
-      if (kind === "step" && !executions.some(({ number }) => number === outcome))
-        yield `got a result from ${name} that is older than its start`;
-      const startedMs = journal.standstills[start - 1]?.atMs ?? 0;
+      if (kind === "step" && !own.some(({ number }) => number === outcome))
+        yield `got a result from ${name} that was discarded`;
+      const start = periods.findLast(
+        ({ task, number }) => task === "starts" && number <= (life[0]?.number ?? 0),
+      );
+      const startedMs = journal.standstills[(start?.number ?? 0) - 1]?.atMs ?? 0;
       if (kind === "signal" && (journal.signals[outcome]?.acknowledgedMs ?? startedMs) < startedMs)
-        yield `got a signal in ${name} that is older than its start`;
+        yield `got a signal in ${name} that is older than its job`;
     }
   }
 }

@@ -1,4 +1,4 @@
-import { sleep } from "@mosaik/primitives";
+import { isMosaikError, sleep } from "@mosaik/primitives";
 import type {
   Dice,
   Machine,
@@ -23,7 +23,7 @@ import {
   serialOf,
   signalNamed,
 } from "./handler.ts";
-import { type EndedJob, Journal } from "./journal.ts";
+import { type EndedJob, Journal, type Remedy } from "./journal.ts";
 import { checkJournal } from "./model.ts";
 import {
   type Fault,
@@ -37,13 +37,13 @@ import {
   type Workflow,
 } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { checkRetries } from "./retry-model.ts";
+import { checkRetries, undoingOf } from "./retry-model.ts";
 
 /** How long the workflows of a seed may take after its last fault, in milliseconds. */
 const endingMsMax = 120_000;
 const leaseMs = 1_500;
-/** A workflow and two generations of children may each need a retry for their compensations, and one for their steps. */
-const retriesMax = 6;
+/** A workflow and two generations of children may each need a call for their compensations, one for their steps, and one for an orphan. */
+const retriesMax = 9;
 
 /**
  * Runs workflows through the public API. Faults begin when a workflow reaches a boundary of a step.
@@ -142,7 +142,7 @@ class Story implements WorkloadRun {
   check(): string[] {
     const sim = this.#sim;
     const journal = this.#journal;
-    const { changes, executions, commits, signals, standstills } = journal;
+    const { changes, executions, commits, signals } = journal;
     const entered = (state: string): number =>
       changes.filter(({ job }) => job?.state === state).length;
     sim.count("completedWorkflows", entered("completed"));
@@ -153,7 +153,6 @@ class Story implements WorkloadRun {
     sim.count("compensations", executions.filter(({ undoes }) => undoes !== undefined).length);
     sim.count("stepTransactions", commits.length);
     sim.count("signals", signals.length);
-    sim.count("workflowRetries", Math.max(0, standstills.length - 1));
     const check = this.#plan.kind === "retries" ? checkRetries : checkJournal;
     return check(journal, this.#plan);
   }
@@ -197,7 +196,7 @@ class Story implements WorkloadRun {
     }
   }
 
-  /** Retries the dead letters that have no parent whenever all jobs have ended, until there are none. */
+  /** Retries or restarts the dead letters that have no parent whenever all jobs have ended, until there are none. */
   async #retryDeadLetters(
     orders: Queue<number, number>,
     queues: readonly Queue<number, number>[],
@@ -205,21 +204,73 @@ class Story implements WorkloadRun {
     const { standstills } = this.#journal;
     for (;;) {
       const jobs = (await Promise.all(queues.map((queue) => this.#endedJobs(queue)))).flat();
-      standstills.push({ atMs: this.#sim.now, jobs });
+      const remedies = new Map<number, Remedy>();
+      standstills.push({ atMs: this.#sim.now, jobs, remedies });
       const deadLetters = jobs.filter(
         ({ serial, job }) =>
           job.state === "failed" && this.#plan.workflows[serial]?.parent === undefined,
       );
       if (deadLetters.length === 0 || standstills.length > retriesMax) return;
-      for (const { serial, job } of deadLetters) {
-        this.#sim.trace(`retry workflow ${serial}`);
-        await insist(this.#sim, async () => {
-          // A call that has failed may have retried the job, which may even have ended again since.
-          if ((await orders.get(job.id))?.version === job.version) await orders.retry(job.id);
-        });
-      }
+      await this.#removeOrphans(jobs, queues);
+      for (const ended of deadLetters)
+        remedies.set(ended.serial, await this.#remedy(orders, ended));
       await this.#untilIdle(queues);
     }
+  }
+
+  /** A discarded child that has not undone its steps keeps its id from its successor, until an operator steps in. */
+  async #removeOrphans(
+    jobs: readonly EndedJob[],
+    queues: readonly Queue<number, number>[],
+  ): Promise<void> {
+    const children = jobs.flatMap(({ timeline }) => timeline.map(({ child }) => child?.id));
+    for (const ended of jobs) {
+      const { id } = ended.job;
+      const isOrphan =
+        this.#plan.workflows[ended.serial]?.parent !== undefined && !children.includes(id);
+      if (!isOrphan || undoingOf(ended) !== "failed") continue;
+      for (const queue of queues) await insist(this.#sim, () => queue.remove(id));
+    }
+  }
+
+  /** Retries or restarts a dead letter. What its compensations have done decides which of the two must be refused. */
+  async #remedy(orders: Queue<number, number>, ended: EndedJob): Promise<Remedy> {
+    const sim = this.#sim;
+    const { serial, job, timeline } = ended;
+    const undoing = undoingOf(ended);
+    const names = timeline
+      .filter(({ kind, state }) => kind !== "compensation" && state !== "unreceived")
+      .map(({ name }) => name);
+    const fromStep = this.#dice.sample(names, 1)[0];
+    const retry: Remedy = { kind: "retry" };
+    const restarts: Remedy[] = [{ kind: "restart" }, { kind: "restart", fromStep }];
+    const allowed = {
+      none: [retry, retry, ...restarts],
+      failed: [retry],
+      completed: restarts.slice(0, 1),
+    }[undoing];
+    const call = async ({ kind, fromStep }: Remedy) =>
+      kind === "retry" ? orders.retry(job.id) : orders.restart(job.id, { fromStep });
+    for (const refused of [retry, ...restarts].filter((one) => !allowed.includes(one))) {
+      const answer = await insist(sim, () => call(refused)).catch((error: unknown) => error);
+      if (!isMosaikError(answer, "REJECTED"))
+        sim.violation(
+          `workflow ${serial} allows a ${refused.kind}, although its undoing has ${undoing}`,
+        );
+    }
+    const remedy = this.#dice.pick(allowed);
+    sim.trace(`${remedy.kind} workflow ${serial} from ${remedy.fromStep}`);
+    sim.count(remedy.kind === "retry" ? "workflowRetries" : "workflowRestarts");
+    let calls = 0;
+    await insist(sim, async () => {
+      // A call that has failed may have taken effect, and the job may even have ended again since.
+      const now = await orders.get(job.id);
+      if (now?.state !== "failed" || now.attempt !== job.attempt) return;
+      calls++;
+      const answer = await call(remedy);
+      if (calls === 1 && typeof answer === "object") remedy.discarded = answer.discarded;
+    });
+    return remedy;
   }
 
   /** Occupies the id of each `squatted` child, until the handler has gone on without that child. */
@@ -396,7 +447,8 @@ class Story implements WorkloadRun {
     const lists = states.map((state) => insist(this.#sim, () => collect(queue.jobs(state))));
     const reads = (await Promise.all(lists)).flat().map(async (job) => {
       const timeline = await insist(this.#sim, () => queue.steps(job.id));
-      return { serial: serialOf(job.priority), job, timeline };
+      const earlier = await insist(this.#sim, () => queue.steps(job.id, { earlier: true }));
+      return { serial: serialOf(job.priority), job, timeline, earlier };
     });
     return Promise.all(reads);
   }
