@@ -307,6 +307,9 @@ export class Run<Value> {
       // If the worker is lost during the lull, nobody knows whether the handler was waiting, so the job wakes after it.
       this.#reportPause(pause, 2 * forMs);
       this.#timeout = clock.after(forMs, () => this.#drop());
+    } else if (pause === "lull" && this.#isLeaving) {
+      // The handler may be busy, and cannot ask for its job back once its worker has closed.
+      this.#reportPause("hand-over", 0);
     } else if (pause === "lull" || pause === "wait") this.#drop();
     else this.#reportPause(pause, pause === "hand-over" ? 0 : null);
     this.#release();

@@ -481,6 +481,24 @@ describe("a closing worker", () => {
     }),
   );
 
+  it("hands over a handler that is busy between two steps, after it has won a race", () =>
+    withQueue({}, async (queue, cluster) => {
+      const handler = async (_: number, run: JobRun) => {
+        await Promise.race([
+          run.waitForSignal(Approval),
+          run.step("a", () => cluster.sleep(1_000)),
+        ]);
+        await cluster.sleep(500);
+        return run.step("b", () => "done");
+      };
+      const old = queue.work(handler);
+      const job = await queue.add(1);
+      await cluster.until(() => old.running === 1);
+      await old.close();
+      queue.work(handler);
+      expect(await cluster.within(2_000, queue.waitFor(job))).toBe("done");
+    }));
+
   it("finishes the steps under a lock before it hands over", () =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
