@@ -44,8 +44,8 @@ export interface FoundStep {
 
 /**
  * Replays a handler against the records of its job, to find the functions of some of its steps.
- * Nothing new starts. A step or wait that had not ended when the job failed or was cancelled never
- * gets an outcome. Once all wanted steps are found, the steps that the handler awaits are rejected, so that it releases
+ * Nothing new starts. A step or sleep that had not ended when the job failed or was cancelled is skipped
+ * as a last resort, and any other wait never gets an outcome. Once all wanted steps are found, the steps that the handler awaits are rejected, so that it releases
  * the locks and permits that the compensations may need.
  *
  * The handler gets the promises of the journal themselves. A wrapper would count as awaiting them, so
@@ -55,7 +55,7 @@ export class Replay {
   readonly #init: ReplayInit;
   readonly #found = new Map<string, FoundStep>();
   readonly #seen = new Set<string>();
-  /** Lets the handler pass a step or a sleep that has no record. */
+  /** Lets the handler pass a step or a sleep that had not ended. */
   readonly #skips: (() => void)[] = [];
   readonly #over = Promise.withResolvers<void>();
   readonly #turn: OncePerTurn;
@@ -118,7 +118,7 @@ export class Replay {
   explainMissing(): string {
     return [
       "the handler did not reach it when it was replayed",
-      this.#skipped && `it got undefined from "${this.#skipped}", which this job never ran`,
+      this.#skipped && `it got undefined from "${this.#skipped}", which this job never finished`,
       this.#blocked,
       this.#thrown && `it threw ${this.#thrown}`,
       "deploy a release that reaches the step",
@@ -178,11 +178,14 @@ export class Replay {
     this.#seen.add(name);
     this.#turn.schedule();
     const record = this.#init.journal.get(encodeKey(name));
-    if (record === undefined && kind !== "signal") {
-      // The step never ran, so it has no result, whatever its type says.
-      this.#skipped = name;
+    const isUnfinished = record === undefined || (record.kind === kind && !this.#hadEnded(record));
+    if (isUnfinished && kind !== "signal") {
+      // The step has no result, whatever its type says.
       const skipped = new Promise<Value>((resolve) =>
-        this.#skips.push(() => resolve(undefined as Value)),
+        this.#skips.push(() => {
+          this.#skipped = name;
+          resolve(undefined as Value);
+        }),
       );
       return Promise.race([skipped, this.#withhold(kind)]);
     }
@@ -216,7 +219,7 @@ export class Replay {
     this.#timer?.cancel();
     if (this.#isOver) return;
     if (this.#init.journal.isHandingOut) return this.#turn.schedule();
-    // A step without a record may have been added by a later release, before the steps that are still wanted.
+    // A step that had not ended may have been added by a later release, before the steps that are still wanted.
     const skip = this.#skips.shift();
     if (skip === undefined)
       this.#timer = this.#init.clock.after(this.#init.waitMs, () => this.#stop());

@@ -412,6 +412,28 @@ it("steps that a later release has added are skipped on the way to a compensatio
     expect(log).toEqual(undone);
   }));
 
+it("a step that a later release has added and not finished does not hide the steps after it", () =>
+  withQueue({}, async (queue, cluster) => {
+    const log: string[] = [];
+    const release = (isNew: boolean) => async (_: number, run: JobRun) => {
+      await book(run, log, "flight");
+      const compensate = () => log.push("undo insurance");
+      if (isNew) await run.step("insurance", () => cluster.sleep(1_000), { compensate });
+      await book(run, log, "hotel");
+      await run.sleep("wait", 1e9);
+    };
+    const old = queue.work(release(false));
+    const job = await queue.add(1);
+    await until(queue, cluster, job.id, "sleeping");
+    await old.close();
+    queue.work(release(true));
+    await queue.promote(job.id);
+    await cluster.sleep(500);
+    await queue.cancel(job.id);
+    await cluster.within(5_000, until(queue, cluster, job.id, "cancelled"));
+    expect(log).toEqual(["flight", "hotel", "undo insurance", "undo hotel 7", "undo flight 7"]);
+  }));
+
 it.each<[string, (run: JobRun) => Promise<unknown>, RegExp]>([
   [
     "uses the result of a new step",
