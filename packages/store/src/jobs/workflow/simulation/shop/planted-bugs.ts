@@ -22,7 +22,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "parked-starves",
     bug: "a step never gets a slot from the jobs that wait for its permit",
   },
-  { name: "timeout-is-certain", bug: "a step that has timed out counts as having had no effect" },
+  {
+    name: "timeout-is-certain",
+    bug: "a step that has timed out counts as having had no effect",
+    needs: ({ orders }) =>
+      orders.some(({ bank, cancelledIn }) => bank === "slow" && cancelledIn === "charge"),
+  },
   { name: "key-per-attempt", bug: "each attempt of a step has its own idempotency key" },
   { name: "unawaited-step-dropped", bug: "a job ends although a step of it is under way" },
   { name: "error-without-fields", bug: "the error of a step loses its fields" },
