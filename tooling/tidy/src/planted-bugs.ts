@@ -24,7 +24,8 @@ export const plantedBugs: Rule = ({ modules }) => {
   const planted: Mention[] = [];
   const listed: Mention[] = [];
   for (const module of modules.values()) {
-    if (module.path.endsWith("/simulation/planted-bugs.ts")) listed.push(...listedIn(module));
+    if (/\/simulation\/(.+\/)?planted-bugs\.ts$/.test(module.path))
+      listed.push(...listedIn(module));
     if (module.kind === "test" || module.kind === "outside") continue;
     const guards = new Set<ts.Node>();
     visit(module.ast, (node) => {
