@@ -170,8 +170,13 @@ export class Run<Value> {
       this.#complete(result);
     } catch (thrown) {
       const { steps } = this.#workflow ?? {};
-      if (steps !== undefined) await steps.finish("threw").then(() => steps.storeThrown(thrown));
-      this.#fail(thrown, isPermanent(thrown) || steps?.isStepFailure(thrown) === true);
+      const isFinal = isPermanent(thrown) || steps?.isStepFailure(thrown) === true;
+      if (steps !== undefined) {
+        await steps.finish("threw");
+        const attempts = this.#settings.attempts ?? retryDefaults.attempts;
+        if (isFinal || this.#assignment.failures + 1 >= attempts) await steps.storeThrown(thrown);
+      }
+      this.#fail(thrown, isFinal);
     }
     this.#release();
   }

@@ -85,6 +85,10 @@ export class Journal {
   #hasAwaitedEvents = false;
   /** When the latest known record has ended, by the clock of the key space. */
   #lastEndedAt = 0;
+  /** The latest wait that the handler has listened to, if that ends without a signal. */
+  #latestEndingWait: Key | undefined;
+  /** The value of `handedOut` when the handler last did nothing for a long time. */
+  #quietAt: number | undefined;
   #callsAfterEnd = 0;
   /** The time of the key space minus the monotonic time, as of the latest read. */
   #clockOffsetMs = 0;
@@ -262,6 +266,7 @@ export class Journal {
     const waking = this.awake()?.catch(() => {});
     if (waking !== undefined) return waking.then(() => this.waitOutcome(name, kind));
     this.#hasAwaitedEvents ||= kind !== "sleep";
+    this.#latestEndingWait = kind === "signal" ? undefined : name;
     const { lock } = this.#init.scope;
     if (lock !== undefined && !this.get(name)?.sequence) {
       this.fail(
@@ -461,10 +466,13 @@ export class Journal {
       !isIdle ||
       next !== undefined ||
       this.#outcomes.isAsked("step") ||
+      this.#outcomes.isAskedFor(this.#latestEndingWait) ||
       this.#init.scope.lock !== undefined;
+    const ready = this.signals.nextOffer(false);
     // The signals that were held back come last, when the handler can only be waiting for them.
-    const offer =
-      this.signals.nextOffer(false) ?? (isOccupied ? undefined : this.signals.nextOffer(true));
+    const heldBack = ready !== undefined || isOccupied ? undefined : this.signals.nextOffer(true);
+    if (heldBack !== undefined && this.#quietAt !== this.handedOut) return this.#awaitQuiet();
+    const offer = ready ?? heldBack;
     const isOfferNext =
       offer !== undefined && (next === undefined || comesBefore(offer.place, next));
     // The handler can no longer begin the waits that would race with these outcomes, so they are left to the next run.
@@ -482,6 +490,14 @@ export class Journal {
       this.#turn.schedule();
     } else if (this.signals.isProbing) this.#timer = this.signals.endProbeLater();
     else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
+  }
+
+  /** Gives a handler that may be busy with its own work the time to go on. */
+  #awaitQuiet(): void {
+    this.#timer = this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
+      this.#quietAt = this.handedOut;
+      this.#turn.schedule();
+    });
   }
 
   /** Suspends a run that is idle, and returns false if the handler does not wait or cannot be dropped. */

@@ -43,6 +43,10 @@ export class Outcomes {
     return this.#asked[asker].size > 0;
   }
 
+  isAskedFor(name: Key | undefined): boolean {
+    return name !== undefined && this.#askerOf(name) !== undefined;
+  }
+
   /** The earliest outcome that was asked for, unless its sequence is above a limit. */
   next(sequenceMax: number): SeenRecord | undefined {
     if (!this.#isSorted) this.#ready.sort((a, b) => (comesBefore(a.record, b.record) ? 1 : -1));

@@ -47,6 +47,8 @@ export interface SignalWait {
   readonly readers: ReadonlyMap<string, StepValues<unknown>>;
   /** The sequence of the latest outcome that the handler had got when it began this wait. */
   readonly after: number;
+  /** How many outcomes the handler had got when it began this wait. */
+  readonly begunAt: number;
   /** How many outcomes the handler had got when it last listened to this wait, and when it got that of this wait. */
   listenedAt?: number;
   handedAt?: number;
@@ -277,10 +279,14 @@ export class Signals {
     for (const [name, [signal]] of this.#inbox) {
       if (signal === undefined || signal.sequence > journal.sequence) continue;
       if (first !== undefined && first.signal.arrival < signal.arrival) continue;
-      const wait = this.#open.get(name)?.findLast((wait) => {
+      const open = this.#open.get(name) ?? [];
+      const isWanting = (wait: SignalWait): boolean => {
         const timedOutAt = journal.get(wait.name)?.sequence || Number.POSITIVE_INFINITY;
         return wait.listenedAt !== undefined && signal.sequence < timedOutAt;
-      });
+      };
+      const newest = open.findLast(isWanting);
+      // Waits that were begun together, as in `Promise.all`, get their signals in their own order.
+      const wait = open.find((wait) => wait.begunAt === newest?.begunAt && isWanting(wait));
       if (wait !== undefined && !this.#holdsBack(signal, wait, isIdle)) first = { signal, wait };
     }
     if (first === undefined) return undefined;
@@ -308,10 +314,15 @@ export class Signals {
         record.signals.includes(signal.signals[0] ?? "") &&
         !this.#begun.has(name);
     }
-    if (!wait.hasLost) return isBehind && !isIdle;
+    // Until the handler goes on, a wait that another wait has overtaken may have lost as well.
+    const isOvertaken =
+      this.#watched.has(wait) &&
+      wait.listenedAt !== journal.handedOut &&
+      journal.handedKind !== "step";
+    if (!wait.hasLost && !isOvertaken) return isBehind && !isIdle;
     PLANTED: if (globalThis.plantedBug === "loser-overtakes") return false;
     // An earlier run has begun a newer wait for this signal, and this run will get there too.
-    if (hasSuccessor) return true;
+    if (hasSuccessor && wait.hasLost) return true;
     const isUnheard = [...this.#passed].some(({ name }) => isEarlier(journal.get(name)));
     return (isBehind || isUnheard || kept.length > 0) && !isIdle;
   }

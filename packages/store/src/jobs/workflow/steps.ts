@@ -125,6 +125,10 @@ export class Steps {
   readonly #running = new Set<Attempt>();
   /** The errors that this run has made for its failed steps and children, with their names. */
   readonly #failures = new Map<unknown, Key>();
+  /** The failures that the handler has got since it last began something. */
+  readonly #latestFailures: Key[] = [];
+  /** The children that the handler has started, except those whose failures it has got and gone on from. */
+  readonly #openChildren = new Set<Key>();
   /** The errors of the steps that failed before anybody listened to them. */
   readonly #unheard = new Map<OpenStep, Error>();
   /** The names that the running attempts have used for steps inside them, by the names of their steps. */
@@ -280,6 +284,7 @@ export class Steps {
   /** Notes that an error stands for the recorded failure of a step or a child. */
   noteFailure(error: Error, key: Key): void {
     this.#failures.set(error, key);
+    this.#latestFailures.push(key);
   }
 
   /**
@@ -296,11 +301,19 @@ export class Steps {
     return this.#failures.has(thrown);
   }
 
-  /** Stores which failed steps and children the error of the job leads back to, so that a retry runs them again. */
+  /**
+   * Stores which failures have ended the job, so that a retry runs them again: those that its error leads back to, and
+   * the failed children that the handler has not moved on from, because it got to them late or never.
+   */
   async storeThrown(thrown: unknown): Promise<void> {
-    const names = [...errorsBehind(thrown)].flatMap((error) => this.#failures.get(error) ?? []);
+    const names = new Set([
+      ...[...errorsBehind(thrown)].flatMap((error) => this.#failures.get(error) ?? []),
+      ...[...this.#openChildren].filter((key) => this.#journal.get(key)?.state === "failed"),
+    ]);
     // It is rejected only if the run has ended.
-    await Promise.allSettled(names.map((name) => this.#journal.store({ action: "throw", name })));
+    await Promise.allSettled(
+      [...names].map((name) => this.#journal.store({ action: "throw", name })),
+    );
   }
 
   /** The names of the failed steps and children that a retry keeps, because the handler has gone on from them. */
@@ -309,7 +322,10 @@ export class Steps {
     return [...this.#failures].flatMap(([error, key]) => {
       const { sequence = 0, kind } = this.#journal.get(key) ?? {};
       const stands =
-        !behind.has(error) && kind !== "compensation" && sequence <= this.#movedOnAfter;
+        !behind.has(error) &&
+        !this.#openChildren.has(key) &&
+        kind !== "compensation" &&
+        sequence <= this.#movedOnAfter;
       return stands ? [String(decodeKey(key))] : [];
     });
   }
@@ -333,6 +349,8 @@ export class Steps {
     )
       return journal.afterEnd(isWait ? "wait" : "step");
     const key = journal.claim(name, kind);
+    for (const failed of this.#latestFailures.splice(0)) this.#openChildren.delete(failed);
+    if (kind === "child") this.#openChildren.add(key);
     if (outer !== undefined) this.#nested.set(outer, [...(this.#nested.get(outer) ?? []), key]);
     if (journal.signals.needsReplay(key, readers))
       return journal.afterEnd(isWait ? "wait" : "step");

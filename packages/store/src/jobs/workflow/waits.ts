@@ -114,7 +114,12 @@ export class Waits {
       ]),
     );
     const journal = this.#journal;
-    const wait: SignalWait = { name: encodeKey(name), readers, after: journal.handedSequence };
+    const wait: SignalWait = {
+      name: encodeKey(name),
+      readers,
+      after: journal.handedSequence,
+      begunAt: journal.handedOut,
+    };
     const onListen = (): void => journal.signals.listened(wait);
     return this.#steps.begin(
       { name, kind: "signal", readers, onListen },

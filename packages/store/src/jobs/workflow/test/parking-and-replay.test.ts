@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { z } from "zod";
 import type { Cluster } from "../../../../test/cluster.ts";
-import type { JobRun, Queue } from "../../index.ts";
+import { defineSignal, type JobRun, type Queue } from "../../index.ts";
 import { hang, numbers, recordingLogger, withQueue } from "../../test/setup.ts";
 import { Approval, createLimiter, failOnce, refuse, untilState } from "./handlers.ts";
 
@@ -340,4 +341,63 @@ it("signalOrAdd passes a signal that came during the last step on to the next jo
       await cluster.sleep(afterMs);
     }
     expect(got).toEqual(["ann", "bob", "cyd"]);
+  }));
+
+it("waits that were begun together get their signals in their own order", () =>
+  withQueue({}, async (queue) => {
+    const job = await queue.add(1);
+    for (const name of ["ann", "bob", "cyd"]) await queue.signal(job.id, Approval, name);
+    queue.work((_, run) =>
+      Promise.all(
+        ["a", "b", "c"].map(async (name) => (await run.waitForSignal(Approval, { name })).value),
+      ),
+    );
+    expect(await queue.waitFor(job)).toEqual(["ann", "bob", "cyd"]);
+  }));
+
+it.each<[string, (run: JobRun, round: number, cluster: Cluster) => Promise<unknown>]>([
+  ["sleeps", (run, round) => run.sleep(`pause:${round}`, 60_000)],
+  ["does other work", (_, __, cluster) => cluster.sleep(2_000)],
+])(
+  "a wait that is used in every race overtakes no signal if the handler %s in between",
+  (_, pause) =>
+    withQueue({}, async (queue, cluster) => {
+      const Stop = defineSignal("stop", { schema: z.string() });
+      const job = await queue.add(1);
+      for (const name of ["ann", "bob", "cyd"]) await queue.signal(job.id, Approval, name);
+      await queue.signal(job.id, Stop, "stop");
+      queue.work(async (_, run) => {
+        const stop = run.waitForSignal(Stop);
+        const got: unknown[] = [];
+        while (!got.includes("stop")) {
+          const approval = run.waitForSignal(Approval, { name: `${got.length}` });
+          got.push((await Promise.race([stop, approval])).value);
+          await pause(run, got.length, cluster);
+        }
+        return got;
+      });
+      expect(await queue.waitFor(job)).toEqual(["ann", "bob", "cyd", "stop"]);
+    }),
+);
+
+it("one retry runs all children again that had failed before their parent got to them", () =>
+  withQueue({}, async (queue, cluster) => {
+    let isBroken = true;
+    queue.work(
+      async (n, run) => {
+        if (n === 0) return isBroken && refuse();
+        const children = await Promise.all(
+          ["a", "b"].map((name) => run.startChild(name, numbers(), 0)),
+        );
+        for (const name of ["slow", "later"]) await run.step(name, () => cluster.sleep(500));
+        for (const child of children) await run.waitForChild(child);
+        return "done";
+      },
+      { concurrency: 3 },
+    );
+    const job = await queue.add(1);
+    await untilState(queue, cluster, job.id, "failed");
+    isBroken = false;
+    await queue.retry(job.id);
+    expect(await queue.waitFor(job.id)).toBe("done");
   }));
