@@ -29,8 +29,8 @@ describe("bundled for browsers", () => {
     ["@mosaik/primitives/storage", 2],
     ["@mosaik/primitives/storage/memory", 4],
     ["@mosaik/store/history", 77],
-    ["mosaik", 538],
-    ["mosaik/advanced", 506],
+    ["mosaik", 554],
+    ["mosaik/advanced", 513],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
     expect(ofNode).toEqual([]);

@@ -47,7 +47,8 @@ async function start(options?: Partial<QueueOptions<Task, unknown>>) {
 }
 
 async function nextFailure(worker: JobWorker) {
-  for await (const event of worker.events()) if (event.kind === "failed") return event;
+  for await (const event of worker.events())
+    if (event.kind === "failed" || event.kind === "postponed") return event;
   throw new Error("the worker has closed");
 }
 
