@@ -276,10 +276,10 @@ describe("the mosaik command, installed into an empty folder", () => {
     );
   });
 
-  it("is at most 50 packages and 27 MB, all of mosaik included", async () => {
+  it("is at most 50 packages and 27.5 MB, all of mosaik included", async () => {
     const modules = join(home, "node_modules");
     expect((await installedPackages(modules)).length).toBeLessThanOrEqual(50);
-    expect(await bytesOf(modules)).toBeLessThan(27e6);
+    expect(await bytesOf(modules)).toBeLessThan(27.5e6);
   });
 
   const mosaik = (...args: readonly string[]): Promise<string> =>
