@@ -104,6 +104,8 @@ export class Run<Value> {
   readonly #id: string;
   readonly #scope = new RunScope();
   #assignment: JobAssignment;
+  /** What the handler was given. Its token is kept current, because a getter in each of them would burden the garbage collector. */
+  #jobRun: { token: number } | undefined;
   readonly #settings: JobSettings;
   readonly #controller = new AbortController();
   /** The timer of `timeoutMs`, or that of a lull while the run is suspended. */
@@ -189,6 +191,7 @@ export class Run<Value> {
   /** Continues a parked run, now that there is a slot for it. */
   resume(assignment: JobAssignment): void {
     this.#assignment = assignment;
+    if (this.#jobRun !== undefined) this.#jobRun.token = assignment.token;
     this.#isSuspended = false;
     this.#isWoken = false;
     this.#timeout?.cancel();
@@ -385,21 +388,18 @@ export class Run<Value> {
   #forHandler(): JobRun {
     const { client, queue, format } = this.#init;
     const id = this.#key;
-    const token = (): number => this.#token;
     const { signal } = this.#controller;
     const scheduledMs = this.#assignment.settings?.scheduledMs;
-    return {
+    const jobRun: JobRun = {
       id: this.#id,
       scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
       attempt: this.#assignment.attempt,
-      get token() {
-        return token();
-      },
+      token: this.#token,
       signal,
       progress: (value) => {
         const output = format.encodeProgress(value, this.#id);
         if (!this.#hasEnded && !this.#isSuspended)
-          this.#listener.report({ kind: "progress", id, token: token(), output });
+          this.#listener.report({ kind: "progress", id, token: this.#token, output });
       },
       step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
       sleep: (name, ms) => this.#openWorkflow().waits.sleep(name, ms),
@@ -433,11 +433,13 @@ export class Run<Value> {
             return value;
           },
           options,
-          [call(queue, checkRun, { id, token: token() })],
+          [call(queue, checkRun, { id, token: this.#token })],
         );
         return this.#workflow?.journal.busy(committing) ?? committing;
       },
     };
+    this.#jobRun = jobRun;
+    return jobRun;
   }
 
   #complete(result: unknown): void {

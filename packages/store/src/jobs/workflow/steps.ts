@@ -626,19 +626,11 @@ export class Steps {
   #forFunction(attempt: Attempt): Step {
     const { queue, id, journalNumber } = this.#init;
     const generation = attempt.before?.generation ?? this.#journal.generation;
-    return {
-      attempt: attempt.number,
-      get idempotencyKey() {
-        const parts = [queue.name, id, journalNumber, generation, attempt.step.name];
-        PLANTED: if (globalThis.plantedBug === "key-per-attempt") parts.push(attempt.number);
-        // 128 bits are 32 characters, which even the strictest providers accept.
-        return encodeHex(sha256(encodeUtf8(JSON.stringify(parts))).subarray(0, 16));
-      },
-      get signal() {
-        return controllerOf(attempt).signal;
-      },
-      transaction: (callback, options) => this.#transact(attempt, callback, options),
-    };
+    const identity = [queue.name, id, journalNumber, generation, attempt.step.name];
+    PLANTED: if (globalThis.plantedBug === "key-per-attempt") identity.push(attempt.number);
+    return new StepContext(attempt, identity, (callback, options) =>
+      this.#transact(attempt, callback, options),
+    );
   }
 
   async #transact<Value>(
@@ -668,6 +660,44 @@ export class Steps {
         this.#journal.failAsFull();
       throw error;
     }
+  }
+}
+
+/** What the function of a step is given. Its key and its signal are made only if the function asks for them. */
+class StepContext implements Step {
+  /**
+   * They are own properties, so that `{ ...step }` copies them. All steps share their getters: with new getters for each
+   * step, as in an object literal, a worker spends several times as long on collecting garbage.
+   */
+  static readonly #lazy: PropertyDescriptorMap = {
+    idempotencyKey: {
+      enumerable: true,
+      get(this: StepContext) {
+        // 128 bits are 32 characters, which even the strictest providers accept.
+        return encodeHex(sha256(encodeUtf8(JSON.stringify(this.#identity))).subarray(0, 16));
+      },
+    },
+    signal: {
+      enumerable: true,
+      get(this: StepContext) {
+        return controllerOf(this.#attempt).signal;
+      },
+    },
+  };
+
+  declare readonly idempotencyKey: string;
+  declare readonly signal: AbortSignal;
+  readonly attempt: number;
+  readonly transaction: Step["transaction"];
+  readonly #attempt: Attempt;
+  readonly #identity: readonly unknown[];
+
+  constructor(attempt: Attempt, identity: readonly unknown[], transaction: Step["transaction"]) {
+    this.attempt = attempt.number;
+    this.transaction = transaction;
+    this.#attempt = attempt;
+    this.#identity = identity;
+    Object.defineProperties(this, StepContext.#lazy);
   }
 }
 
