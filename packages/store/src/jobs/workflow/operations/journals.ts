@@ -24,6 +24,7 @@ import {
   sectionPrefix,
   signalKey,
   stepLayout,
+  unindexedOutcomes,
 } from "./step-layout.ts";
 import type {
   Amendment,
@@ -607,6 +608,7 @@ function indexEntry(
       ? [sectionPrefix(journal, "timer") + counterKey(dueAt) + name, noValue]
       : undefined;
   }
+  if (sequence <= unindexedOutcomes) return undefined;
   // A wait that has received a signal has no sequence of its own, and its run knows of it anyway.
   if (kind === "signal" && state === "completed") return undefined;
   return [sectionPrefix(journal, "outcome") + counterKey(sequence), layout.encode(keyLayout, name)];

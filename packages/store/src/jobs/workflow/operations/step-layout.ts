@@ -6,7 +6,7 @@
  * |---|---|
  * | `s` name | the {@link StepRecord} of a step or a wait |
  * | `s` arrival | the {@link StepRecord} of a signal that no wait has received |
- * | `o` sequence | the name of the record that has this sequence, so that a run can read only what is new |
+ * | `o` sequence | the name of the record that has this sequence, so that a run can read only what is new; see {@link unindexedOutcomes} |
  * | `t` time, name | nothing: the index of the records that wait for a time |
  * | `e` number, name | a {@link StepRecord} that a restart has discarded |
  * | `c` | why the job is undoing its steps; see compensation.ts |
@@ -189,7 +189,13 @@ export function* readEarlierRecords(
     yield [place.slice(counterKeyBytes), layout.decode(stepLayout, value), place];
 }
 
-/** The records that have a sequence of their own, in that order, from the place `start` on. */
+/**
+ * The first outcomes of a journal are not in the index of outcomes, and a run that has not seen them all reads the whole
+ * journal. Most jobs end before they have this many, and so each of their steps writes one entry instead of two.
+ */
+export const unindexedOutcomes = 16;
+
+/** The records in the index of outcomes, in the order of their sequences, from the place `start` on. */
 export function* readOutcomes(
   table: ReadonlyTable,
   job: JobRecord,

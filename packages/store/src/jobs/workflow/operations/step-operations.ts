@@ -23,6 +23,7 @@ import {
   readStepRecords,
   type StepRecord,
   stepLayout,
+  unindexedOutcomes,
 } from "./step-layout.ts";
 import {
   type StepChange,
@@ -113,7 +114,7 @@ export const signalJob: WriteOperation<
     change(table, context, (queue) => queue.journals.signal(id, signal, value, isValidated)),
 });
 
-/** Reads the journal for a run that holds its job. With `after`, it has only the outcomes with a higher sequence. */
+/** Reads the journal for a run that holds its job. With `after`, it may leave out all but the outcomes with a higher sequence. */
 export const readSteps: ReadOperation<
   { readonly id: Key; readonly token: number; readonly start: Key; readonly after: number | null },
   StepPage
@@ -125,7 +126,7 @@ export const readSteps: ReadOperation<
   run: (table, { start, after, ...run }, { peer, now }) => {
     const job = heldJob(table, run, peer);
     const records =
-      after === null
+      after === null || after < unindexedOutcomes
         ? readStepRecords(table, job, start)
         : readOutcomes(table, job, start || keyAfter(counterKey(after)));
     return readStepPage(table, job, records, now);
