@@ -7,6 +7,7 @@ export default defineConfig({
     node: "src/disk/node/index.ts",
     memory: "src/disk/memory/index.ts",
     jobs: "src/jobs/index.ts",
+    "event-log": "src/event-log/index.ts",
     history: "src/history/index.ts",
     "history-node": "src/history/node.ts",
     "threads-node": "src/jobs/thread/node/index.ts",

@@ -48,6 +48,10 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
       "The data nodes no longer hold the key space that this node used before. This is data loss.",
     hint: "bring the previous data nodes back, or restore a backup: mosaik data restore FILE",
   },
+  EVENTS_MISSED: {
+    meaning: "The retention of an event log has removed events before they were read or handled.",
+    hint: "go on from the oldest event that is left, or raise retain in the definition of the log",
+  },
   HANDLER_FAILED: {
     meaning: "The handler of a function, a query or a diagnostics action threw an error.",
     hint: "read the message, and the log of the node that handled the request",

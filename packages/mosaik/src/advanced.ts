@@ -133,6 +133,23 @@ export {
   type Transact,
   type TransactionOptions,
 } from "@mosaik/store";
+export type {
+  Appended,
+  ConsumerGroup,
+  ConsumerGroupStatus,
+  DeadLetter,
+  EventGap,
+  EventHandler,
+  EventLogDefinition,
+  EventLogOptions,
+  EventLogStatus,
+  EventOptions,
+  EventPosition,
+  EventStart,
+  ReadEventsOptions,
+  TransactionEventLog,
+  WorkEventsOptions,
+} from "@mosaik/store/event-log";
 export {
   type BlockStorage,
   type CheckpointStorage,

@@ -95,6 +95,12 @@ export {
   type SharedSet,
 } from "@mosaik/store";
 export {
+  defineEventLog,
+  type EventLog,
+  type EventRun,
+  type LoggedEvent,
+} from "@mosaik/store/event-log";
+export {
   defineView,
   type HistoryConsumer,
   type View,

@@ -50,6 +50,11 @@ export type ErrorCode =
    */
   | "DATA_LOST"
   /**
+   * The retention of an event log has removed events before they were read or handled. They have the offsets from
+   * `data.from` up to `data.to`, which is excluded. Go on from `data.to` if you can do without them, or keep events longer.
+   */
+  | "EVENTS_MISSED"
+  /**
    * The code that handled the request threw an error: the handler of a function, the `query` of a
    * state machine, or a diagnostics action. Read `cause`, or the log of the node that ran it.
    * A function also fails with it if its answer is too large or invalid: see `data.reason`.

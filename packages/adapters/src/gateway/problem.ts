@@ -156,6 +156,7 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
     detail: "The key space or the collection is full, and nothing was written.",
   },
   DATA_LOST: { status: 500, detail: "The data nodes have lost the shared data." },
+  EVENTS_MISSED: { status: 410, detail: "The event log no longer has these events." },
   STORAGE_FAILED: storageFailed,
   HALTED: storageFailed,
   CORRUPT_DATA: internal,

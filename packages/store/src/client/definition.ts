@@ -1,7 +1,7 @@
 import { checkType, type Schema } from "@mosaik/primitives";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
-import type { Executor, KeyspaceClient } from "./client.ts";
+import type { Executor, KeyspaceClient, WaitOptions } from "./client.ts";
 
 /** What the handle of a collection uses inside a transaction. */
 export interface TransactionExecutor extends Executor {
@@ -25,7 +25,7 @@ export interface TransactionExecutor extends Executor {
  * definition creates nothing by itself: pass it to `node.open`, or to `tx.open` in a transaction.
  */
 export interface CollectionDefinition<Handle, InTransaction = unknown> extends CollectionRef {
-  /** The schemas of a map or a queue, for tools that describe it, such as the HTTP gateway. */
+  /** The schemas of a map, a queue or an event log, for tools that describe it, such as the HTTP gateway. */
   readonly schemas?: {
     /** The schema of the values. */
     readonly value: Schema;
@@ -34,6 +34,8 @@ export interface CollectionDefinition<Handle, InTransaction = unknown> extends C
     /** The schema of a queue's results, if it has one. */
     readonly result?: Schema | undefined;
   };
+  /** Does what `node.open` has to do on the data nodes, if that is more than creating the collection. */
+  prepare?(client: KeyspaceClient, options: WaitOptions | undefined): Promise<void>;
   /** Creates the handle that `node.open` returns. */
   createHandle(client: KeyspaceClient): Handle;
   /** Creates the handle that `tx.open` returns. */

@@ -1,15 +1,15 @@
 import { checkOptions, isMosaikError, MosaikError, waitOptions } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { createCollection, exists } from "../engine/common-operations.ts";
-import { call } from "../engine/operation.ts";
-import type { WaitOptions } from "./client.ts";
+import { type CollectionRef, call } from "../engine/operation.ts";
+import type { KeyspaceClient, WaitOptions } from "./client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "./definition.ts";
 import type { Keyspace } from "./keyspace.ts";
 
 /** The type of `node.open`. */
 export interface Open extends Service {
   /**
-   * Opens a collection or a job queue, and creates it if it does not exist. The handle holds no
+   * Opens a collection, a job queue or an event log, and creates it if it does not exist. The handle holds no
    * data and needs no closing, so you can open it once at startup. The same calls work on a data
    * node and on a client.
    *
@@ -42,26 +42,34 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
       ) => {
         checkCollectionDefinition("open()", definition);
         checkOptions("open()", options, waitOptions);
-        // Most collections exist already, and a read spares the log an entry for each process that starts.
-        // A limit is written in any case, because it may have changed.
-        const hasLimit = definition.limit !== undefined;
-        const find = () => client.run(call(definition, exists, null), options);
-        if (hasLimit || !(await find())) {
-          await client
-            .run(call(definition, createCollection, null), options)
-            .catch((error: unknown) => {
-              // A node that may only read sees an empty collection until a writer creates it.
-              if (isMosaikError(error, "NOT_ALLOWED")) return find();
-              // Opening again is always safe, so the caller only needs to know why there was no answer.
-              if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
-              throw isMosaikError(error.cause)
-                ? error.cause
-                : new MosaikError("UNAVAILABLE", error.message);
-            });
+        try {
+          await (definition.prepare?.(client, options) ?? create(client, definition, options));
+        } catch (error) {
+          // Opening again is always safe, so the caller only needs to know why there was no answer.
+          if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
+          throw isMosaikError(error.cause)
+            ? error.cause
+            : new MosaikError("UNAVAILABLE", error.message);
         }
         return definition.createHandle(client);
       };
       return Object.assign(open, { close: async () => {} });
     },
   };
+}
+
+async function create(
+  client: KeyspaceClient,
+  collection: CollectionRef,
+  options: WaitOptions | undefined,
+): Promise<void> {
+  // Most collections exist already, and a read spares the log an entry for each process that starts.
+  // A limit is written in any case, because it may have changed.
+  const find = () => client.run(call(collection, exists, null), options);
+  if (collection.limit === undefined && (await find())) return;
+  await client.run(call(collection, createCollection, null), options).catch((error: unknown) => {
+    // A node that may only read sees an empty collection until a writer creates it.
+    if (isMosaikError(error, "NOT_ALLOWED")) return find();
+    throw error;
+  });
 }

@@ -150,7 +150,9 @@ export const listCollections: ReadOperation<{ readonly after: string }, readonly
 /** Finds the kind and the codec of a collection that the client wants to drop. */
 export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead({
   name: "catalog.find",
-  needs: (name) => [{ anyOf: [`manage:collection:${name}`, `manage:queue:${name}`] }],
+  needs: (name) => [
+    { anyOf: [`manage:collection:${name}`, `manage:queue:${name}`, `manage:log:${name}`] },
+  ],
   input: layout.text(collectionNameMax),
   output: layout.optional(collectionLayout),
   run: (_table, name, context) => {

@@ -1,3 +1,4 @@
+import { eventLogKind } from "../event-log/operations/log-operations.ts";
 import { queueKind } from "../jobs/queue/operations/queue-kind.ts";
 import { scheduleKind } from "../jobs/schedule/firing-operations.ts";
 import { listKind } from "../list/operations.ts";
@@ -27,4 +28,5 @@ export const builtInKinds: readonly Kind[] = [
   listKind,
   priorityQueueKind,
   queueKind,
+  eventLogKind,
 ];

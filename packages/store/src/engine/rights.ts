@@ -1,6 +1,7 @@
 import { decodeUtf8, MosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
+import { parseGroupName } from "../event-log/group-names.ts";
 import type {
   Call,
   CollectionAction,
@@ -27,8 +28,8 @@ export const needToKeep: Requirement = { anyOf: ["keep:data"] };
 export const needToList: Requirement = { anyOf: ["list:data"] };
 
 /**
- * Returns a requirement that is met by the grant for any of these actions on a collection or a
- * queue.
+ * Returns a requirement that is met by the grant for any of these actions on a collection, a
+ * queue or an event log.
  */
 export function need(
   { name, kind }: Pick<CollectionRef, "name" | "kind">,
@@ -36,6 +37,18 @@ export function need(
   ...others: readonly CollectionAction[]
 ): Requirement {
   if (name.startsWith(reservedPrefix)) return first === "read" ? needToList : needToKeep;
+  const group = kind === "queue" ? parseGroupName(name) : undefined;
+  if (kind === "event-log" || group !== undefined) {
+    const log = group?.log ?? name;
+    const grantsTo = (action: CollectionAction): [Grant, ...Grant[]] => {
+      if (action === "read") return [`read:log:${log}`];
+      if (action === "add" && group === undefined) return [`append:log:${log}`];
+      // The grant can name the log with all its groups, or a single group.
+      if (action === "work") return [`work:log:${name}`, `work:log:${log}`];
+      return [`manage:log:${log}`];
+    };
+    return { anyOf: [...grantsTo(first), ...others.flatMap(grantsTo)] };
+  }
   // If the kind does not have an action, it is mapped to a stronger action, never to a weaker
   // action.
   const grantTo = (action: CollectionAction): Grant => {

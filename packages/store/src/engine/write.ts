@@ -75,6 +75,10 @@ export class Write implements WriteContext {
     return quota.sizeOf(store.accounts.balanceOf(peer)) > quotaBytes + reserveAbove(quotaBytes);
   }
 
+  isFull(): boolean {
+    return this.#target.quota.exceeds(0);
+  }
+
   isReserveSpent(): boolean {
     return this.#target.quota.exceeds(1);
   }

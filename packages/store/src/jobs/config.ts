@@ -36,6 +36,10 @@ export const startWithinMsDefault = 1_000;
  * would cost more than running the jobs.
  */
 export const turnMs = 20;
+/** The most events that a worker of a consumer group asks for beyond its slots. It asks for one turn's worth. */
+export const prefetchMax = 512;
+/** If no handler returns for this long, the worker gives those events back, in milliseconds. */
+export const prefetchStallMs = 250;
 /** The weight of the latest handler in the average duration from which a worker computes its turn. */
 export const latestRunWeight = 1 / 16;
 /** A handler that ignores its aborted signal for this long appears in the health verdict, in milliseconds. */

@@ -7,6 +7,7 @@ import { MosaikError } from "@mosaik/primitives";
 const actionsByKind = {
   collection: { read: [], write: ["read"], manage: ["read", "write"] },
   queue: { read: [], add: [], work: [], manage: ["read", "add", "work"] },
+  log: { read: [], append: [], work: [], manage: ["read", "append", "work"] },
   lock: { hold: [] },
   election: { hold: [] },
   schedule: { hold: [] },
@@ -18,7 +19,14 @@ const actionsByKind = {
 type Kind = keyof typeof actionsByKind;
 
 /** The kinds of resources in the key space. A data node has a copy of them all, so `keep:data` includes them. */
-const keySpaceKinds: readonly Kind[] = ["collection", "queue", "lock", "election", "schedule"];
+const keySpaceKinds: readonly Kind[] = [
+  "collection",
+  "queue",
+  "log",
+  "lock",
+  "election",
+  "schedule",
+];
 
 /**
  * A permission that a ticket or the configuration of a node gives to a peer: `ACTION:KIND:NAME`, such as

@@ -11,6 +11,7 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
+import { checkNoSeparator } from "../../event-log/group-names.ts";
 import { duplicateWindowMsDefault } from "../config.ts";
 import type { JobRetry } from "./job.ts";
 import { JobFormat, queueFormats } from "./job-format.ts";
@@ -174,6 +175,7 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
 ): QueueDefinition<Value, Result, Input, Returned> {
   checkDefineArguments("defineQueue", name, options, queueOptions);
   checkCollectionName(name);
+  checkNoSeparator("a queue", name);
   const owner = `defineQueue("${name}")`;
   const { schema, result, codec, capacity, duplicateWindowMs = duplicateWindowMsDefault } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);

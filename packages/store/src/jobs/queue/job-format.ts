@@ -90,7 +90,8 @@ export class JobFormat<Value, Result> {
     return {
       id: encodedId,
       value: this.encodeValue(value, id),
-      key: key === undefined ? undefined : encodeName("the key", key, queueLimits.keyLength),
+      key:
+        key === undefined ? undefined : encodeName("the key of a job", key, queueLimits.keyLength),
       priority,
       // A delay that was computed from a point in time may be negative or fractional.
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
@@ -102,7 +103,7 @@ export class JobFormat<Value, Result> {
       unique:
         unique === undefined
           ? undefined
-          : encodeName("the unique name", unique, queueLimits.idLength),
+          : encodeName("the unique name of a job", unique, queueLimits.idLength),
       // Nobody can repeat an id that was generated for this call.
       duplicateWindowMs: id === undefined ? undefined : this.#duplicateWindowMs,
       capacity: this.capacity,
@@ -231,13 +232,11 @@ export function encodeJobId(id: string): Key {
   );
 }
 
-/** @throws `TypeError` or `RangeError` if a value cannot be the key or the unique name of a job. */
-function encodeName(what: string, name: string, lengthMax: number): Key {
-  checkType(`${what} of a job`, "a string", name, typeof name === "string");
+/** @throws `TypeError` or `RangeError` if a value cannot be a name, such as the key of a job. */
+export function encodeName(what: string, name: string, lengthMax: number): Key {
+  checkType(what, "a string", name, typeof name === "string");
   if (name.length > 0 && name.length <= lengthMax) return encodeKey(name);
-  throw new RangeError(
-    `${what} of a job must have 1 to ${lengthMax} characters, got ${name.length}`,
-  );
+  throw new RangeError(`${what} must have 1 to ${lengthMax} characters, got ${name.length}`);
 }
 
 /** Decodes the id of a job. */

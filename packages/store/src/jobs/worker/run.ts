@@ -32,7 +32,7 @@ import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobAssignment } from "../queue/operations/mailbox.ts";
 import { mergeSettings, retryDelayMs } from "../queue/settings.ts";
-import { jobIdAttribute } from "../spans.ts";
+import { jobIdAttribute, type QueueSpans } from "../spans.ts";
 import { Children } from "../workflow/children.ts";
 import { Compensations } from "../workflow/compensations.ts";
 import { Journal, type Pause } from "../workflow/journal.ts";
@@ -57,11 +57,19 @@ interface Workflow {
   readonly children: Children;
 }
 
+/** How the runs of a worker read their jobs, and encode what they report. */
+export interface RunFormat<Value>
+  extends Pick<JobFormat<Value, unknown>, "encodeResult" | "encodeProgress"> {
+  readonly spans: Pick<QueueSpans, "process">;
+  /** @throws `UNREADABLE_VALUE`. */
+  decodeValue(bytes: Uint8Array, id: string, settings: JobSettings | null): Value;
+}
+
 /** What all runs of a worker share. */
 export interface RunInit<Value> {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
-  readonly format: JobFormat<Value, unknown>;
+  readonly format: RunFormat<Value>;
   readonly handler: JobHandler<Value, unknown>;
   /** The settings of the definition. */
   readonly settings: JobSettings;
@@ -150,7 +158,8 @@ export class Run<Value> {
   /** Reads the value of the job. If that fails, it declines the job and returns `undefined`. */
   read(startBy: number): { readonly value: Value } | undefined {
     try {
-      return { value: this.#init.format.decodeValue(this.#assignment.value, this.#id) };
+      const { value, settings } = this.#assignment;
+      return { value: this.#init.format.decodeValue(value, this.#id, settings) };
     } catch (error) {
       this.#decline(error as Error, startBy); // it is an UNREADABLE_VALUE
       return undefined;

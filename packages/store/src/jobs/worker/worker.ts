@@ -20,6 +20,7 @@ import type { WaitOptions } from "../../client/client.ts";
 import { currentCaller } from "../../client/run-scope.ts";
 import { call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
+import type { Start } from "../../event-log/operations/log-layout.ts";
 import {
   closeReleaseMs,
   closeReportsMs,
@@ -27,6 +28,7 @@ import {
   jobBatchBytes,
   latestRunWeight,
   longStuckMs,
+  prefetchMax,
   turnMs,
   workerBackoff,
   workerEventsMax,
@@ -44,6 +46,7 @@ import type { ThreadPool } from "../thread/thread-pool.ts";
 import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { answeredEvent, type PendingReport, unconfirmedEvent } from "./completion-events.ts";
 import { DeclineLog } from "./decline-log.ts";
+import { Prefetch } from "./prefetch.ts";
 import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
 import { StartDeadline } from "./start-deadline.ts";
@@ -57,6 +60,8 @@ export interface WorkerInit<Value> extends RunInit<Value> {
   readonly leaseMs: number;
   /** The threads in which the handler runs, if it is a module. The worker starts and closes them. */
   readonly threads: ThreadPool | undefined;
+  /** Set if the queue is a consumer group: where that begins if it is new. Such a worker prefetches events. */
+  readonly start?: Start;
 }
 
 /** A job that the worker holds, and whose end it has not reported yet. */
@@ -110,6 +115,7 @@ export class Worker<Value> implements JobWorker {
   readonly #steps = new Set<PendingStep>();
   /** The starts that have not been reported to the rate limiter yet. */
   readonly #started: StartedRun[] = [];
+  readonly #prefetch: Prefetch | undefined;
   readonly #startDeadline: StartDeadline;
   readonly #declineLog: DeclineLog;
   readonly #streams = new Set<EventStream<WorkerEvent>>();
@@ -141,6 +147,14 @@ export class Worker<Value> implements JobWorker {
     const { clock, lifecycle } = init.client.context;
     this.#init = init;
     this.#startDeadline = new StartDeadline(clock, init.leaseMs);
+    this.#prefetch =
+      init.start &&
+      new Prefetch(clock, {
+        isReady: () => this.#state !== "working" || this.#handlers.size < this.#slots,
+        stalled: () => {
+          this.#averageRunMs = turnMs;
+        },
+      });
     this.#declineLog = new DeclineLog(init.client.context, init.queue.name);
     this.#sending = new OncePerTurn(clock, () => void this.#send());
     this.#sending.schedule();
@@ -210,7 +224,7 @@ export class Worker<Value> implements JobWorker {
       this.#abortAll(new MosaikError("CLOSED", "planted"));
     for (const { run } of this.#held.values()) run?.leave();
     for (const run of [...this.#parked.values(), ...this.#lulled.values()]) run.leave();
-    this.#startWoken();
+    this.#startWaiting();
     this.#changed();
     if (!(await until(timeoutMs, () => this.#held.size === 0))) {
       // The release of the lease gives these jobs back.
@@ -296,9 +310,11 @@ export class Worker<Value> implements JobWorker {
   #ownState(): WorkerState {
     const { stuck } = this;
     const takesJobs = this.#state === "working" && this.#parked.size < queueLimits.parkedHandlers;
-    const slots = takesJobs ? Math.max(0, this.#slots - stuck) : 0;
-    const jobsInTurn = Math.min(Math.floor(turnMs / this.#averageRunMs), this.#init.concurrency);
-    const turnJobs = Math.max(1, jobsInTurn);
+    const runsInTurn = Math.max(1, Math.floor(turnMs / Math.max(this.#averageRunMs, 0.001)));
+    const free = takesJobs ? Math.max(0, this.#slots - stuck) : 0;
+    const ahead = this.#prefetch ? Math.min(free * (runsInTurn - 1), prefetchMax) : 0;
+    const slots = Math.min(free + ahead, queueLimits.concurrency);
+    const turnJobs = Math.min(runsInTurn, Math.max(slots, this.#init.concurrency));
     const longStuck = this.#longStuck.size;
     return {
       slots,
@@ -366,7 +382,7 @@ export class Worker<Value> implements JobWorker {
   }
 
   async #join(): Promise<void> {
-    const { client, queue, leaseMs, rules } = this.#init;
+    const { client, queue, leaseMs, rules, start } = this.#init;
     const state = this.#ownState();
     let answered = (_now: number): void => {};
     const { lease: granted, output } = await client.leases.grant(
@@ -374,7 +390,8 @@ export class Worker<Value> implements JobWorker {
       (id) => {
         // The request leaves only now, after the search for a data node.
         answered = this.#startDeadline.beginRequest();
-        return call(queue, registerWorker, { lease: id, state, rules, isNew: !this.#hasJoined });
+        const isNew = !this.#hasJoined;
+        return call(queue, registerWorker, { lease: id, state, rules, isNew, start });
       },
     );
     answered(output.now);
@@ -439,6 +456,7 @@ export class Worker<Value> implements JobWorker {
     this.#lulled.clear();
     for (const { timer } of this.#woken) timer.cancel();
     this.#woken.clear();
+    this.#prefetch?.clear();
     for (const { run, parked } of held) (run ?? parked)?.abort(reason);
     for (const run of parked) run.abort(reason);
     return held.length;
@@ -512,11 +530,11 @@ export class Worker<Value> implements JobWorker {
     microtasks.soon(() => {
       for (const assignment of assignments) {
         const { token, leaseMs } = assignment;
-        if (leaseMs <= this.#init.leaseMs) this.#start(assignment, delivery, listener);
-        else if (this.#held.has(token)) {
-          const extending = registration.lease.extend(token, leaseMs);
-          void extending.then(() => this.#start(assignment, delivery, listener));
-        }
+        const start = (): void => this.#start(assignment, delivery, listener);
+        const startInTurn = (): void => (this.#prefetch ? this.#prefetch.add(start) : start());
+        if (leaseMs <= this.#init.leaseMs) startInTurn();
+        else if (this.#held.has(token))
+          void registration.lease.extend(token, leaseMs).then(startInTurn);
       }
     });
   }
@@ -567,7 +585,8 @@ export class Worker<Value> implements JobWorker {
     else void run.execute(read.value);
   }
 
-  #startWoken(): void {
+  #startWaiting(): void {
+    this.#prefetch?.advance();
     for (const woken of this.#woken) {
       if (this.#state === "working" && this.#handlers.size >= this.#slots) return;
       woken.start();
@@ -613,7 +632,7 @@ export class Worker<Value> implements JobWorker {
         this.#stuckTimers.get(token)?.cancel();
         this.#stuckTimers.delete(token);
         this.#longStuck.delete(token);
-        if (this.#woken.size > 0) microtasks.soon(() => this.#startWoken());
+        if (this.#woken.size > 0 || this.#prefetch) microtasks.soon(() => this.#startWaiting());
         this.#changed();
       },
     };

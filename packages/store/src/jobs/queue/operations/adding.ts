@@ -13,7 +13,6 @@ import { need } from "../../../engine/rights.ts";
 import type { Key, Table } from "../../../engine/table.ts";
 import { findSchedule, scheduleId, schedulesCollection } from "../../schedule/record-operations.ts";
 import { change } from "./change.ts";
-import { deadlineFrom } from "./deadlines.ts";
 import { holderOfName, openWindow, readWindow } from "./duplicates.ts";
 import {
   batchOf,
@@ -25,40 +24,24 @@ import {
   priorityLayout,
   signedUpTo,
 } from "./fields.ts";
-import {
-  hasEnded,
-  type JobRecord,
-  type JobSettings,
-  jobSettingsLayout,
-  jobStateLayout,
-} from "./job-record.ts";
+import { hasEnded, type JobRecord, jobSettingsLayout, jobStateLayout } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
+import { type JobContent, newRecord, type Place } from "./new-record.ts";
 import { valueKey } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
 import { deleteSuccessor, isUnderWay, readSuccessor, storeSuccessor } from "./successors.ts";
 
 /** A job to add. */
-export interface NewJob {
+export interface NewJob extends JobContent {
   readonly id: Key;
-  readonly value: Uint8Array;
-  /** Jobs with the same key run in order, within the limits of that key. */
-  readonly key?: Key | undefined;
-  readonly priority?: number | undefined;
   readonly delayMs?: number | undefined;
   /** The calendar time at which it may start, in milliseconds since 1970. It takes the place of `delayMs`. */
   readonly atMs?: number | undefined;
-  readonly settings?: JobSettings | undefined;
-  /** How long after it is due it fails, unless it has ended. */
-  readonly deadlineMs?: number | undefined;
-  /** The trace context that its runs continue. */
-  readonly trace?: Uint8Array | undefined;
   /** Whether it takes the place of a job with the same id. */
   readonly replace?: boolean | undefined;
   /** A series of replacements delays the start by at most this time. */
   readonly maxDelayMs?: number | undefined;
-  /** It is a duplicate while an unfinished job has this name. */
-  readonly unique?: Key | undefined;
   /** How long its id stays taken at least. Without it, the windows of earlier jobs are ignored too. */
   readonly duplicateWindowMs?: number | undefined;
   /** The job is refused if the queue has this many unfinished jobs. */
@@ -74,7 +57,10 @@ export const newJobLayout: Layout<NewJob> = layout.struct({
   delayMs: layout.optional(durationLayout),
   atMs: layout.optional(signedUpTo(8.64e15)), // the range of a `Date`
   settings: layout.optional(
-    layout.checked(jobSettingsLayout, ({ scheduledMs }) => scheduledMs === undefined),
+    layout.checked(
+      jobSettingsLayout,
+      ({ scheduledMs, event }) => (scheduledMs ?? event) === undefined,
+    ),
   ),
   deadlineMs: layout.optional(deadlineMsLayout),
   trace: layout.optional(layout.bytes(traceBytesMax)),
@@ -136,7 +122,11 @@ export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrit
 function removedJob(table: Table, job: NewJob): StoredJob | undefined {
   const left = readWindow(table, job.id);
   if (left === undefined) return undefined;
-  const record = { ...recordOf(job, { ...left, order: 0, dueByMs: 0 }), output: null, value: null };
+  const record = {
+    ...newRecord(job, { ...left, order: 0, dueByMs: 0 }),
+    output: null,
+    value: null,
+  };
   return { id: job.id, record, version: left.addedIn, value: job.value };
 }
 
@@ -201,6 +191,10 @@ export function checkIdOwner(job: NewJob, queue: CollectionRef, context: WriteCo
 export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   const { table, context } = queue;
   const { id, duplicateWindowMs } = job;
+  if (queue.head.feed !== null) {
+    const message = "it is a consumer group, which gets its events from its log; append to the log";
+    throw new MosaikError("REJECTED", message, { data: { reason: "consumer-group" } });
+  }
   const existing = queue.job(id);
   if (job.replace !== true) {
     if (existing !== undefined) return id;
@@ -215,13 +209,13 @@ export function enqueue(queue: QueueWrite, job: NewJob): Key | undefined {
   if (existing === undefined || hasEnded(existing.state)) checkRoom(queue, job.capacity);
   let record: JobRecord;
   if (existing === undefined) {
-    record = recordOf(job, placeOf(queue, job, undefined));
+    record = newRecord(job, placeOf(queue, job, undefined));
     queue.move(id, undefined, record);
   } else if (isUnderWay(existing)) {
     record = addSuccessor(queue, job, existing);
   } else {
     const isPending = existing.attempt === 0 && !hasEnded(existing.state);
-    record = recordOf(job, placeOf(queue, job, isPending ? existing : undefined));
+    record = newRecord(job, placeOf(queue, job, isPending ? existing : undefined));
     queue.replace(id, existing, record);
   }
   // This comes last, because the job may have the order of the one that it replaces, whose value has just been deleted.
@@ -246,13 +240,10 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
   else deleteSuccessor(table, id);
   const place = placeOf(queue, job, earlier);
   // Those who wait for an earlier successor get the result of this one.
-  const successor = recordOf(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
+  const successor = newRecord(job, { ...place, addedIn: earlier?.addedIn ?? place.addedIn });
   storeSuccessor(table, id, successor);
   return successor;
 }
-
-/** When a new job may start, and where it stands among the other jobs. */
-type Place = Pick<JobRecord, "state" | "atMs" | "order" | "addedIn" | "dueByMs">;
 
 /** @param pending - the job that it replaces, if that job has not started. Their delays count together. */
 function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined): Place {
@@ -278,38 +269,6 @@ function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined)
     order: context.nextToken(),
     addedIn: context.version,
     dueByMs,
-  };
-}
-
-function recordOf(job: NewJob, place: Place): JobRecord {
-  return {
-    state: place.state,
-    priority: job.priority ?? 0,
-    order: place.order,
-    addedIn: place.addedIn,
-    successorIn: 0,
-    dueByMs: place.dueByMs,
-    unique: job.unique ?? null,
-    atMs: place.atMs,
-    attempt: 0,
-    isResuming: false,
-    failures: 0,
-    losses: 0,
-    postponements: 0,
-    leaseMs: 0,
-    worker: 0,
-    token: 0,
-    error: "",
-    errors: 0,
-    settings: job.settings ?? null,
-    deadline: deadlineFrom(place.atMs, job.deadlineMs),
-    output: null,
-    trace: job.trace ?? null,
-    key: job.key ?? null,
-    holdsKey: false,
-    decline: null,
-    flow: null,
-    value: job.value.length <= queueLimits.inlineValueBytes ? job.value : null,
   };
 }
 

@@ -1,5 +1,6 @@
 import { reserveRetryMs } from "../../../config.ts";
 import { counterKey, type Key, keyAfter, readCounter } from "../../../engine/table.ts";
+import { type Feed, feedOf } from "../../../event-log/operations/feed.ts";
 import { isOverdue } from "./deadlines.ts";
 import { Offers } from "./declining.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
@@ -18,11 +19,13 @@ interface HandedOut {
   readonly byWorker: Map<number, JobAssignment[]>;
 }
 
-/** Gives waiting and declined jobs to the workers with free slots, and sends each worker its jobs together. */
+/** Gives waiting and declined jobs, and the events of a consumer group, to the workers with free slots, and sends each worker its jobs together. */
 export function assignJobs(queue: QueueWrite): void {
   const { table, head, workers } = queue;
   const { waiting, declined } = head.counts;
-  if (queue.mode === "paused" || waiting + declined === 0 || head.workers === 0) return;
+  const feed = feedOf(queue);
+  if (queue.mode === "paused" || head.workers === 0) return;
+  if (waiting + declined === 0 && feed === undefined) return;
   if (head.pausedUntil > queue.context.now) return queue.wakeBy(head.pausedUntil);
   forgetStarts(queue);
   const handedOut: HandedOut = { jobs: 0, bytes: 0, byWorker: new Map() };
@@ -34,7 +37,9 @@ export function assignJobs(queue: QueueWrite): void {
           start: (id, job, number) => handOut(handedOut, number, startRun(queue, id, job, number)),
         });
   offers?.beforeWaitingJobs();
+  if (feed?.isOvertaken && nextWorker(queue) !== undefined) feed.skipGap();
   dealInTurns(queue, handedOut);
+  if (feed !== undefined) dealEvents(queue, feed, handedOut);
   offers?.afterWaitingJobs();
   const assignedAt = queue.context.now;
   for (const [number, assignments] of handedOut.byWorker) {
@@ -85,6 +90,24 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
       if (workers.get(free).awaitedToken !== 0) break;
     }
     if (!hasFound) return;
+  }
+}
+
+/** Fills the slots that the jobs of a consumer group have left with the next events of its log. */
+function dealEvents(queue: QueueWrite, feed: Feed, handedOut: HandedOut): void {
+  const { workers, context } = queue;
+  // An append deals to all groups of its log, so it cannot afford even one event for each of them.
+  if (context.isBudgetLow()) return queue.wakeBy(context.now);
+  for (let free = nextWorker(queue); free !== undefined; free = nextWorker(queue)) {
+    for (let left = jobsInTurn(workers.get(free)); left > 0 && workers.isFree(free); ) {
+      if (!feed.hasNext() || !mayStartAnother(queue, handedOut)) return;
+      const assignment = feed.takeNext(free);
+      if (assignment === undefined) handedOut.jobs++;
+      else {
+        handOut(handedOut, free, assignment);
+        left--;
+      }
+    }
   }
 }
 

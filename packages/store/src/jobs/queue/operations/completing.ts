@@ -6,6 +6,7 @@ import {
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
+import { feedOf } from "../../../event-log/operations/feed.ts";
 import type { Suspension } from "../../workflow/operations/journals.ts";
 import {
   journalChangeLayout,
@@ -141,9 +142,15 @@ export const reportRuns: WriteOperation<
       const deferred = deferredRuns(steps, receipts);
       const freed: number[] = [];
       const refused: number[] = [];
+      const feed = feedOf(queue);
       for (const report of reports) {
         const { id, token, kind } = report;
         if (deferred.has(token)) continue;
+        if (kind === "completed" && feed?.complete(worker, token)) {
+          freed.push(token);
+          continue;
+        }
+        feed?.recall((loan) => loan.token === token && loan.worker === worker);
         const job = queue.job(id);
         const ownJob = job?.token === token && job.worker === worker ? job : undefined;
         if (applyReport(queue, worker, ownJob, report)) freed.push(token);

@@ -2,6 +2,7 @@ import { invariant } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { keyLayout } from "../../../engine/operation.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../engine/table.ts";
+import { type EventFacts, eventFactsLayout } from "../../../event-log/operations/feed-record.ts";
 import type { Change } from "../../../wire.ts";
 import {
   counterLayout,
@@ -70,6 +71,8 @@ export interface JobSettings {
   readonly timeoutMs?: number | undefined;
   /** The time for which a schedule has added the job. No client can set it. */
   readonly scheduledMs?: number | undefined;
+  /** The event that the job stands for, if its queue is a consumer group. No client can set it either. */
+  readonly event?: EventFacts | undefined;
 }
 
 /** How long a job may take in all, and the time at which that is over. */
@@ -213,6 +216,7 @@ export const jobSettingsLayout: Layout<JobSettings> = layout.struct({
   backoffMaxMs: layout.optional(durationLayout),
   timeoutMs: layout.optional(layout.uint(1, queueLimits.timeoutMs)),
   scheduledMs: layout.optional(counterLayout),
+  event: layout.optional(eventFactsLayout),
 });
 
 const flowLayout: Layout<Flow> = layout.struct({

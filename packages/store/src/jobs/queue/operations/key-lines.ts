@@ -124,6 +124,13 @@ export class KeyLines {
     }
   }
 
+  /** Whether a job holds a key or waits for it. */
+  isInUse(key: Key): boolean {
+    const line = this.#lines.get(key);
+    if (line !== undefined) return line.waiting + line.holders > 0;
+    return this.#init.table.get(queueKeys.keyRecord + key) !== undefined;
+  }
+
   /** The rank of the first job with a key that may start; `Infinity` if there is none. */
   firstRank(): number {
     return this.#nextLine(queueKeys.turn, 1)?.rank ?? Number.POSITIVE_INFINITY;

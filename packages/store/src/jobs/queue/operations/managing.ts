@@ -2,6 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
+import { feedOf } from "../../../event-log/operations/feed.ts";
 import { mustRestart, wasUndone } from "../../workflow/operations/compensation.ts";
 import { checkRoom } from "./adding.ts";
 import { change } from "./change.ts";
@@ -139,6 +140,7 @@ export function retryJob(
     retriedAfter: job.flow.sequence,
     ...(includeCaught && { movedOnAfter: 0 }),
   };
+  if (job.key !== null) feedOf(queue)?.recallKey(job.key);
   if (flow?.ending === null) queue.family.keepChildren(job);
   queue.move(id, job, {
     ...job,

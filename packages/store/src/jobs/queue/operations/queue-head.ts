@@ -1,5 +1,6 @@
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import type { ReadonlyTable } from "../../../engine/table.ts";
+import { type FeedRecord, feedLayout } from "../../../event-log/operations/feed-record.ts";
 import { counterLayout, durationLayout } from "./fields.ts";
 import type { JobState } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
@@ -76,6 +77,8 @@ export interface QueueHead {
   readonly keys: KeyCounters;
   /** `null` until the first worker has joined. */
   rules: QueueRules | null;
+  /** `null` unless the queue is a consumer group of an event log. */
+  feed: FeedRecord | null;
 }
 
 /** What the head of a queue knows about the jobs with keys. */
@@ -137,6 +140,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
     recentStarts: counterLayout,
   }),
   rules: layout.nullable(queueRulesLayout),
+  feed: layout.nullable(feedLayout),
 });
 
 /** The layout of a {@link QueueStatus}. */
@@ -175,6 +179,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     pausedUntil: 0,
     keys: { waiting: 0, turns: 0, plainTurn: 0, recentStarts: 0 },
     rules: null,
+    feed: null,
   };
 }
 

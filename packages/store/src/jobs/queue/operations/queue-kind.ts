@@ -1,6 +1,7 @@
 import type { Kind } from "../../../engine/operation.ts";
 import { need } from "../../../engine/rights.ts";
 import { isWithin, prefixRange } from "../../../engine/table.ts";
+import { detachGroup, groupOperations } from "../../../event-log/operations/group-operations.ts";
 import { dropSchedulesOf } from "../../schedule/firing-operations.ts";
 import { startChild, tellRelatives } from "../../workflow/operations/family-operations.ts";
 import { restartJob } from "../../workflow/operations/restarting.ts";
@@ -55,6 +56,7 @@ export const queueKind: Kind = {
     readSteps,
     listSteps,
     startChild,
+    ...groupOperations,
   ],
   // A worker follows its mailbox. It may see those of other workers too, whose jobs it could have been given.
   needToRead: (range, queue) =>
@@ -63,6 +65,7 @@ export const queueKind: Kind = {
   isTimer: (key) => key === queueKeys.timer,
   expired: (table, _key, _entry, context) => change(table, context, wake),
   dropping: (table, context, queue) => {
+    detachGroup(table, context, queue);
     tellRelatives(table, context, queue);
     dropSchedulesOf(queue, context);
   },

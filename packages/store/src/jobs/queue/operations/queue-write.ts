@@ -115,6 +115,13 @@ export class QueueWrite {
 
   /** Changes the state of a job. Every end of a job passes through here, unless it is shelved, removed or replaced. */
   move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
+    if (after.settings?.event?.isAcknowledged && after.state !== "completed")
+      return this.move(id, before, {
+        ...after,
+        ...withoutRun,
+        state: "completed",
+        atMs: this.context.now,
+      });
     if (before !== undefined) this.#leave(id, before);
     // A job that only begins to compensate loses its deadline here, just like one that really ends.
     indexDeadline(this, id, before, after);
@@ -273,7 +280,9 @@ export class QueueWrite {
     for (const [id, job] of this.#changedJobs) this.#storeJob(id, job);
     // A late report must not bring back a queue that was dropped.
     const exists =
-      this.#changedJobs.size + head.workers > 0 || table.get(queueKeys.head) !== undefined;
+      this.#changedJobs.size + head.workers > 0 ||
+      head.feed !== null ||
+      table.get(queueKeys.head) !== undefined;
     if (exists) table.put(queueKeys.head, layout.encode(queueHeadLayout, head));
   }
 

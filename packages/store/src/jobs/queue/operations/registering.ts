@@ -6,6 +6,8 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
+import { attachGroup } from "../../../event-log/operations/feed.ts";
+import { type Start, startLayout } from "../../../event-log/operations/log-layout.ts";
 import { findOwnLease, leaseIdLayout, leasesCollection } from "../../../lock/lease-operations.ts";
 import { change } from "./change.ts";
 import { counterLayout } from "./fields.ts";
@@ -24,6 +26,8 @@ export const registerWorker: WriteOperation<
     readonly state: WorkerState;
     readonly rules: QueueRules;
     readonly isNew: boolean;
+    /** Where the consumer group begins, if the queue is a group that does not exist yet. */
+    readonly start?: Start | undefined;
   },
   { readonly worker: number; readonly now: number }
 > = defineWrite({
@@ -35,12 +39,14 @@ export const registerWorker: WriteOperation<
     state: workerStateLayout,
     rules: queueRulesLayout,
     isNew: layout.flag,
+    start: layout.optional(startLayout),
   }),
   output: layout.struct({ worker: counterLayout, now: counterLayout }),
-  run: (table, { lease, state, rules, isNew }, context, collection) => {
+  run: (table, { lease, state, rules, isNew, start }, context, collection) => {
     checkWorkerLease(lease, collection, context);
     return change(table, context, (queue) => {
       const { version: worker, now } = context;
+      attachGroup(queue, collection, start ?? { kind: "first" });
       setRules(queue, rules, isNew);
       queue.workers.add(worker, lease);
       queue.workers.update(worker, state, context.payer);

@@ -1,5 +1,6 @@
 import type { EndedLease } from "../../../engine/operation.ts";
 import { type Key, prefixRange, take } from "../../../engine/table.ts";
+import { feedOf } from "../../../event-log/operations/feed.ts";
 import {
   leasesCollection,
   noticesCollection,
@@ -18,6 +19,7 @@ import { type WorkerRecord, workerOfLease } from "./workers.ts";
 export function rescueJobs(queue: QueueWrite, lease: EndedLease): void {
   const number = workerOfLease(queue.table, lease.id);
   if (number === undefined) return;
+  feedOf(queue)?.recall(({ worker }) => worker === number);
   for (const key of queue.index.read(prefixRange(runningPrefix(number)), queueLimits.concurrency)) {
     const id = idInIndex(key);
     giveBack(queue, id, queue.indexedJob(id), lease);

@@ -1,0 +1,34 @@
+/**
+ * Event logs: sequences of events that the data nodes store in one order, with durable consumer groups.
+ *
+ * Describe a log with {@link defineEventLog} and open it with `node.open`. The {@link EventLog} that
+ * you get appends events, reads them from any position, and starts the workers of consumer groups.
+ *
+ * @module
+ */
+
+export type { ConsumerGroup, MoveGroupOptions } from "./consumer-group.ts";
+export {
+  defineEventLog,
+  type EventLogDefinition,
+  type EventLogOptions,
+  type TransactionEventLog,
+} from "./define-event-log.ts";
+export type {
+  ConsumerGroupStatus,
+  DeadLetter,
+  EventGap,
+  EventHandler,
+  EventInfo,
+  EventLogStatus,
+  EventOptions,
+  EventPosition,
+  EventRun,
+  EventStart,
+  LoggedEvent,
+  ReadEventsOptions,
+  WorkEventsOptions,
+} from "./event-api.ts";
+export type { EventLog } from "./event-log.ts";
+export type { LogRetention } from "./operations/log-layout.ts";
+export type { Appended } from "./operations/log-operations.ts";

@@ -1,0 +1,256 @@
+/**
+ * A consumer group is a job queue that a log feeds. So its events have the leases, attempts, keys, declines and dead
+ * letters of jobs, and its members are ordinary workers.
+ *
+ * 1. The group takes an event only when a worker has a free slot. Its backlog is a cursor, and costs nothing.
+ * 2. Each event before the cursor is a loan, is a job, or has been handled. A gap is a job too.
+ * 3. A loan is a run that has no record yet. Most events complete in their first run, and then never need one. Before
+ *    anything else happens to a loan or to its key, it is recalled: it becomes the running job that it has stood for.
+ * 4. A job has a copy of its event. The log still has the event of each loan.
+ *
+ * @module
+ */
+
+import { invariant, MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/binary";
+import { reserveRetryMs } from "../../config.ts";
+import { encodeKey } from "../../encoding/key-format.ts";
+import type { CollectionRef, WriteContext } from "../../engine/operation.ts";
+import type { Key, ReadonlyTable, Table } from "../../engine/table.ts";
+import { ranks } from "../../jobs/queue/operations/job-index.ts";
+import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
+import type { JobAssignment } from "../../jobs/queue/operations/mailbox.ts";
+import { newRecord } from "../../jobs/queue/operations/new-record.ts";
+import { noValue, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
+import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
+import { parseGroupName } from "../group-names.ts";
+import type { EventFacts, FeedRecord, Loan } from "./feed-record.ts";
+import { logLimits } from "./limits.ts";
+import {
+  type Block,
+  blockLayout,
+  findBlock,
+  type LogHead,
+  logKeys,
+  offsetOf,
+  readLogHead,
+  type Start,
+  type StoredEvent,
+  storeLogHead,
+} from "./log-layout.ts";
+
+/** The id of the job of an event. */
+export function jobIdOf(offset: number): Key {
+  return encodeKey(String(offset));
+}
+
+/** Returns the feed of a queue for one write, or `undefined` if the queue is not a consumer group. */
+export function feedOf(queue: QueueWrite): Feed | undefined {
+  return queue.head.feed === null ? undefined : new Feed(queue, queue.head.feed);
+}
+
+/** Recalls loans of a group in a change of its own. That frees no slot, so nothing new is lent. */
+export function recallFrom(
+  group: Table,
+  context: WriteContext,
+  isRecalled: (loan: Loan) => boolean,
+): void {
+  const queue = new QueueWrite(group, context, { notices: [], linksLeft: 0 });
+  feedOf(queue)?.recall(isRecalled);
+  queue.store();
+}
+
+/**
+ * Makes a queue whose name is that of a consumer group follow its log, unless it does already.
+ *
+ * @throws `REJECTED` if the log has too many groups, and the errors of {@link offsetOf}.
+ */
+export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, start: Start): void {
+  const names = parseGroupName(name);
+  if (names === undefined || queue.head.feed !== null) return;
+  // The ids of its jobs could be mistaken for offsets.
+  if (Object.values(queue.head.counts).some((count) => count > 0))
+    throw new MosaikError("ALREADY_EXISTS", "an ordinary queue has this name; drop it first");
+  const log = { name: names.log, kind: "event-log", codec };
+  const table = queue.context.table(log);
+  const head = readLogHead(table);
+  const key = logKeys.group + encodeKey(names.group);
+  // A group that is being moved is listed already.
+  if (table.get(key) === undefined && ++head.groups > logLimits.groups) {
+    const message = `an event log can have ${logLimits.groups} consumer groups; delete a group that is no longer used`;
+    throw new MosaikError("REJECTED", message, { data: { reason: "full" } });
+  }
+  table.put(key, noValue);
+  storeLogHead(table, head);
+  queue.head.feed = { log, cursor: offsetOf(table, head, start), missed: 0, loans: [] };
+}
+
+/** The changes of one write to the cursor and the loans of a consumer group. */
+export class Feed {
+  readonly #queue: QueueWrite;
+  readonly #record: FeedRecord;
+  readonly #log: ReadonlyTable;
+  #logHead: LogHead | undefined;
+  /** The block that was read last. */
+  #block: Block | undefined;
+  /** The hashes of the keys that are lent. It may also have some that no longer are. */
+  #keyHashes: Set<number> | undefined;
+
+  constructor(queue: QueueWrite, record: FeedRecord) {
+    this.#queue = queue;
+    this.#record = record;
+    this.#log = queue.context.table(record.log);
+  }
+
+  get #head(): LogHead {
+    this.#logHead ??= readLogHead(this.#log);
+    return this.#logHead;
+  }
+
+  /** Whether the retention has removed events that the group has not come to. */
+  get isOvertaken(): boolean {
+    return this.#record.cursor < this.#head.first;
+  }
+
+  /** Moves the cursor past the removed events, and leaves a job that tells a worker about them. */
+  skipGap(): void {
+    const { cursor } = this.#record;
+    const { first, trimmedAtMs } = this.#head;
+    this.#record.missed += first - cursor;
+    this.#record.cursor = first;
+    PLANTED: if (globalThis.plantedBug === "silent-gap") return;
+    this.#addJob(cursor, { value: noValue }, { atMs: trimmedAtMs, gapEnd: first }, undefined);
+  }
+
+  /** Whether there is another event, and the group has room for it. */
+  hasNext(): boolean {
+    const { cursor } = this.#record;
+    if (cursor >= this.#head.next || this.isOvertaken) return false;
+    const { waiting, delayed, declined } = this.#queue.head.counts;
+    const pending = waiting + delayed + declined;
+    if (pending === 0) return true;
+    const { context } = this.#queue;
+    // Copies of events that cannot start must not use up the reserve, or the events before them could not start either.
+    if (context.isFull()) {
+      this.#queue.wakeBy(context.now + reserveRetryMs);
+      return false;
+    }
+    const bytes = pending * this.#eventAt(cursor).event.value.length;
+    return pending < logLimits.pendingEvents && bytes < logLimits.pendingBytes;
+  }
+
+  /** Gives the next event to a worker. If its key is taken, it waits as a job instead, and the result is `undefined`. */
+  takeNext(worker: number): JobAssignment | undefined {
+    const queue = this.#queue;
+    const offset = this.#record.cursor++;
+    const { event, facts } = this.#eventAt(offset);
+    const { key, value } = event;
+    if (key !== undefined) {
+      this.recallKey(key);
+      if (queue.keys.isInUse(key)) return void this.#addJob(offset, event, facts, undefined);
+    }
+    const { loans } = this.#record;
+    if (loans[0] !== undefined && loans[0].offset <= offset - logLimits.loanSpan)
+      this.recall((loan) => loan.offset <= offset - logLimits.loanSpan);
+    const token = queue.context.nextToken();
+    const loan = { offset, token, worker, keyHash: key === undefined ? 0 : hashOf(key) };
+    // One write may have to recall all loans, so their values must be small.
+    if (value.length > logLimits.loanBytes) this.#addJob(offset, event, facts, loan);
+    else {
+      this.#record.loans.push(loan);
+      this.#keyHashes?.add(loan.keyHash);
+      queue.head.counts.running++;
+    }
+    const assignment: JobAssignment = {
+      id: jobIdOf(offset),
+      token,
+      attempt: 1,
+      failures: 0,
+      postponements: 0,
+      settings: { event: facts },
+      leaseMs: 0,
+      waitedMs: queue.context.now - facts.atMs,
+      isRateLimited: false,
+      journal: token,
+      hasRecords: false,
+      continues: 0,
+      value,
+      trace: event.trace ?? null,
+    };
+    queue.workers.takeSlot(worker, assignment, ranks.firstPriority);
+    return assignment;
+  }
+
+  /** Ends the loan of a run that has completed, and returns false if that run has no loan. */
+  complete(worker: number, token: number): boolean {
+    const { loans } = this.#record;
+    const at = loans.findIndex((loan) => loan.token === token && loan.worker === worker);
+    if (at < 0) return false;
+    loans.splice(at, 1);
+    this.#queue.head.counts.running--;
+    return true;
+  }
+
+  /** Turns the loans that pass a test into running jobs. */
+  recall(isRecalled: (loan: Loan) => boolean): void {
+    const recalled = this.#record.loans.filter(isRecalled);
+    if (recalled.length === 0) return;
+    this.#record.loans = this.#record.loans.filter((loan) => !isRecalled(loan));
+    this.#queue.head.counts.running -= recalled.length;
+    for (const loan of recalled) {
+      const { event, facts } = this.#eventAt(loan.offset);
+      this.#addJob(loan.offset, event, facts, loan);
+    }
+  }
+
+  /** Lets the queue see that a loan holds a key. If another key has the same hash, its loan is recalled needlessly. */
+  recallKey(key: Key): void {
+    PLANTED: if (globalThis.plantedBug === "loan-holds-no-key") return;
+    const keyHash = hashOf(key);
+    this.#keyHashes ??= new Set(this.#record.loans.map((loan) => loan.keyHash));
+    if (this.#keyHashes.delete(keyHash)) this.recall((loan) => loan.keyHash === keyHash);
+  }
+
+  #addJob(offset: number, event: StoredEvent, facts: EventFacts, run: Loan | undefined): void {
+    const queue = this.#queue;
+    const { now, version } = queue.context;
+    const { key, trace, value } = event;
+    // The events of a key must start in the order of their offsets, and tokens have risen with those.
+    const order = run?.token ?? queue.context.nextToken();
+    const waiting = newRecord(
+      { key, trace, value, settings: { event: facts } },
+      { state: "waiting", atMs: now, order, addedIn: version, dueByMs: 0 },
+    );
+    const job: JobRecord =
+      run === undefined
+        ? waiting
+        : {
+            ...waiting,
+            state: "running",
+            attempt: 1,
+            worker: run.worker,
+            token: run.token,
+            holdsKey: key !== undefined,
+          };
+    queue.move(jobIdOf(offset), undefined, job);
+    if (job.value === null) queue.table.put(valueKey(job), value);
+  }
+
+  #eventAt(offset: number): { readonly event: StoredEvent; readonly facts: EventFacts } {
+    let block = this.#block;
+    if (block?.events[offset - block.firstOffset] === undefined) {
+      block = layout.decode(blockLayout, findBlock(this.#log, offset).value);
+      this.#block = block;
+    }
+    const event = block.events[offset - block.firstOffset];
+    invariant(event !== undefined, "a log keeps the events of all loans");
+    return { event, facts: { atMs: block.atMs, id: event.id, key: event.key } };
+  }
+}
+
+/** The 32-bit FNV-1a hash of a key, but never 0. */
+function hashOf(key: Key): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
+  return hash >>> 0 || 1;
+}
