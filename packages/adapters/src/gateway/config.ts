@@ -27,7 +27,10 @@ export const resultWaitMs = { default: 25_000, max: 300_000 } as const;
 /** How long `close()` waits for requests, in milliseconds. Kubernetes kills a process after 30 seconds, and the node must close too. */
 export const drainTimeoutMsDefault = 20_000;
 
-/** The entries in one page of a map. */
+/** The most events that one request appends to an event log. They share a transaction. */
+export const batchEventsMax = 1_000;
+
+/** The entries in one page of a map, or the events in one page of an event log. */
 export const pageEntries = { default: 100, max: 1_000 } as const;
 /** A page ends early once its JSON has this many characters. */
 export const pageLengthMax: number = 1_024 * 1_024;

@@ -5,6 +5,8 @@ import type { HttpProblem } from "./problem.ts";
 
 /** The source of a response with server-sent events. It must release what it holds when the request's signal aborts. */
 export interface ServerEvents {
+  /** The text that is sent together with the headers. Default: a comment. */
+  readonly opening?: string;
   /** Yields the text of each event, from {@link formatEvent}. */
   readonly events: AsyncIterator<string>;
 }
@@ -19,6 +21,11 @@ export const eventStreamHeaders: Readonly<Record<string, string>> = {
 /** Formats a server-sent event. JSON has no line breaks, so the data is always one line. */
 export function formatEvent(name: "item" | "gap" | "end", data: unknown): string {
   return `event: ${name}\ndata: ${formatJson(data)}\n\n`;
+}
+
+/** Formats the last event of a stream. It is not called "error", which EventSource uses for lost connections. */
+export function formatProblemEvent(problem: HttpProblem): string {
+  return `event: problem\ndata: ${problem.reply().body}\n\n`;
 }
 
 interface EventStreamInit {
@@ -36,7 +43,7 @@ interface EventStreamInit {
  * so the backpressure of the client's socket reaches the source.
  */
 export function createEventStream(
-  { events }: ServerEvents,
+  { events, opening = ": open\n\n" }: ServerEvents,
   { clock, signal, report, onEnd }: EventStreamInit,
 ): ReadableStream<Uint8Array> {
   let controller!: ReadableStreamDefaultController<Uint8Array>;
@@ -54,7 +61,7 @@ export function createEventStream(
   const send = (text: string): void => controller.enqueue(encodeUtf8(text));
 
   // Some servers and proxies hold the headers back until the body begins.
-  send(": open\n\n");
+  send(opening);
   const stopHeartbeats = every(clock, heartbeatMs, () => {
     // Heartbeats must not pile up for a client that does not read.
     if (state === "waiting" && controller.desiredSize === 0) send(": heartbeat\n\n");
@@ -78,8 +85,8 @@ export function createEventStream(
 
   function fail(error: unknown): void {
     if (!end()) return;
-    // The status has been sent already. The event is not called "error", which EventSource uses for lost connections.
-    send(`event: problem\ndata: ${report(error).reply().body}\n\n`);
+    // The status has been sent already.
+    send(formatProblemEvent(report(error)));
     controller.close();
   }
 

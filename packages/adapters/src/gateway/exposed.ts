@@ -1,11 +1,13 @@
 import type { AnyFunction } from "@mosaik/functions";
 import { checkType } from "@mosaik/primitives";
 import type { CollectionDefinition } from "@mosaik/store";
+import type { EventLogDefinition } from "@mosaik/store/event-log";
 import type { QueueDefinition } from "@mosaik/store/jobs";
 import type { StreamDefinition } from "@mosaik/streams";
 import type { Route } from "./route.ts";
 import type { RouteContext } from "./route-context.ts";
 import { functionRoutes } from "./routes/functions.ts";
+import { logRoutes } from "./routes/logs.ts";
 import { type AnyMapDefinition, mapRoutes } from "./routes/maps.ts";
 import { queueRoutes } from "./routes/queues.ts";
 import { streamRoutes } from "./routes/streams.ts";
@@ -20,6 +22,8 @@ export interface Exposed {
   readonly queues?: readonly CollectionDefinition<unknown>[] | undefined;
   /** The maps whose entries clients may read, list, **write and delete**. Default: none. */
   readonly maps?: readonly CollectionDefinition<unknown>[] | undefined;
+  /** The event logs that clients may read, follow as server-sent events, and **append to**. Default: none. */
+  readonly logs?: readonly CollectionDefinition<unknown>[] | undefined;
   /** The streams that clients may follow as server-sent events. Default: none. */
   readonly streams?: readonly StreamDefinition<unknown, never>[] | undefined;
 }
@@ -39,6 +43,12 @@ export function routesOf(context: RouteContext, exposed: Exposed): Route[] {
     (each) => each.kind === "queue",
   );
   const maps = checkList("maps", "defineMap", exposed.maps, (each) => each.kind === "map");
+  const logs = checkList(
+    "logs",
+    "defineEventLog",
+    exposed.logs,
+    (each) => each.kind === "event-log",
+  );
   const streams = checkList(
     "streams",
     "defineStream",
@@ -50,11 +60,12 @@ export function routesOf(context: RouteContext, exposed: Exposed): Route[] {
     ...functions.flatMap((each) => functionRoutes(context, each)),
     ...queues.flatMap((each) => queueRoutes(context, each as QueueDefinition<unknown>)),
     ...maps.flatMap((each) => mapRoutes(context, each as AnyMapDefinition)),
+    ...logs.flatMap((each) => logRoutes(context, each as EventLogDefinition<unknown>)),
     ...streams.flatMap((each) => streamRoutes(context, each)),
   ];
   if (routes.length === 0) {
     throw new RangeError(
-      "the gateway would expose nothing: give it functions, queues, maps or streams",
+      "the gateway would expose nothing: give it functions, queues, maps, logs or streams",
     );
   }
   const seen = new Set<string>();

@@ -12,7 +12,7 @@ import {
 import { ttlMsMax } from "@mosaik/store";
 import { type Context, Hono } from "hono";
 import { drainTimeoutMsDefault, idempotencyDefaults, limitDefaults } from "./config.ts";
-import { createEventStream, eventStreamHeaders } from "./event-stream.ts";
+import { createEventStream, eventStreamHeaders, formatProblemEvent } from "./event-stream.ts";
 import { type Exposed, routesOf } from "./exposed.ts";
 import { readBody, readParameters, requireToken } from "./guards.ts";
 import { Idempotency } from "./idempotency.ts";
@@ -104,6 +104,7 @@ const gatewayOptions: OptionNames<GatewayOptions> = {
   functions: true,
   queues: true,
   maps: true,
+  logs: true,
   streams: true,
   basePath: true,
   limits: true,
@@ -112,8 +113,8 @@ const gatewayOptions: OptionNames<GatewayOptions> = {
 
 /**
  * Creates an HTTP gateway, through which programs in any language can use the given functions,
- * queues, maps and streams with JSON. The gateway opens no port. Pass its `fetch` to your server,
- * or run `mosaik gateway` instead.
+ * queues, maps, event logs and streams with JSON. The gateway opens no port. Pass its `fetch` to
+ * your server, or run `mosaik gateway` instead.
  *
  * @throws `TypeError` or `RangeError` if an option is invalid, for example if the token is too
  * short or nothing is exposed.
@@ -150,7 +151,11 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
     log,
   });
   const routes = routesOf({ node, clock, components, idempotency }, options);
-  if ([options.maps, options.queues].flat().some((each) => each?.name === remembering.name)) {
+  if (
+    [options.maps, options.queues, options.logs]
+      .flat()
+      .some((each) => each?.name === remembering.name)
+  ) {
     throw new RangeError(
       `the gateway cannot expose "${remembering.name}", because it keeps its idempotency keys there: choose another idempotency.name`,
     );
@@ -211,7 +216,16 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
     );
   }
   app.notFound(() => responseOf(new HttpProblem("NOT_FOUND").reply()));
-  app.onError((error, context) => responseOf(report(log, context, error).reply()));
+  app.onError((error, context) => {
+    const problem = report(log, context, error);
+    const lastEventId = context.req.header("last-event-id");
+    const isReconnecting = context.req.method === "GET" && Boolean(lastEventId);
+    if (!isReconnecting || !problemKinds[problem.code].retryable)
+      return responseOf(problem.reply());
+    // An EventSource gives up for good at an error status, but reconnects after a stream that ends.
+    const body = `id: ${lastEventId}\n${formatProblemEvent(problem)}`;
+    return new Response(body, { headers: eventStreamHeaders });
+  });
 
   const close: Gateway["close"] = async (closeOptions = {}) => {
     checkOptions("close()", closeOptions, { timeoutMs: true });

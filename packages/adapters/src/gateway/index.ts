@@ -1,6 +1,6 @@
 /**
  * An HTTP gateway that lets programs in any language call functions, add jobs, read and write maps
- * and follow streams, with JSON and a bearer token.
+ * and event logs, and follow streams, with JSON and a bearer token.
  *
  * {@link createGateway} returns a fetch handler for your own server. The command `mosaik gateway`
  * runs the same gateway as a standalone process.

@@ -20,6 +20,22 @@ export function formatJson(value: unknown): string {
   return JSON.stringify(value, replaceNative) ?? "null";
 }
 
+/** Like {@link formatJson}, but returns `undefined` for a value that JSON would change or cannot hold, such as `NaN` or a cycle. */
+export function formatExactJson(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value, function (this: Record<string, unknown>, key, each: unknown) {
+      const original = this[key];
+      const number = original instanceof Date ? original.getTime() : original;
+      const isLost = original instanceof RegExp || original instanceof Error;
+      if (isLost || (typeof number === "number" && !Number.isFinite(number)))
+        throw new TypeError(`JSON has no form for ${String(original)}`);
+      return replaceNative.call(this, key, each);
+    });
+  } catch {
+    return undefined;
+  }
+}
+
 function replaceNative(this: Record<string, unknown>, key: string, value: unknown): unknown {
   // `value` has been through `toJSON`, which turns a Buffer into an object.
   const original = this[key];

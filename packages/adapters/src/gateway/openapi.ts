@@ -21,6 +21,10 @@ const problemSchema: JsonSchema = {
       type: "string",
       description: "Why a change was `REJECTED`, such as `full` or `draining`.",
     },
+    from: { type: "integer", description: "The first offset that an event log no longer has." },
+    to: { type: "integer", description: "The first offset after those that it no longer has." },
+    offset: { type: "integer", description: "The offset of an event that cannot be read." },
+    next: { type: "string", description: "The `start` that skips these events." },
     errors: {
       type: "array",
       description: "The invalid fields of the request.",

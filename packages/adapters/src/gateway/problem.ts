@@ -41,6 +41,7 @@ type HttpCode =
   | "IDEMPOTENCY_KEY_REUSED"
   | "INEXACT_NUMBER"
   | "IN_PROGRESS"
+  | "POSITION_LOST"
   | "RESPONSE_NOT_KEPT";
 
 type ProblemCode = ErrorCode | HttpCode;
@@ -157,6 +158,11 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
   },
   DATA_LOST: { status: 500, detail: "The data nodes have lost the shared data." },
   EVENTS_MISSED: { status: 410, detail: "The event log no longer has these events." },
+  POSITION_LOST: {
+    status: 410,
+    detail:
+      "The event log was dropped or restored from a backup after this position was read. Read it again from the beginning.",
+  },
   STORAGE_FAILED: storageFailed,
   HALTED: storageFailed,
   CORRUPT_DATA: internal,

@@ -131,7 +131,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
       .action(run(async () => (await import("./node/run-node.ts")).runRelay)),
 
-    command("gateway", servingHttp, "expose functions, queues, maps and streams over HTTP")
+    command("gateway", servingHttp, "expose functions, queues, maps, logs and streams over HTTP")
       .argument("<module>", "module that exports arrays named functions, queues, maps or streams")
       .addHelpText(
         "after",

@@ -45,3 +45,22 @@ export function connect(node: TestNode, options: Partial<GatewayOptions>) {
 
   return { gateway, start, finish, send: (line: string, sent?: Sent) => finish(start(line, sent)) };
 }
+
+/** Reads an event stream until the text that has newly arrived matches. */
+export async function follow(node: TestNode, started: Promise<Response>) {
+  const { body, status } = await node.advanceUntil(started);
+  if (status !== 200 || body === null) throw new Error(`expected an event stream, got ${status}`);
+  const reader = body.getReader();
+  const until = async (pattern: RegExp): Promise<string> => {
+    let text = "";
+    while (!pattern.test(text)) {
+      const { value } = await node.advanceUntil(reader.read(), { withinMs: 60_000 });
+      if (value === undefined)
+        throw new Error(`the stream has ended after ${JSON.stringify(text)}`);
+      text += new TextDecoder().decode(value);
+    }
+    return text;
+  };
+  await node.advance(1_000);
+  return { until, cancel: () => reader.cancel() };
+}

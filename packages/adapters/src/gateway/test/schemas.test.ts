@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { connect } from "./client.ts";
-import { functions, maps, queues, streams } from "./shop.ts";
+import { functions, logs, maps, queues, streams } from "./shop.ts";
 
 let node: TestNode;
 beforeAll(async () => {
@@ -118,7 +118,7 @@ test("a schema that cannot be described still validates, and is reported", async
 });
 
 test("the OpenAPI document has every operation, and all its references resolve", async () => {
-  const { body: document } = await connect(node, { functions, queues, maps, streams }).send(
+  const { body: document } = await connect(node, { functions, queues, maps, logs, streams }).send(
     "GET /openapi.json",
   );
   const operations = Object.entries<object>(document.paths).map(
@@ -136,6 +136,8 @@ test("the OpenAPI document has every operation, and all its references resolve",
     "get,put,delete /maps/stock/entries/{key}",
     "get /maps/shelves/entries",
     "get,put,delete /maps/shelves/entries/{key}",
+    "post,get /logs/sales/events",
+    "get /logs/sales",
     "get /streams/prices",
   ]);
   for (const [, path = ""] of JSON.stringify(document).matchAll(/"\$ref":"#\/([^"]*)"/g)) {

@@ -1,4 +1,5 @@
 import {
+  defineEventLog,
   defineFunction,
   defineMap,
   defineQueue,
@@ -35,10 +36,12 @@ const Shelves = defineMap("shelves", { key: z.tuple([z.string(), z.int()]), sche
 export const Prices = defineStream("prices", {
   schema: z.object({ sku: z.string(), cents: z.int() }),
 });
+export const Sales = defineEventLog("sales", { schema: z.object({ sku: z.string() }) });
 
 export const functions = [Quote, Count, Sum];
 export const queues = [Mails];
 export const maps = [Stock, Shelves];
+export const logs = [Sales];
 export const streams = [Prices];
 
 /** Serves the functions of the shop, and runs its jobs. */

@@ -1,28 +1,9 @@
 import { defineFunction, itemsOf } from "mosaik";
-import { createTestNode, type TestNode } from "mosaik/testing";
+import { createTestNode } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { connect } from "./client.ts";
+import { connect, follow } from "./client.ts";
 import { Count, maps, Prices, runShop, streams } from "./shop.ts";
-
-/** Reads an event stream until the text that has newly arrived matches. */
-async function follow(node: TestNode, started: Promise<Response>) {
-  const { body, status } = await node.advanceUntil(started);
-  if (status !== 200 || body === null) throw new Error(`expected an event stream, got ${status}`);
-  const reader = body.getReader();
-  const until = async (pattern: RegExp): Promise<string> => {
-    let text = "";
-    while (!pattern.test(text)) {
-      const { value } = await node.advanceUntil(reader.read(), { withinMs: 60_000 });
-      if (value === undefined)
-        throw new Error(`the stream has ended after ${JSON.stringify(text)}`);
-      text += new TextDecoder().decode(value);
-    }
-    return text;
-  };
-  await node.advance(1_000);
-  return { until, cancel: () => reader.cancel() };
-}
 
 test("a stream sends its items, heartbeats while it is idle, and a gap after a reconnection", async () => {
   await using node = await createTestNode();
