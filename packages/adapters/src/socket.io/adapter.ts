@@ -1,8 +1,16 @@
+import { waitAtMost } from "@mosaik/primitives";
 import type { Namespace, Socket } from "socket.io";
-import { Adapter, type BroadcastOptions, type Room, type SocketId } from "socket.io-adapter";
+import {
+  Adapter,
+  type BroadcastOptions,
+  type Room,
+  type Session,
+  type SocketId,
+} from "socket.io-adapter";
 import type { Cluster, Interest, LocalNamespace } from "./cluster.ts";
 import { routedRoomsMax } from "./config.ts";
 import { EncodedEvent, eventType, type Packet, reusingEncoder } from "./encoded-event.ts";
+import type { Recovery } from "./recovery.ts";
 import {
   type Notice,
   optionsOf,
@@ -22,15 +30,17 @@ import {
 export class MosaikAdapter extends Adapter implements LocalNamespace {
   readonly #namespace: Namespace;
   readonly #cluster: Cluster;
+  readonly #recovery: Recovery | undefined;
   readonly #roomInterests = new Map<Room, Interest>();
   #namespaceInterest: Interest | undefined;
   /** The rooms that `socketsJoin` is filling on other servers, each with the number of such calls. */
   readonly #filling = new Map<Room, number>();
 
-  constructor(namespace: Namespace, cluster: Cluster) {
+  constructor(namespace: Namespace, cluster: Cluster, recovery: Recovery | undefined) {
     super(namespace);
     this.#namespace = namespace;
     this.#cluster = cluster;
+    this.#recovery = recovery;
     Reflect.set(this, "encoder", reusingEncoder(namespace.server)); // a private field of the base class
     cluster.add(namespace.name, this);
     this.on("delete-room", (room: Room) => {
@@ -40,11 +50,24 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
   }
 
   /** It can still publish afterwards: an empty dynamic namespace is closed before its last `disconnect` listeners run. */
-  override close(): void {
+  override async close(): Promise<void> {
     for (const interest of this.#roomInterests.values()) interest.close();
     this.#roomInterests.clear();
     this.#leaveNamespace();
     this.#cluster.remove(this.#namespace.name, this);
+    if (this.#recovery === undefined) return;
+    // `io.close()` waits for this before it drops the connections, so the clients find their sessions elsewhere.
+    const { clock, requestTimeoutMs } = this.#cluster;
+    await waitAtMost(clock, requestTimeoutMs, this.#recovery.stored());
+  }
+
+  override persistSession(session: Omit<Session, "missedPackets">): void {
+    this.#recovery?.persist(session);
+  }
+
+  override async restoreSession(pid: string, offset: string): Promise<Session> {
+    // The base class also returns `null`, although its type does not say so.
+    return (await this.#recovery?.restore(pid, offset)) as Session;
   }
 
   override async serverCount(): Promise<number> {
@@ -61,7 +84,9 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     }
     const joined = this.#whenKnown(rooms);
     // A socket that joins in a middleware is not listed yet. It is held when it joins the room of its id.
-    const connection = sockets.get(id)?.conn;
+    const socket = sockets.get(id);
+    if (socket !== undefined) this.#recovery?.attach(socket);
+    const connection = socket?.conn;
     if (joined !== undefined && connection !== undefined && !this.#bypassesEngine()) {
       this.#cluster.holds.holdUntil(connection as object, joined);
     }
@@ -70,14 +95,22 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
   }
 
   override delAll(id: SocketId): void {
+    this.#recovery?.detach(id);
     super.delAll(id);
     if (this.sids.size === 0) this.#leaveNamespace();
   }
 
   override broadcast(packet: Packet, options: BroadcastOptions): void {
-    const event = EncodedEvent.encode(this.#namespace.server, this.#namespace.name, packet.data);
-    this.#notify({ kind: "broadcast", target: this.#target(options), parts: event.parts });
-    super.broadcast(event, options);
+    // With recovery, `socket.emit()` comes here too. Only this connection could answer an event with a callback.
+    if (packet.id !== undefined) {
+      super.broadcast(packet, options);
+      return;
+    }
+    const id = options.flags?.volatile ? undefined : this.#recovery?.nextId;
+    const data = id === undefined ? packet.data : [...packet.data, id];
+    const event = EncodedEvent.encode(this.#namespace.server, this.#namespace.name, data);
+    this.#notify({ kind: "broadcast", target: this.#target(options), parts: event.parts, id });
+    this.#deliver(event, options, id);
   }
 
   /**
@@ -166,7 +199,8 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     const options = optionsOf(notice.target);
     switch (notice.kind) {
       case "broadcast":
-        super.broadcast(new EncodedEvent(this.#namespace.server, notice.parts), options);
+        if (!options.flags?.local)
+          this.#deliver(new EncodedEvent(this.#namespace.server, notice.parts), options, notice.id);
         break;
       case "leave":
         super.delSockets(options, notice.rooms);
@@ -195,11 +229,22 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
       case "fetch":
         void super.fetchSockets(options).then((sockets) => finish(sockets.map(detailsOf)));
         break;
+      case "release":
+        void Promise.resolve(this.#recovery?.release(question.pid)).then((isStored) =>
+          finish(isStored ? [true] : []),
+        );
+        break;
       case "emit-with-ack":
         // The sender ignores a second call, because this server is done by then.
         this.#emitOnServer([...question.data, (value: unknown) => finish([value])]);
         break;
     }
+  }
+
+  #deliver(event: EncodedEvent, options: BroadcastOptions, id: string | undefined): void {
+    // `apply` is the private method with which the base class finds the sockets of a broadcast.
+    if (id !== undefined && this.#recovery) this["apply"](options, this.#recovery.recorder(id));
+    super.broadcast(event, options);
   }
 
   #broadcastForOtherServer(
@@ -234,7 +279,9 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
   /** Sends a notice to the servers that have sockets which it is about. */
   #notify(notice: Notice): void {
     const { namespace, rooms, flags } = notice.target;
-    if (flags?.local) return;
+    // A local event is for no other server, but its client may need it again after it has moved to one.
+    const isReplayable = notice.kind === "broadcast" && notice.id !== undefined;
+    if (flags?.local && !isReplayable) return;
     const isForAll =
       rooms.length === 0 ||
       rooms.length > routedRoomsMax ||

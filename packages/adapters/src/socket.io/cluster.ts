@@ -14,8 +14,10 @@ import {
   waitAtMost,
 } from "@mosaik/primitives";
 import { defineTopic, type Loss, type Topics } from "@mosaik/streams/topics";
+import type { StoreNode } from "../stores/open.ts";
 import { ClientHolds } from "./client-hold.ts";
 import { answerPartBytes, askAgainBackoff, introductionMsMax, joinHoldMsMax } from "./config.ts";
+import { MessageLog } from "./message-log.ts";
 import { Outbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
 import {
@@ -39,6 +41,8 @@ export interface ClusterInit {
   readonly topic: ReturnType<typeof defineAdapterTopic>;
   readonly requestTimeoutMs: number;
   readonly onError: ((error: unknown) => void) | undefined;
+  /** Set if connection state recovery is on. */
+  readonly recovery: { readonly node: StoreNode; readonly keptMs: number } | undefined;
 }
 
 /** A namespace of this server, as the cluster sees it. */
@@ -82,8 +86,8 @@ export interface Interest {
 }
 
 /**
- * Connects one Socket.IO server, with all its namespaces, to the others. All kinds of messages travel on one topic, so
- * they arrive in the order of the calls.
+ * Connects one Socket.IO server, with all its namespaces, to the others. All kinds of messages travel on one topic, or
+ * with connection state recovery in one event log, so they arrive in the order of the calls.
  */
 export class Cluster {
   readonly clock: Clock;
@@ -91,6 +95,7 @@ export class Cluster {
   readonly requestTimeoutMs: number;
   /** They are shared by the namespaces, because a client has one connection for all of them. */
   readonly holds: ClientHolds;
+  readonly messageLog: MessageLog | undefined;
   isClosed = false;
   readonly #init: ClusterInit;
   readonly #servers: Servers;
@@ -115,7 +120,7 @@ export class Cluster {
   #sequence: number;
 
   constructor(init: ClusterInit) {
-    const { node, topic } = init;
+    const { node, topic, recovery } = init;
     const { clock, log, random } = node.topics.context;
     this.#init = init;
     this.clock = clock;
@@ -127,9 +132,20 @@ export class Cluster {
     this.#sequence = Math.floor(random.next() * 2 ** 48);
     this.#servers = new Servers(node.discovery, topic.name, (server) => this.#onGone(server));
     this.#replies = this.subscribe(subjects.server(serverId(node.peer, this.#servers.slot)));
-    this.#questions = this.subscribe(subjects.servers);
+    this.#questions = this.subscribe(recovery ? subjects.all : subjects.servers);
     this.#starting = this.#start();
     this.#introducing = this.#introduce();
+    this.messageLog =
+      recovery &&
+      new MessageLog({
+        node: recovery.node,
+        name: `${topic.name}.messages`,
+        keptMs: recovery.keptMs,
+        started: this.#starting,
+        closed: this.#closed.signal,
+        onFrame: (frame, peer) => this.#tryToReceive(frame, peer),
+        report: this.report,
+      });
   }
 
   async #start(): Promise<string[]> {
@@ -185,8 +201,11 @@ export class Cluster {
   }
 
   subscribe(subject: string): Interest {
-    const { node, topic } = this.#init;
-    const subscribing = node.topics.subscribe(topic, subject, this.#handlers).catch((error) => {
+    const { node, topic, recovery } = this.#init;
+    // The event log brings every message here. The topic then only reveals servers that do not use the log.
+    const isNeeded = recovery === undefined || subject === subjects.all;
+    const making = isNeeded ? node.topics.subscribe(topic, subject, this.#handlers) : undefined;
+    const subscribing = Promise.resolve(making).catch((error) => {
       // A node that closes just after it has started, as a script does, has lost nothing.
       if (!isMosaikError(error, "CLOSED")) this.report(error);
     });
@@ -279,6 +298,10 @@ export class Cluster {
     fail: (error: Error) => void,
     notBefore?: Promise<unknown>,
   ): void {
+    if (this.messageLog !== undefined) {
+      this.messageLog.append("frame", frame);
+      return;
+    }
     const { node, topic } = this.#init;
     const publish = (): void => {
       for (const subject of to) node.topics.publish(topic, subject, frame).catch(fail);
@@ -294,11 +317,12 @@ export class Cluster {
 
   readonly #handlers = {
     onMessage: (message: { readonly value: Uint8Array; readonly publisher: PeerId }): void => {
-      try {
-        this.#receive(message.value, message.publisher);
-      } catch (error) {
-        this.report(error);
+      if (this.messageLog !== undefined) {
+        const text = `the Socket.IO server on the node ${message.publisher} does not hear this one, and its events cannot be replayed: set connectionStateRecovery on all servers, also on those that only emit`;
+        this.report(new MosaikError("INCOMPATIBLE", text));
+        this.messageLog.append("hole");
       }
+      this.#tryToReceive(message.value, message.publisher);
     },
     onMissed: ({ publisher, reason }: Loss): void => {
       if (this.#lossesReported.has(publisher)) return;
@@ -308,6 +332,14 @@ export class Cluster {
       this.report(new MosaikError("UNAVAILABLE", message));
     },
   };
+
+  #tryToReceive(bytes: Uint8Array, publisher: PeerId): void {
+    try {
+      this.#receive(bytes, publisher);
+    } catch (error) {
+      this.report(error);
+    }
+  }
 
   #receive(bytes: Uint8Array, publisher: PeerId): void {
     const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -336,7 +368,8 @@ export class Cluster {
       const notBefore = question.kind === "emit-with-ack" ? this.#whenJoinsAreKnown() : undefined;
       try {
         const frame = this.#encode({ kind: "reply", request, answer });
-        if (question.kind === "fetch" && frame.length > answerPartBytes)
+        // The event log splits large frames itself.
+        if (question.kind === "fetch" && frame.length > answerPartBytes && !this.messageLog)
           this.#sendInParts(sender, request, frame).catch(onFailure);
         else this.#send([subjects.server(sender)], frame, onFailure, notBefore);
       } catch (error) {

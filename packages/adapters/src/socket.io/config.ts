@@ -29,3 +29,18 @@ export const introductionMsMax = 2_000;
 
 /** A larger answer to `fetchSockets()` is sent in parts of this many bytes, because a message can have only 4 MiB. */
 export const answerPartBytes = 256 * 2 ** 10;
+
+/** For connection state recovery, the most bytes of recent messages that the event log keeps, and each server in its memory. */
+export const keptBytesMax = 64 * 2 ** 20;
+
+/** The most bytes of a server's messages that wait for the data nodes. Further messages are dropped. */
+export const unreadBytesMax = 16 * 2 ** 20;
+
+/** When a server tries again to append to the event log, or to follow it. */
+export const logRetryBackoff: BackoffPolicy = { firstMs: 100, longestMs: 5_000 };
+
+/** The most recent events of a socket whose ids its session holds. A client that has lost more in transit does not recover. */
+export const sentEventsMax = 1_000;
+
+/** How long a client that has come back waits for its former server to store its session, in milliseconds. That server may be dead. */
+export const releaseMsMax = 2_000;

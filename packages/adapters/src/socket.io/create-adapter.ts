@@ -3,15 +3,17 @@ import { checkInteger, checkOptions, type OptionNames, type PeerId } from "@mosa
 import type { Topics } from "@mosaik/streams/topics";
 import type { Namespace } from "socket.io";
 import type { Adapter } from "socket.io-adapter";
+import type { StoreNode } from "../stores/open.ts";
 import { MosaikAdapter } from "./adapter.ts";
 import { Cluster, defineAdapterTopic } from "./cluster.ts";
 import { requestTimeoutMsDefault } from "./config.ts";
+import { Recovery, readRecoverySettings } from "./recovery.ts";
 
 /**
  * The parts of a node that the Socket.IO adapter uses. Any node from `createNode` works, and the
- * network needs no data node.
+ * network needs no data node unless `connectionStateRecovery` is on.
  */
-export interface SocketIoNode {
+export interface SocketIoNode extends Partial<StoreNode> {
   readonly peer: PeerId;
   readonly discovery: Discovery;
   readonly topics: Topics;
@@ -45,6 +47,9 @@ const optionNames: OptionNames<SocketIoAdapterOptions> = {
 /**
  * Creates a Socket.IO adapter that connects the servers on all nodes of the network, in place of
  * `@socket.io/redis-adapter`. A broadcast to a room goes straight to the servers that have members of that room.
+ *
+ * If the server has the option `connectionStateRecovery`, a client can recover its session on any server. All servers
+ * then need that option, and their messages travel through an event log on the data nodes.
  *
  * Close the Socket.IO server before the node, so that the events of its `disconnect` listeners still reach the others.
  *
@@ -86,16 +91,15 @@ export function createAdapter(
   // Socket.IO calls this with `new`, so it cannot be an arrow function.
   return function adapterOf(namespace) {
     const { server } = namespace;
+    const settings = readRecoverySettings(server, node, topic.name);
     let cluster = clusters.get(server);
     if (cluster === undefined || cluster.isClosed) {
-      cluster = new Cluster({ node, topic, requestTimeoutMs, onError });
+      cluster = new Cluster({ node, topic, requestTimeoutMs, onError, recovery: settings });
       clusters.set(server, cluster);
-      if (server._opts.connectionStateRecovery) {
-        cluster.log.warn(
-          "the Socket.IO adapter does not support connectionStateRecovery: a client that reconnects gets a new session, and `socket.recovered` is false",
-        );
-      }
     }
-    return new MosaikAdapter(namespace, cluster);
+    const { messageLog } = cluster;
+    const recovery =
+      settings && messageLog && new Recovery(namespace, cluster, messageLog, settings);
+    return new MosaikAdapter(namespace, cluster, recovery);
   };
 }

@@ -14,7 +14,13 @@ export type EncodedPart = string | Uint8Array;
 
 /** A message that is not answered. */
 export type Notice =
-  | { readonly kind: "broadcast"; readonly target: Target; readonly parts: EncodedPart[] }
+  | {
+      readonly kind: "broadcast";
+      readonly target: Target;
+      readonly parts: EncodedPart[];
+      /** The id of an event that can be replayed. It is also the last argument of the event. */
+      readonly id: string | undefined;
+    }
   | { readonly kind: "leave"; readonly target: Target; readonly rooms: Room[] }
   | { readonly kind: "disconnect"; readonly target: Target; readonly close: boolean }
   | { readonly kind: "emit"; readonly target: Target; readonly data: unknown[] };
@@ -24,6 +30,7 @@ export type ServerQuestion =
   | { readonly kind: "broadcast-with-ack"; readonly target: Target; readonly data: unknown[] }
   | { readonly kind: "join"; readonly target: Target; readonly rooms: Room[] }
   | { readonly kind: "fetch"; readonly target: Target }
+  | { readonly kind: "release"; readonly target: Target; readonly pid: string }
   | { readonly kind: "emit-with-ack"; readonly target: Target; readonly data: unknown[] };
 
 /** One part of a server's answer. Each value is wrapped, because JSON would turn `undefined` in a list into `null`. */
@@ -64,6 +71,8 @@ export function optionsOf({ rooms, except, flags = {} }: Target): BroadcastOptio
 }
 
 export const subjects = {
+  /** The pattern of all subjects. */
+  all: ">",
   /** Every server subscribes to it. */
   servers: "servers",
   /** The replies and repeated questions to one server. */
@@ -99,7 +108,13 @@ type Path = (string | number)[];
 type Attachment = [bytes: number, place: Path | "text" | "binary"];
 
 /** The text of a broadcast is a list without field names, because it is written and parsed for every event. */
-type BroadcastText = [namespace: string, rooms: Room[], except: Room[], flags: BroadcastFlags];
+type BroadcastText = [
+  namespace: string,
+  rooms: Room[],
+  except: Room[],
+  flags: BroadcastFlags,
+  id?: string,
+];
 
 /** @throws What `JSON.stringify` throws, as Socket.IO does for a cycle or a bigint. */
 export function encodeServerMessage(
@@ -119,7 +134,9 @@ export function encodeServerMessage(
   let plain: unknown = message;
   if (message.kind === "broadcast") {
     const { namespace, rooms, except, flags = {} } = message.target;
-    plain = [namespace, rooms, except, flags] satisfies BroadcastText;
+    const list: BroadcastText = [namespace, rooms, except, flags];
+    if (message.id !== undefined) list.push(message.id);
+    plain = list;
     for (const part of message.parts) attach(typeof part === "string" ? "text" : "binary", part);
   } else if (hasBinary(message)) plain = withoutBinary(message, [], attach);
 
@@ -161,8 +178,8 @@ export function decodeServerMessage(frame: Buffer): ServerMessage {
   }
   if (offset !== frame.length) throw malformed();
   if (!Array.isArray(plain)) return plain;
-  const [namespace, rooms, except, flags] = plain;
-  return { kind: "broadcast", target: { namespace, rooms, except, flags }, parts };
+  const [namespace, rooms, except, flags, id] = plain;
+  return { kind: "broadcast", target: { namespace, rooms, except, flags }, parts, id };
 }
 
 function replace(root: object, path: Path, buffer: Buffer): void {

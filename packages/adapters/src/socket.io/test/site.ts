@@ -99,7 +99,10 @@ export async function startSite(options: SiteOptions = {}) {
   return { a, b, c, network, startNode, serve, bytesTo };
 }
 
-export async function untilCounted(servers: readonly TestServer[], count: number): Promise<void> {
+export async function untilCounted(
+  servers: readonly { io: Server }[],
+  count: number,
+): Promise<void> {
   const counts = () => Promise.all(servers.map(({ io }) => io.sockets.adapter.serverCount()));
   await expect.poll(counts, { interval: 5 }).toEqual(servers.map(() => count));
 }
