@@ -1,4 +1,3 @@
-import { benchCases as confirmedCases } from "./confirmed/bench.ts";
 import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
@@ -43,9 +42,12 @@ const nats = "@nats-io/transport-node";
 /** All benchmarks by name. */
 export const subjects: Readonly<Record<string, Subject>> = {
   speed: {
-    summary: "Writes, reads and jobs, compared with Redis, BullMQ and etcd (Linux only)",
+    summary:
+      "Writes, reads, jobs and event logs, compared with Redis, BullMQ, etcd and JetStream (Linux only)",
     ...eachOf(speedCases),
-    quick: speedCases.map(({ name }) => name).filter((name) => /^(set|get|counter|job)/.test(name)),
+    quick: speedCases
+      .map(({ name }) => name)
+      .filter((name) => /^(set|get|counter|job|append|events)/.test(name)),
     titles: {
       "set-N": "Writes, N at a time",
       "set-N-replicated": "Writes to three data nodes, N at a time",
@@ -59,6 +61,9 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "jobs-N-replicated": "Jobs on three data nodes, N added at a time",
       "job-drain": "Running jobs from a backlog",
       "job-latency": "From adding a job to its start",
+      "append-N": "Appending events of 1 kB to three data nodes, N at a time",
+      "events-N": "Appending N events at a time while a consumer group handles them",
+      "events-with-keys": "The same with 10,000 keys, whose order JetStream does not keep",
       "with-keys": "Jobs with keys",
       "with-priorities": "Jobs with priorities",
       "with-delays": "Jobs with delays",
@@ -69,10 +74,11 @@ export const subjects: Readonly<Record<string, Subject>> = {
       idle: "Three idle servers and ten idle clients",
       "workers-N": "Jobs with N worker processes",
       "growth-keys": "Writes to a large map",
+      "growth-log": "A log grows from 5 MB to 5 GB, and is replayed beside single appends",
       "growth-jobs": "Running jobs from a large backlog",
     },
     sides: speedSides,
-    packages: ["ioredis", "bullmq", "etcd3"],
+    packages: ["ioredis", "bullmq", "etcd3", "@nats-io/jetstream"],
   },
   data: {
     summary: "Maps, locks and transactions, compared with etcd",
@@ -211,14 +217,6 @@ export const subjects: Readonly<Record<string, Subject>> = {
     quick: ["share-1024", "killed-member"],
     titles: { "share-N": "Raw items of N bytes", "killed-member": "A member is killed" },
     sides: { nats: "NATS", redis: "Redis Streams" },
-    packages: [nats],
-  },
-  confirmed: {
-    summary: "Confirmed sends to a stream's history, compared with NATS JetStream",
-    ...eachOf(confirmedCases),
-    quick: ["pending-256", "pending-1"],
-    titles: { "pending-N": "Raw items of 1 KiB, N at a time" },
-    sides: { nats: "JetStream" },
     packages: [nats],
   },
   groups: {

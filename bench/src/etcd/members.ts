@@ -69,7 +69,8 @@ function roleOf(url: string): ReturnType<BareEtcdClient["role"]> {
   return client.role().finally(() => client.close());
 }
 
-async function freePorts(count: number): Promise<number[]> {
+/** Finds ports on loopback that nothing listens on. */
+export async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
   await Promise.all(servers.map((server) => once(server, "listening")));
   const ports = servers.map((server) => {

@@ -16,6 +16,7 @@ interface Row {
 const etcd = ["etcd", "etcd"] as const;
 const nats = ["nats", "NATS"] as const;
 const redis = ["redis", "Redis"] as const;
+const jetStream = ["jetstream", "NATS JetStream"] as const;
 const bullmq = ["bullmq", "BullMQ"] as const;
 
 const data = { subject: "data", rate: "PerSecond" };
@@ -23,7 +24,6 @@ const speed = { subject: "speed", rate: "PerSecond" };
 const calls = { subject: "functions", rate: "CallsPerSecond" };
 const topics = { subject: "topics", rate: "MessagesPerSecond", case: "rate-objects" };
 const streams = { subject: "streams", rate: "ItemsPerSecond" };
-const confirmed = { subject: "confirmed", rate: "ItemsPerSecond" };
 
 const rows: readonly Row[] = [
   { task: "Jobs, added 64 at a time", ...speed, case: "jobs-64", peer: bullmq, isInReadme: true },
@@ -86,16 +86,18 @@ const rows: readonly Row[] = [
     peer: nats,
   },
   {
-    task: "Confirmed sends, 1 KiB of raw bytes, 256 at a time",
-    ...confirmed,
-    case: "pending-256",
-    peer: ["nats", "NATS JetStream"],
+    task: "Appending events of 1 kB, 256 at a time",
+    ...speed,
+    case: "append-256",
+    peer: jetStream,
   },
+  { task: "Appending events of 1 kB, one at a time", ...speed, case: "append-1", peer: jetStream },
   {
-    task: "Confirmed sends, 1 KiB of raw bytes, one at a time",
-    ...confirmed,
-    case: "pending-1",
-    peer: ["nats", "NATS JetStream"],
+    task: "Appending and handling events of 1 kB",
+    ...speed,
+    case: "events-256",
+    peer: jetStream,
+    isInReadme: true,
   },
 ];
 

@@ -16,6 +16,7 @@ export const labels: Readonly<Record<string, string>> = {
   clientMegabytes: "Resident memory of a client (MB)",
   restartMs: "Time from SIGKILL until it answers again (ms)",
   restartedMegabytes: "Resident memory after that restart (MB)",
+  replayedPerSecond: "Events per second in a replay",
   firstWritesMs: "Time for 1,000 writes (ms)",
   corePercent: "CPU use of all processes (% of a core)",
   serversCorePercent: "CPU use of the servers (% of a core)",

@@ -8,7 +8,8 @@ import { rounded } from "../rounded.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { median, medianRatio } from "../statistics.ts";
-import { firstWrites, idle, inRounds, type Measure, type Side } from "./measure.ts";
+import { hasNats, jetStream } from "./jetstream-servers.ts";
+import { firstWrites, idle, inRounds, largeLog, type Measure, type Side } from "./measure.ts";
 import { etcd, mosaik, redis, Site, type StartSystem } from "./systems.ts";
 import { calls, counter, drain, jobs, type Samples } from "./workloads.ts";
 
@@ -18,6 +19,8 @@ export const sideTitles = {
   bullmq: "BullMQ",
   bullmqEverysec: "BullMQ, fsync every second",
   etcd: "etcd",
+  jetstream: "JetStream, sync always",
+  jetstreamDefault: "JetStream, no sync",
   littleData: "mosaik with little data",
   twoWorkers: "mosaik with two workers",
   baseline: "mosaik, baseline",
@@ -35,6 +38,11 @@ const withRedis: NamedSide = { name: "redis", start: redis("always"), isInstalle
 const withBullmq: NamedSide = { ...withRedis, name: "bullmq" };
 const withEverysec: NamedSide = { ...withRedis, name: "bullmqEverysec", start: redis("everysec") };
 const withEtcd: NamedSide = { name: "etcd", start: etcd, isInstalled: hasEtcd };
+const log = mosaik(3, { isLog: true });
+const withJetStream: NamedSide[] = [
+  { name: "jetstream", start: jetStream("always"), isInstalled: hasNats },
+  { name: "jetstreamDefault", start: jetStream("default"), isInstalled: hasNats },
+];
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
@@ -53,6 +61,10 @@ export const benchCases: readonly BenchCase[] = [
   compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withBullmq),
   compare("job-drain", inRounds(drain(100_000)), single, withBullmq),
   compare("job-latency", inRounds(jobs(1, { pauseMs: 5 })), single, withBullmq),
+  compare("append-1", inRounds(calls("add", 1, 0)), log, ...withJetStream),
+  compare("append-256", inRounds(calls("add", 256, 0)), log, ...withJetStream),
+  compare("events-256", inRounds(jobs(256)), log, ...withJetStream),
+  compare("events-with-keys", inRounds(jobs(256, { feature: "keys" })), log, ...withJetStream),
   compare("with-keys", inRounds(jobs(64, { feature: "keys" })), single),
   compare("with-priorities", inRounds(jobs(64, { feature: "priorities" })), single),
   compare("with-delays", inRounds(jobs(64, { feature: "delays" })), single),
@@ -72,6 +84,7 @@ export const benchCases: readonly BenchCase[] = [
     start: single,
     workload: calls("set", 128, 1_000),
   }),
+  compare("growth-log", largeLog, mosaik(1, { isLog: true })),
   compare("growth-jobs", inRounds(drain(1_000_000)), single, {
     name: "littleData",
     start: single,

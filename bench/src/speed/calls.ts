@@ -1,4 +1,4 @@
-/** The value of every key and job, which takes about 100 bytes. */
+/** The value of every key and job, which takes about 100 bytes. As an event, it takes 1 kB. */
 export interface Mail {
   readonly to: string;
   readonly note: string;
@@ -18,7 +18,11 @@ export interface NodePlace {
   readonly issuerKey: string | undefined;
 }
 
-/** What the workloads need from a system. */
+interface Worker {
+  close(): Promise<unknown>;
+}
+
+/** What the workloads need from a system. For an event log, the jobs are the events of a consumer group. */
 export interface Store {
   set(key: string, mail: Mail): Promise<unknown>;
   setMany(entries: readonly (readonly [string, Mail])[]): Promise<unknown>;
@@ -28,7 +32,7 @@ export interface Store {
   increment(): Promise<number>;
   add(mail: Mail, feature?: JobFeature): Promise<unknown>;
   addMany(mails: readonly Mail[]): Promise<unknown>;
-  work(onStart: (mail: Mail) => void, feature?: JobFeature): { close(): Promise<unknown> };
+  work(onStart: (mail: Mail) => void, feature?: JobFeature): Worker | Promise<Worker>;
   unfinishedJobs(): Promise<number>;
 }
 
@@ -36,6 +40,16 @@ export interface Store {
 export function notCompared(): never {
   throw new Error("this system is not compared in this operation");
 }
+
+/** The methods of {@link Store} that an event log does not have. */
+export const onlyEvents = {
+  set: notCompared,
+  setMany: notCompared,
+  get: notCompared,
+  swap: notCompared,
+  increment: notCompared,
+  addMany: notCompared,
+};
 
 /** How many jobs a worker runs at the same time. */
 export const concurrency = 64;
@@ -73,6 +87,13 @@ export interface Calls {
   readonly join: Call<NodePlace, string>;
   /** Opens the maps and the queue on that node. */
   readonly openOurs: Call<null>;
+  /** Opens an event log on that node instead. */
+  readonly openOurLog: Call<null>;
+  readonly openJetStream: Call<{ readonly ports: readonly number[] }>;
+  /** Appends events in large batches. */
+  readonly fillLog: Call<{ readonly events: number }>;
+  /** Reads the whole log, and returns the number of its events. */
+  readonly replayLog: Call<null, number>;
   readonly openRedis: Call<{ readonly port: number }>;
   readonly openEtcd: Call<{ readonly url: string }>;
   readonly fillKeys: Call<{ readonly keys: number }>;

@@ -111,6 +111,44 @@ export const idle: Measure = async (sides, quick) => {
   );
 };
 
+/** Fills a log with 5 MB and then with 5 GB, and replays it beside a client that appends one event at a time. */
+export const largeLog: Measure = async (sides, quick) => {
+  const [small, large] = [5_000, quick ? 200_000 : 5_000_000];
+  const timeoutMs = 3_600_000;
+  const found = await inTurns(sides, 1, async ({ createSite, start }): Promise<Samples> => {
+    await using site = await createSite();
+    const system = await start(site);
+    const [bulk, polite] = [await system.connect(), await system.connect()];
+    const write = () => polite.call("load", { operation: "add", pending: 1, ms: 1_000 });
+    const megabytes = () => total(system.serverPids, residentMegabytes);
+    await bulk.call("fillLog", { events: small });
+    await write();
+    const beforeMegabytes = [await megabytes()];
+    await bulk.call("fillLog", { events: large - small }, timeoutMs);
+    const filledMegabytes = [await megabytes()];
+    const alone = await write();
+    const beganMs = performance.now();
+    let isReplaying = true;
+    const replaying = bulk.call("replayLog", null, timeoutMs).finally(() => {
+      isReplaying = false;
+    });
+    const besideUs: number[] = [];
+    while (isReplaying) besideUs.push(...(await write()).timesUs);
+    const perSecond = ((await replaying) * 1e3) / (performance.now() - beganMs);
+    const [aloneUs, slowedUs] = [quantile(alone.timesUs, 0.5), quantile(besideUs, 0.5)];
+    return {
+      replayedPerSecond: [perSecond],
+      beforeMegabytes,
+      filledMegabytes,
+      afterMegabytes: [await megabytes()],
+      writeAloneP50us: [aloneUs],
+      writeBesideP50us: [slowedUs],
+      writeSlowdown: [slowedUs / aloneUs],
+    };
+  });
+  return found.flat();
+};
+
 async function startAll(sides: readonly Side[], sites: AsyncDisposableStack) {
   const started = [];
   for (const side of sides) {

@@ -75,7 +75,7 @@ export type StartSystem = (site: Site) => Promise<System>;
 /** With `isEmbedded`, the first data node is also the client. */
 export function mosaik(
   founders: number,
-  { isEmbedded = false, hasTickets = false } = {},
+  { isEmbedded = false, hasTickets = false, isLog = false } = {},
 ): StartSystem {
   return async (site) => {
     const issuerKey = hasTickets ? randomBytes(32).toString("hex") : undefined;
@@ -92,7 +92,7 @@ export function mosaik(
       async connect() {
         const client = isEmbedded ? first : site.start("client");
         if (!isEmbedded) await client.call("join", place);
-        await client.call("openOurs", null);
+        await client.call(isLog ? "openOurLog" : "openOurs", null);
         return client;
       },
       async restart() {

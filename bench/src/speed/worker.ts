@@ -7,7 +7,8 @@ import { nowUs } from "../processes/clock.ts";
 import { serveCalls } from "../processes/serve.ts";
 import { type Calls, type Load, type Mail, pick, type Round, type Store } from "./calls.ts";
 
-const note = "x".repeat(50);
+const eventNote = "x".repeat(950);
+let note = "x".repeat(50);
 const newMail = (): Mail => ({ to: "ann@example.com", note, sentAtMs: nowUs() / 1e3 });
 const keyOf = (number: number): string => `user:${number}`;
 
@@ -58,6 +59,16 @@ const answers: Answers<Calls> = {
   async openOurs() {
     store = await (await import("./sides/ours.ts")).openOurs(node);
   },
+  async openOurLog() {
+    note = eventNote;
+    store = await (await import("./sides/ours.ts")).openOurLog(node);
+  },
+  async openJetStream({ ports }) {
+    note = eventNote;
+    store = await (await import("./sides/jetstream.ts")).openJetStream(ports);
+  },
+  fillLog: ({ events }) => inParts(events, (part) => store.addMany(part.map(newMail))),
+  replayLog: async () => (await import("./sides/ours.ts")).replayLog(node),
   async openRedis({ port }) {
     store = await (await import("./sides/redis.ts")).openRedis(port);
   },
@@ -81,14 +92,14 @@ const answers: Answers<Calls> = {
   },
   increment: () => store.increment(),
   async work({ feature }) {
-    store.work(({ sentAtMs }) => void startedAfterUs.push(nowUs() - sentAtMs * 1e3), feature);
+    await store.work(({ sentAtMs }) => void startedAfterUs.push(nowUs() - sentAtMs * 1e3), feature);
   },
   takeStarted: async () => roundOf(startedAfterUs.splice(0)),
   unfinishedJobs: () => store.unfinishedJobs(),
   async drain({ ms, jobsMax }) {
     const enough = Promise.withResolvers<void>();
     let count = 0;
-    const worker = store.work(() => {
+    const worker = await store.work(() => {
       if (++count === jobsMax) enough.resolve();
     });
     await Promise.race([enough.promise, sleep(ms)]);

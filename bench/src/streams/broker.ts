@@ -18,19 +18,14 @@ const script =
   'nats-server -c "$1/nats.conf" & server=$!; read -r _; kill -9 $server; wait $server; rm -rf "$1"';
 const startTimeoutMs = 10_000;
 
-/**
- * Starts a NATS server on a free port of the loopback; `undefined` where none is installed. With `storeIn` it runs
- * JetStream, whose files are in that folder.
- */
-export async function startBroker(storeIn?: string): Promise<Broker | undefined> {
+/** Starts a NATS server on a free port of the loopback; `undefined` where none is installed. */
+export async function startBroker(): Promise<Broker | undefined> {
   const version = spawnSync("nats-server", ["--version"], { encoding: "utf8" });
   if (version.status !== 0) return undefined;
   const directory = await mkdtemp(join(tmpdir(), "bench-nats-"));
-  const jetStream =
-    storeIn === undefined ? "" : `jetstream { store_dir: ${JSON.stringify(storeIn)} }\n`;
   await writeFile(
     join(directory, "nats.conf"),
-    `listen: "127.0.0.1:-1"\nports_file_dir: "${directory}"\n${jetStream}`,
+    `listen: "127.0.0.1:-1"\nports_file_dir: "${directory}"\n`,
   );
   const shell = spawn("sh", ["-c", script, "sh", directory], {
     stdio: ["pipe", "ignore", "ignore"],

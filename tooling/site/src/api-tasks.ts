@@ -41,6 +41,7 @@ const task = (page: string, title: string, guide: string, files: RegExp): Task =
 export const tasks: readonly Task[] = [
   task("nodes", "Nodes", "guides/nodes", /^mosaik\/|^transport\/src\/node/),
   task("jobs", "Job queues", "guides/jobs", /^store\/src\/jobs\//),
+  task("event-logs", "Event logs", "guides/event-logs", /^store\/src\/event-log\//),
   task("workflows", "Workflows", "guides/workflows", /^store\/src\/jobs\/workflow\//),
   task(
     "collections",

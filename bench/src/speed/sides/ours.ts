@@ -1,11 +1,12 @@
-import { createNode, defineMap, defineQueue, type Node } from "mosaik";
+import { createNode, defineEventLog, defineMap, defineQueue, type Node } from "mosaik";
 import { z } from "zod";
-import { concurrency, type NodePlace, pick, type Store } from "../calls.ts";
+import { concurrency, type NodePlace, onlyEvents, pick, type Store } from "../calls.ts";
 
 const schema = z.object({ to: z.string(), note: z.string(), sentAtMs: z.number() });
 const Users = defineMap("users", { schema });
 const Counters = defineMap("counters", { schema: z.number() });
 const Mails = defineQueue("mails", { schema });
+const Events = defineEventLog("events", { schema });
 
 const jobOptions = {
   keys: () => ({ key: `customer ${pick(10_000)}` }),
@@ -86,4 +87,23 @@ export async function openOurs(node: Node): Promise<Store> {
       return waiting + delayed + running;
     },
   };
+}
+
+/** An event log with one consumer group, through the public API with default options. */
+export async function openOurLog(node: Node): Promise<Store> {
+  const log = await node.open(Events);
+  return {
+    ...onlyEvents,
+    add: (mail, feature) => log.append(mail, feature === "keys" ? jobOptions.keys() : undefined),
+    addMany: (mails) => log.appendMany(mails.map((value) => ({ value }))),
+    work: (onStart) => log.work("group", onStart),
+    unfinishedJobs: async () => (await log.group("group").status())?.lag ?? 1,
+  };
+}
+
+/** Reads the whole log, and returns the number of its events. */
+export async function replayLog(node: Node): Promise<number> {
+  let count = 0;
+  for await (const _ of (await node.open(Events)).read({ follow: false })) count++;
+  return count;
 }
