@@ -34,6 +34,10 @@ jobs:
             run: pnpm sim topics --seeds 10000 --from "$FROM"
           - name: planted bugs in topics and presence
             run: pnpm sim topics --planted
+          - name: web clients
+            run: pnpm sim web-clients --seeds 2000 --from "$FROM"
+          - name: planted bugs in web clients
+            run: pnpm sim web-clients --planted
           - name: workflows
             run: pnpm sim workflows --seeds 10000 --from "$FROM"
           - name: planted bugs in workflows

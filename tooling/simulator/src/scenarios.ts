@@ -1,3 +1,4 @@
+import { webClients } from "../../../packages/adapters/src/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/src/data-node/simulation/greedy.ts";
 import { smallBudgets } from "../../../packages/store/src/engine/simulation/budgets.ts";
@@ -25,6 +26,8 @@ const solitary: readonly Workload[] = [
   shop,
   // It may end with two key spaces.
   firstNode,
+  // Its model judges only the faults that it names.
+  webClients,
 ];
 
 /** What `pnpm sim` can run, by name. */

@@ -26,7 +26,7 @@ const Part = v.object({
   count: v.number(),
   /** A `mark` is only a place in the log. A `hole` stands for messages that are not in the log. */
   kind: v.picklist(["frame", "mark", "hole"]),
-  bytes: v.instance(Uint8Array),
+  bytes: v.custom<Uint8Array>((value) => value instanceof Uint8Array),
 });
 type Part = v.InferOutput<typeof Part>;
 

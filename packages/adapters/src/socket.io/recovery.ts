@@ -224,9 +224,12 @@ export class Recovery {
       if (content?.kind !== "broadcast") return undefined;
       missed.push({ id, parts: content.parts });
     }
+    PLANTED: if (globalThis.plantedBug === "lost-in-transit") missed.length = 0;
     const own = new Set<Room>(rooms);
     for (const message of later) {
-      if (message.server === mark.server && message.number < mark.number) continue;
+      let isBeforeMark = message.server === mark.server && message.number < mark.number;
+      PLANTED: if (globalThis.plantedBug === "own-events-replayed") isBeforeMark = false;
+      if (isBeforeMark) continue;
       const effect = this.#effectOf(message, own, mark.server);
       if (effect === "invalidates") return undefined;
       if (effect !== "none") missed.push(effect);
