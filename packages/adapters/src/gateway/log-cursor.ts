@@ -21,7 +21,7 @@ export function formatPosition({ offset, version }: LogPosition): string {
 }
 
 /** What a reader finds next in a log, and the position after it. */
-export interface Finding {
+export interface LogFinding {
   readonly kind: "item" | "gap" | "unreadable";
   readonly json: string;
   readonly next: LogPosition;
@@ -77,7 +77,7 @@ export class LogCursor {
   }
 
   /** Yields everything from a position on, and reads only when it is asked for more. @throws what `check` throws. */
-  async *findings(start: LogPosition, follow: boolean): AsyncGenerator<Finding> {
+  async *findings(start: LogPosition, follow: boolean): AsyncGenerator<LogFinding> {
     for (let position = start; ; ) {
       try {
         for await (const { offset, version, atMs, id, key, value } of this.#read(

@@ -6,9 +6,9 @@ import { idempotencyKey, keyOf } from "../idempotency.ts";
 import type { JsonSchema } from "../json-schema.ts";
 import { checkValue, describeOutput, InputShape, isJsonObject } from "../json-values.ts";
 import {
-  type Finding,
   formatPosition,
   LogCursor,
+  type LogFinding,
   type LogPosition,
   positionPattern,
 } from "../log-cursor.ts";
@@ -205,7 +205,7 @@ export function logRoutes(context: RouteContext, definition: EventLogDefinition<
   return [append, list, follow];
 }
 
-async function* eventsOf(findings: AsyncIterable<Finding>): AsyncGenerator<string> {
+async function* eventsOf(findings: AsyncIterable<LogFinding>): AsyncGenerator<string> {
   for await (const { kind, json, next } of findings) yield formatLogEvent(kind, json, next);
   throw new HttpProblem("CLOSED");
 }
@@ -214,7 +214,7 @@ function formatLogEvent(name: string, json: string, next: LogPosition): string {
   return `id: ${formatPosition(next)}\nevent: ${name}\ndata: ${json}\n\n`;
 }
 
-function problemAt({ kind, json, next }: Finding): HttpProblem {
+function problemAt({ kind, json, next }: LogFinding): HttpProblem {
   const members = { ...JSON.parse(json), next: formatPosition(next) };
   if (kind === "gap") return new HttpProblem("EVENTS_MISSED", { members });
   const detail = "This event does not fit the schema of the gateway, or JSON cannot represent it.";
