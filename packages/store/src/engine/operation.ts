@@ -102,8 +102,8 @@ export interface WriteContext extends ReadContext {
   payer: Payer | undefined;
   /** Whether a peer has used up its quota and the reserve above it. */
   isOverdrawn(payer: Payer): boolean;
-  /** Whether the data has outgrown the quota. */
-  isFull(): boolean;
+  /** Whether this many more bytes would fit into the quota. */
+  hasRoom(bytes: number): boolean;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
   /** Whether this write has done so much that it should leave all work that can wait to a later write. */

@@ -75,8 +75,9 @@ export class Write implements WriteContext {
     return quota.sizeOf(store.accounts.balanceOf(peer)) > quotaBytes + reserveAbove(quotaBytes);
   }
 
-  isFull(): boolean {
-    return this.#target.quota.exceeds(0);
+  hasRoom(bytes: number): boolean {
+    const { usedBytes, limitBytes } = this.#target.quota;
+    return usedBytes + bytes <= limitBytes;
   }
 
   isReserveSpent(): boolean {

@@ -98,8 +98,8 @@ export class ConsumerGroup<Value> {
   }
 
   /**
-   * Gives up dead letters or pending events for good, and resolves with their number. The events
-   * stay in the log.
+   * Gives up dead letters, pending events or running events for good, and resolves with their number.
+   * The signal of a running handler aborts with `JOB_CANCELLED`. The events stay in the log.
    */
   discard(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
     return this.#change("discard()", removeJobs, offsets, options);

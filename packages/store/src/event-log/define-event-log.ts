@@ -124,7 +124,7 @@ export function defineEventLog<Value, Input = Value>(
     ...log,
     schemas: { value: schema },
     prepare: (client, options) => storeRetention(client, log, retain, options),
-    createHandle: (client) => new EventLog(client, log, format),
+    createHandle: (client) => new EventLog(client, log, format, retain),
     createTransactionHandle: (transaction, client) => ({
       append: async (input, options) => {
         checkOptions("append()", options, eventOptions);

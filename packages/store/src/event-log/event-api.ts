@@ -48,8 +48,9 @@ export interface LoggedEvent<Value> extends EventInfo, EventPosition {
  * - `"first"`: the oldest event that the log still has.
  * - `"latest"`: the next event that is appended.
  * - `{ offset }`: the event with this offset.
- * - `{ sinceMs }`: the first event at or after this time, in milliseconds since 1970. If the
- *   retention has removed such events, all removed events are reported as missed.
+ * - `{ sinceMs }`: the first event at or after this time, in milliseconds since 1970. A time in the
+ *   future is the same as `"latest"`. If the retention has removed such events, all removed events
+ *   are reported as missed.
  * - `{ after }`: the event that follows an event which was read earlier.
  */
 export type EventStart =
@@ -81,7 +82,7 @@ export interface EventRun extends EventInfo {
   readonly attempt: number;
   /** A fencing token. Every later run has a higher token. */
   readonly token: number;
-  /** Aborts when the handler should stop, with `TIMEOUT`, `LEASE_LOST` or `CLOSED`, like the signal of a job. */
+  /** Aborts when the handler should stop, for the same reasons as the signal of a job. */
   readonly signal: AbortSignal;
   /**
    * Runs a transaction like `node.transaction`, and acknowledges the event in its commit. So its

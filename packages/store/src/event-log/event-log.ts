@@ -17,8 +17,8 @@ import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { getProgress, groupStatus } from "./operations/group-operations.ts";
 import { logLimits } from "./operations/limits.ts";
-import { bytesOfEvent } from "./operations/log-layout.ts";
-import { type Appended, appendEvents, getLog } from "./operations/log-operations.ts";
+import { bytesOfEvent, type LogRetention } from "./operations/log-layout.ts";
+import { type Appended, appendEvents, getLog, setRetention } from "./operations/log-operations.ts";
 
 const appendOptions = { ...eventOptions, ...waitOptions };
 const eventWithValue = { value: true, ...eventOptions };
@@ -35,13 +35,20 @@ export class EventLog<Value, Input = Value> {
   readonly #client: KeyspaceClient;
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
+  readonly #retain: LogRetention;
 
   /** Use `node.open` instead. */
-  constructor(client: KeyspaceClient, log: CollectionRef, format: EventFormat<Value>) {
+  constructor(
+    client: KeyspaceClient,
+    log: CollectionRef,
+    format: EventFormat<Value>,
+    retain: LogRetention,
+  ) {
     this.name = log.name;
     this.#client = client;
     this.#log = log;
     this.#format = format;
+    this.#retain = retain;
   }
 
   /**
@@ -63,20 +70,25 @@ export class EventLog<Value, Input = Value> {
     const encoded = this.#format.newEvent(event, options);
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
     const sent = traced(encoded, span);
-    return inSpan(span, async () => {
-      // An event shares a write with others only if it cannot be withdrawn alone.
-      if (options?.signal === undefined)
-        return this.#client.runGathered(this.#log, appendEvents, sent, bytesOfEvent(sent));
-      const [appended] = await this.#client.run(call(this.#log, appendEvents, [sent]), options);
-      return appended as Appended; // the outcome of that event
-    });
+    const appended = await inSpan(
+      span,
+      () =>
+        // An event shares a write with others only if it cannot be withdrawn alone.
+        options?.signal === undefined
+          ? this.#client.runGathered(this.#log, appendEvents, sent, bytesOfEvent(sent))
+          : this.#client
+              .run(call(this.#log, appendEvents, [sent]), options)
+              .then(([outcome]) => outcome as Appended), // the outcome of that event
+    );
+    this.#restoreRetention(appended);
+    return appended;
   }
 
   /**
    * Appends events in order, and resolves with the outcome of each. Duplicates are left out one by
    * one. Nothing is sent unless all events are valid.
    *
-   * Up to 256 events with up to 256 KiB share an atomic write. If a longer list fails, a beginning
+   * Up to 256 events with up to 256 KiB in all share an atomic write. If a longer list fails, a beginning
    * of it may have been appended, so give the events ids if you want to repeat the call.
    *
    * @throws The errors of {@link append}.
@@ -107,6 +119,7 @@ export class EventLog<Value, Input = Value> {
     await inSpan(span, () =>
       this.#client.runSeries(calls, (outputs) => outcomes.push(...outputs), options),
     );
+    this.#restoreRetention(outcomes[0]);
     return outcomes;
   }
 
@@ -185,5 +198,12 @@ export class EventLog<Value, Input = Value> {
     );
     const { first, next, bytes } = head;
     return { firstOffset: first, nextOffset: next, bytes, groups: groups.flat() };
+  }
+
+  /** A first event may have created the log again after it was dropped or lost. If this fails, the next `open` does it. */
+  #restoreRetention(appended: Appended | undefined): void {
+    if (appended?.offset !== 0) return;
+    const setting = call(this.#log, setRetention, { retain: this.#retain, replaces: false });
+    this.#client.run(setting).catch(() => {});
   }
 }

@@ -65,7 +65,9 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
       subscription?.[Symbol.dispose]();
       aborting?.[Symbol.dispose]();
     });
-    this.#events = this.#iterate(start, follow, onGap, signal);
+    const first = start.kind === "latest" && follow ? this.#findLatest() : Promise.resolve(start);
+    first.catch(() => {}); // the iteration reports it, if it is ever begun
+    this.#events = this.#iterate(first, follow, onGap, signal);
   }
 
   next(): Promise<IteratorResult<LoggedEvent<Value>>> {
@@ -97,17 +99,22 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     );
   }
 
+  /** It does not wait for the loop, because the place can no longer be found once the retention has passed it. */
+  async #findLatest(): Promise<Start> {
+    const { since: version = 0 } = await this.#untilNews(0);
+    const { output, point } = await this.#read({ kind: "version", version }, true);
+    return { kind: "resume", offset: output.offset, version: point.version };
+  }
+
   async *#iterate(
-    first: Start,
+    first: Promise<Start>,
     follows: boolean,
     onGap: ReadEventsOptions["onGap"],
     callerSignal: AbortSignal | undefined,
   ): AsyncGenerator<LoggedEvent<Value>> {
     const { signal } = this.#ended;
     try {
-      let start = first;
-      if (start.kind === "latest" && follows)
-        start = { kind: "version", version: (await this.#untilNews(0)).since ?? 0 };
+      let start = await first;
       for (let end = Number.POSITIVE_INFINITY; ; ) {
         const { changes } = this.#news.value;
         const { output: page, point } = await this.#read(start, follows);

@@ -45,14 +45,6 @@ const workOptions: OptionNames<WorkEventsOptions> = {
   onGap: true,
 };
 
-/** A group keeps nothing of an event that it has handled, and never drops a dead letter. */
-const groupRules = {
-  ...defaultQueueRules,
-  retainJobs: 0,
-  retainFailedJobs: Number.MAX_SAFE_INTEGER,
-  retainFailedMs: queueLimits.durationMs,
-};
-
 /** Starts the worker of a job queue for a consumer group. */
 export function startEventWorker<Value>(
   client: KeyspaceClient,
@@ -83,7 +75,7 @@ export function startEventWorker<Value>(
       throw new PermanentError(eventsMissed(names.log, gap).message);
     },
     settings,
-    rules: groupRules,
+    rules: defaultQueueRules, // a group has its own
     concurrency,
     leaseMs,
     start,

@@ -16,7 +16,7 @@ export class DraftContext implements WriteContext {
   readonly collections: () => never = unsupported;
   readonly has: () => never = unsupported;
   readonly isOverdrawn: () => never = unsupported;
-  readonly isFull: () => never = unsupported;
+  readonly hasRoom: () => never = unsupported;
   readonly isReserveSpent: () => never = unsupported;
   readonly isBudgetLow: () => never = unsupported;
   readonly nextToken: () => never = unsupported;

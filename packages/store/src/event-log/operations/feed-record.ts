@@ -10,6 +10,8 @@ export interface FeedRecord {
   cursor: number;
   /** The number of events that the retention has removed before the cursor came to them. */
   missed: number;
+  /** What the loans and the unfinished jobs count together. */
+  heldBytes: number;
   /** In the order of their offsets. */
   loans: Loan[];
 }
@@ -21,11 +23,15 @@ export interface Loan {
   readonly worker: number;
   /** 0 if the event has no key. */
   readonly keyHash: number;
+  /** What the event counts while the group holds it. */
+  readonly bytes: number;
 }
 
 /** What the job of an event knows about that event, apart from its offset, which is its id. */
 export interface EventFacts {
   readonly atMs: number;
+  /** What it counts while the group holds it. */
+  readonly bytes: number;
   readonly id?: Key | undefined;
   readonly key?: Key | undefined;
   /** If it is set, the job stands for the missed events from its id up to this offset, which is excluded. */
@@ -39,11 +45,12 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
   log: collectionLayout,
   cursor: counterLayout,
   missed: counterLayout,
+  heldBytes: counterLayout,
   loans: {
     write(writer, loans: Loan[]) {
       writer.u16(loans.length);
-      for (const { offset, token, worker, keyHash } of loans)
-        writer.position(offset).position(token).position(worker).u32(keyHash);
+      for (const { offset, token, worker, keyHash, bytes } of loans)
+        writer.position(offset).position(token).position(worker).u32(keyHash).u16(bytes);
     },
     read: (reader) =>
       Array.from({ length: reader.u16() }, () => ({
@@ -51,6 +58,7 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
         token: reader.position(),
         worker: reader.position(),
         keyHash: reader.u32(),
+        bytes: reader.u16(),
       })),
   },
 });
@@ -58,6 +66,7 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
 /** The layout of {@link EventFacts}. */
 export const eventFactsLayout: Layout<EventFacts> = layout.struct({
   atMs: layout.uint64,
+  bytes: counterLayout,
   id: layout.optional(keyLayout),
   key: layout.optional(keyLayout),
   gapEnd: layout.optional(counterLayout),

@@ -7,6 +7,7 @@
  * 3. A loan is a run that has no record yet. Most events complete in their first run, and then never need one. Before
  *    anything else happens to a loan or to its key, it is recalled: it becomes the running job that it has stood for.
  * 4. A job has a copy of its event. The log still has the event of each loan.
+ * 5. The group takes an event only if there would be room to copy all that it holds. Its jobs can then always start.
  *
  * @module
  */
@@ -19,8 +20,10 @@ import type { CollectionRef, WriteContext } from "../../engine/operation.ts";
 import type { Key, ReadonlyTable, Table } from "../../engine/table.ts";
 import { ranks } from "../../jobs/queue/operations/job-index.ts";
 import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
+import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
 import type { JobAssignment } from "../../jobs/queue/operations/mailbox.ts";
 import { newRecord } from "../../jobs/queue/operations/new-record.ts";
+import type { QueueRules } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
 import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
@@ -39,24 +42,32 @@ import {
   storeLogHead,
 } from "./log-layout.ts";
 
+/** A group keeps nothing of an event that it has handled, and never drops a dead letter. */
+const groupRules: QueueRules = {
+  ...defaultQueueRules,
+  retainJobs: 0,
+  retainFailedJobs: Number.MAX_SAFE_INTEGER,
+  retainFailedMs: queueLimits.durationMs,
+};
+
 /** The id of the job of an event. */
 export function jobIdOf(offset: number): Key {
   return encodeKey(String(offset));
 }
 
 /** Returns the feed of a queue for one write, or `undefined` if the queue is not a consumer group. */
-export function feedOf(queue: QueueWrite): Feed | undefined {
-  return queue.head.feed === null ? undefined : new Feed(queue, queue.head.feed);
+export function feedOf(queue: QueueWrite): GroupFeed | undefined {
+  return queue.head.feed === null ? undefined : new GroupFeed(queue, queue.head.feed);
 }
 
-/** Recalls loans of a group in a change of its own. That frees no slot, so nothing new is lent. */
-export function recallFrom(
+/** Changes a group without dealing out events. */
+export function amendGroup(
   group: Table,
   context: WriteContext,
-  isRecalled: (loan: Loan) => boolean,
+  amend: (queue: QueueWrite) => void,
 ): void {
   const queue = new QueueWrite(group, context, { notices: [], linksLeft: 0 });
-  feedOf(queue)?.recall(isRecalled);
+  amend(queue);
   queue.store();
 }
 
@@ -82,11 +93,13 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
   }
   table.put(key, noValue);
   storeLogHead(table, head);
-  queue.head.feed = { log, cursor: offsetOf(table, head, start), missed: 0, loans: [] };
+  const cursor = offsetOf(table, head, start);
+  queue.head.feed = { log, cursor, missed: 0, heldBytes: 0, loans: [] };
+  queue.head.rules = groupRules;
 }
 
 /** The changes of one write to the cursor and the loans of a consumer group. */
-export class Feed {
+export class GroupFeed {
   readonly #queue: QueueWrite;
   readonly #record: FeedRecord;
   readonly #log: ReadonlyTable;
@@ -112,6 +125,25 @@ export class Feed {
     return this.#record.cursor < this.#head.first;
   }
 
+  /** Whether the log has the event at the cursor. */
+  get hasNext(): boolean {
+    return this.#record.cursor < this.#head.next && !this.isOvertaken;
+  }
+
+  /** Whether the group has room for another event, which a worker is to pay for. If only room is lacking, the timer is set. */
+  admitsMore(worker: number): boolean {
+    const { context, head, workers } = this.#queue;
+    const { heldBytes } = this.#record;
+    if (heldBytes >= logLimits.heldBytes) return false;
+    const { payer } = workers.get(worker);
+    if (context.peer === "") context.payer = payer;
+    const hasRoom = context.hasRoom(heldBytes) && !(payer && context.isOverdrawn(payer));
+    // Without room, a group still takes one event at a time, unless that could pile up dead letters.
+    if (hasRoom || heldBytes + head.counts.failed === 0) return true;
+    this.#queue.wakeBy(context.now + reserveRetryMs);
+    return false;
+  }
+
   /** Moves the cursor past the removed events, and leaves a job that tells a worker about them. */
   skipGap(): void {
     const { cursor } = this.#record;
@@ -119,24 +151,13 @@ export class Feed {
     this.#record.missed += first - cursor;
     this.#record.cursor = first;
     PLANTED: if (globalThis.plantedBug === "silent-gap") return;
-    this.#addJob(cursor, { value: noValue }, { atMs: trimmedAtMs, gapEnd: first }, undefined);
-  }
-
-  /** Whether there is another event, and the group has room for it. */
-  hasNext(): boolean {
-    const { cursor } = this.#record;
-    if (cursor >= this.#head.next || this.isOvertaken) return false;
-    const { waiting, delayed, declined } = this.#queue.head.counts;
-    const pending = waiting + delayed + declined;
-    if (pending === 0) return true;
-    const { context } = this.#queue;
-    // Copies of events that cannot start must not use up the reserve, or the events before them could not start either.
-    if (context.isFull()) {
-      this.#queue.wakeBy(context.now + reserveRetryMs);
-      return false;
-    }
-    const bytes = pending * this.#eventAt(cursor).event.value.length;
-    return pending < logLimits.pendingEvents && bytes < logLimits.pendingBytes;
+    const gap = { atMs: trimmedAtMs, bytes: logLimits.overheadBytes, gapEnd: first };
+    this.#addJob(cursor, { value: noValue }, gap, undefined);
+    if (!this.hasNext) return;
+    // By the time the gap is handled there may be another, so a slow group would otherwise handle nothing but gaps.
+    const { event, facts } = this.#eventAt(first);
+    if (event.key !== undefined) this.recallKey(event.key);
+    this.#addJob(this.#record.cursor++, event, facts, undefined);
   }
 
   /** Gives the next event to a worker. If its key is taken, it waits as a job instead, and the result is `undefined`. */
@@ -153,13 +174,14 @@ export class Feed {
     if (loans[0] !== undefined && loans[0].offset <= offset - logLimits.loanSpan)
       this.recall((loan) => loan.offset <= offset - logLimits.loanSpan);
     const token = queue.context.nextToken();
-    const loan = { offset, token, worker, keyHash: key === undefined ? 0 : hashOf(key) };
+    const keyHash = key === undefined ? 0 : hashOf(key);
+    const loan = { offset, token, worker, keyHash, bytes: facts.bytes };
     // One write may have to recall all loans, so their values must be small.
     if (value.length > logLimits.loanBytes) this.#addJob(offset, event, facts, loan);
     else {
       this.#record.loans.push(loan);
-      this.#keyHashes?.add(loan.keyHash);
-      queue.head.counts.running++;
+      this.#keyHashes?.add(keyHash);
+      this.#count(loan, 1);
     }
     const assignment: JobAssignment = {
       id: jobIdOf(offset),
@@ -186,8 +208,7 @@ export class Feed {
     const { loans } = this.#record;
     const at = loans.findIndex((loan) => loan.token === token && loan.worker === worker);
     if (at < 0) return false;
-    loans.splice(at, 1);
-    this.#queue.head.counts.running--;
+    for (const loan of loans.splice(at, 1)) this.#count(loan, -1);
     return true;
   }
 
@@ -196,11 +217,17 @@ export class Feed {
     const recalled = this.#record.loans.filter(isRecalled);
     if (recalled.length === 0) return;
     this.#record.loans = this.#record.loans.filter((loan) => !isRecalled(loan));
-    this.#queue.head.counts.running -= recalled.length;
     for (const loan of recalled) {
+      this.#count(loan, -1);
       const { event, facts } = this.#eventAt(loan.offset);
       this.#addJob(loan.offset, event, facts, loan);
     }
+  }
+
+  /** Recalls the loans that stand for the jobs with these ids. */
+  recallJobs(ids: readonly Key[]): void {
+    const wanted = new Set(ids);
+    this.recall(({ offset }) => wanted.has(jobIdOf(offset)));
   }
 
   /** Lets the queue see that a loan holds a key. If another key has the same hash, its loan is recalled needlessly. */
@@ -209,6 +236,11 @@ export class Feed {
     const keyHash = hashOf(key);
     this.#keyHashes ??= new Set(this.#record.loans.map((loan) => loan.keyHash));
     if (this.#keyHashes.delete(keyHash)) this.recall((loan) => loan.keyHash === keyHash);
+  }
+
+  #count({ bytes }: Loan, sign: 1 | -1): void {
+    this.#queue.head.counts.running += sign;
+    this.#record.heldBytes += sign * bytes;
   }
 
   #addJob(offset: number, event: StoredEvent, facts: EventFacts, run: Loan | undefined): void {
@@ -244,7 +276,8 @@ export class Feed {
     }
     const event = block.events[offset - block.firstOffset];
     invariant(event !== undefined, "a log keeps the events of all loans");
-    return { event, facts: { atMs: block.atMs, id: event.id, key: event.key } };
+    const bytes = event.value.length + logLimits.overheadBytes;
+    return { event, facts: { atMs: block.atMs, bytes, id: event.id, key: event.key } };
   }
 }
 

@@ -14,11 +14,12 @@ import {
 import type { Key, ReadonlyTable } from "../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import { counterLayout, runFields } from "../../jobs/queue/operations/fields.ts";
-import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
+import { setMode } from "../../jobs/queue/operations/managing.ts";
+import { readQueueHead, readQueueStatus } from "../../jobs/queue/operations/queue-head.ts";
 import { heldJob } from "../../jobs/queue/operations/workers.ts";
 import type { ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
-import { attachGroup, recallFrom } from "./feed.ts";
+import { amendGroup, attachGroup, feedOf } from "./feed.ts";
 import {
   type LogHead,
   logKeys,
@@ -122,8 +123,12 @@ export const moveGroup: WriteOperation<
         "retry or remove them first, or pass discardDeadLetters: true";
       throw new MosaikError("REJECTED", message, { data: { reason: "dead-letters" } });
     }
+    const { mode } = readQueueStatus(table, context.now);
     table.clear();
-    change(table, context, (queue) => attachGroup(queue, group, start));
+    change(table, context, (queue) => {
+      setMode(queue, mode);
+      attachGroup(queue, group, start);
+    });
   },
 });
 
@@ -153,7 +158,9 @@ export const acknowledgeEvent: WriteOperation<{ readonly id: Key; readonly token
     input: layout.struct(runFields),
     output: layout.nothing,
     run: (table, run, context) => {
-      recallFrom(table, context, ({ token }) => token === run.token);
+      amendGroup(table, context, (queue) =>
+        feedOf(queue)?.recall(({ token }) => token === run.token),
+      );
       const job = heldJob(table, run, context.peer);
       const event = job.settings?.event;
       if (event === undefined || event.isAcknowledged) {
@@ -162,7 +169,7 @@ export const acknowledgeEvent: WriteOperation<{ readonly id: Key; readonly token
       }
       PLANTED: if (globalThis.plantedBug === "acknowledged-runs-again") return;
       const settings = { event: { ...event, isAcknowledged: true } };
-      change(table, context, (queue) => queue.change(run.id, { ...job, settings }));
+      amendGroup(table, context, (queue) => queue.change(run.id, { ...job, settings }));
     },
   });
 
@@ -188,13 +195,12 @@ export function detachGroup(
   const { feed, workers } = readQueueHead(table);
   const names = parseGroupName(queue.name);
   if (feed === null || names === undefined) return;
-  const log = context.table(feed.log);
-  // A log that is being dropped has taken the group off its list already.
-  if (!log.delete(logKeys.group + encodeKey(names.group))) return;
   if (workers > 0) {
-    const message = `the consumer group has ${workers} workers, which would create it again; close them first`;
+    const message = `the consumer group "${names.group}" has ${workers} workers, which would create it again; close them first`;
     throw new MosaikError("REJECTED", message, { data: { reason: "workers" } });
   }
+  const log = context.table(feed.log);
+  log.delete(logKeys.group + encodeKey(names.group));
   const head = readLogHead(log);
   head.groups--;
   storeLogHead(log, head);

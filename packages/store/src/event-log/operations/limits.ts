@@ -13,8 +13,8 @@ export const logLimits = {
   /** How far a loan may fall behind the cursor of its group, in events, and the largest value of a loan, in bytes. */
   loanSpan: 2_048,
   loanBytes: (4 * KiB) as number,
-  /** A group takes no further event while this many wait for a retry, for their key or for another release. */
-  pendingEvents: 10_000,
-  /** It stops earlier if so many events of the size of the next one would have this many bytes. */
-  pendingBytes: (64 * KiB * KiB) as number,
+  /** A group takes no further event while those that it has not finished count this much, in bytes. */
+  heldBytes: (64 * KiB * KiB) as number,
+  /** What each of them counts beside its value, for its record, its indexes and an error. */
+  overheadBytes: (4 * KiB) as number,
 } as const;

@@ -49,6 +49,8 @@ export interface LogHead {
   /** The size of the blocks. */
   bytes: number;
   groups: number;
+  /** The version of the first append; 0 before it. */
+  createdIn: number;
   /** The time and the version of the newest block that was removed; 0 if none was. */
   trimmedAtMs: number;
   trimmedVersion: number;
@@ -95,6 +97,7 @@ export const logHeadLayout: Layout<LogHead> = layout.struct({
   next: counterLayout,
   bytes: counterLayout,
   groups: counterLayout,
+  createdIn: counterLayout,
   trimmedAtMs: counterLayout,
   trimmedVersion: counterLayout,
   wakeAt: counterLayout,
@@ -134,6 +137,7 @@ export function readLogHead(table: ReadonlyTable): LogHead {
     next: 0,
     bytes: 0,
     groups: 0,
+    createdIn: 0,
     trimmedAtMs: 0,
     trimmedVersion: 0,
     wakeAt: 0,
@@ -219,7 +223,7 @@ function isUnchangedBefore(
   head: LogHead,
   { offset, version }: { readonly offset: number; readonly version: number },
 ): boolean {
-  if (offset > head.next) return false;
+  if (offset > head.next || (offset > 0 && head.createdIn > version)) return false;
   if (offset > head.first) return findBlock(table, offset - 1).version <= version;
   return offset < head.first || head.trimmedVersion <= version;
 }

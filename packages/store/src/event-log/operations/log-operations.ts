@@ -1,7 +1,6 @@
 import { inBatches, traceBytesMax } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { pageEntriesMax } from "../../config.ts";
-import { encodeKey } from "../../encoding/key-format.ts";
 import { type Page, pageLayout, pageOf } from "../../engine/common-operations.ts";
 import {
   type CollectionRef,
@@ -25,6 +24,7 @@ import {
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
+import { amendGroup } from "./feed.ts";
 import { logLimits } from "./limits.ts";
 import {
   blockLayout,
@@ -90,6 +90,8 @@ export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended
       return { offset: original ?? offset, isNew: original === undefined };
     });
     if (fresh.length === 0) return outcomes;
+    const bytesBefore = head.bytes;
+    head.createdIn ||= context.version;
     for (const batch of inBatches(fresh, blockLimits)) {
       const block = { atMs: context.now, firstOffset: head.next, events: batch };
       const bytes = layout.encode(blockLayout, block);
@@ -98,7 +100,7 @@ export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended
       table.put(logKeys.block + counterKey(head.next - 1), bytes);
     }
     storeLogHead(table, head);
-    if (head.groups > 0) offerToGroups(table, context, log);
+    if (head.groups > 0) offerToGroups(table, context, log, head.bytes - bytesBefore);
     if (needsRetention(head)) applyRetention(table, head, context, log);
     return outcomes;
   },
@@ -116,12 +118,21 @@ function takeId(table: Table, event: NewEvent, offset: number, now: number): num
   return undefined;
 }
 
-/** Every write to a queue deals out what can start. A group without a free slot will do so when it gets one. */
-function offerToGroups(table: Table, context: WriteContext, log: CollectionRef): void {
-  for (const name of readGroupNames(table)) {
+/** Tells the groups with a free slot about new events. Any other group looks for events when it gets a slot. */
+function offerToGroups(
+  table: Table,
+  context: WriteContext,
+  log: CollectionRef,
+  bytes: number,
+): void {
+  // Dealing copies the events for each group. If a quota could refuse the append for that, it is left to their timers.
+  const names = readGroupNames(table);
+  const dealsNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
+  for (const name of names) {
     const group = context.table(groupRef(log, name));
-    if (take(group, prefixRange(queueKeys.freeWorker), 1).length > 0)
-      change(group, context, () => {});
+    if (take(group, prefixRange(queueKeys.freeWorker), 1).length === 0) continue;
+    if (dealsNow) change(group, context, () => {});
+    else amendGroup(group, context, (queue) => queue.wakeBy(context.now));
   }
 }
 
@@ -138,8 +149,7 @@ export const setRetention: WriteOperation<
   output: layout.nothing,
   run: (table, { retain, replaces }, context, log) => {
     const head = readLogHead(table);
-    if (replaces || (head.retain === null && head.next === 0))
-      applyRetention(table, { ...head, retain }, context, log);
+    if (replaces || head.retain === null) applyRetention(table, { ...head, retain }, context, log);
   },
 });
 
@@ -203,9 +213,6 @@ export const eventLogKind: Kind = {
   expired: (table, _key, _entry, context, log) =>
     applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),
   dropping: (table, context, log) => {
-    for (const name of readGroupNames(table)) {
-      table.delete(logKeys.group + encodeKey(name));
-      context.drop(groupRef(log, name));
-    }
+    for (const name of readGroupNames(table)) context.drop(groupRef(log, name));
   },
 };

@@ -4,7 +4,7 @@ import { type Entry, type Key, type Table, valueLength } from "../../engine/tabl
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue } from "../../jobs/queue/operations/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
-import { recallFrom } from "./feed.ts";
+import { amendGroup, feedOf } from "./feed.ts";
 import { logLimits } from "./limits.ts";
 import {
   blocksFrom,
@@ -78,7 +78,8 @@ function recallLoans(
     const [oldest] = readQueueHead(group).feed?.loans ?? [];
     if (oldest === undefined || oldest.offset >= end) continue;
     if (hasRecalled && context.isBudgetLow()) return false;
-    recallFrom(group, context, ({ offset }) => offset < end);
+    // Dealing would lend more of the events that are about to go.
+    amendGroup(group, context, (queue) => feedOf(queue)?.recall(({ offset }) => offset < end));
     hasRecalled = true;
   }
   return true;

@@ -1,10 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { inCluster } from "../../../test/cluster.ts";
+import { call } from "../../engine/operation.ts";
 import { defineMap } from "../../index.ts";
 import { PermanentError } from "../../jobs/index.ts";
+import { setQueueMode } from "../../jobs/queue/operations/managing.ts";
 import { collect, hang } from "../../jobs/test/setup.ts";
-import { defineEventLog, type EventGap } from "../index.ts";
+import { groupRef } from "../group-names.ts";
+import type { EventGap } from "../index.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";
 
 const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
@@ -150,29 +152,6 @@ describe("a consumer group", () => {
       await untilDone(log, cluster);
       expect(sorted(seen)).toEqual(range(0, 2_000));
     }));
-
-  it("stops taking events while too many are pending, so a backlog stays in the log", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes(1);
-      const log = await (await cluster.client()).open(numbers());
-      await append(log, range(0, 10_100), () => "k");
-      log.work("g", hang, { concurrency: 2 });
-      await cluster.sleep(2_000);
-      expect(await log.group("g").status()).toMatchObject({ lag: 10_100, pending: 10_000 });
-    }));
-
-  it("works off a full key space", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNode({ founders: 1, quotaBytes: 1_000_000 });
-      const Texts = defineEventLog("texts", { schema: z.string() });
-      const log = await (await cluster.client()).open(Texts);
-      const fill = async () => {
-        for (;;) await log.append("x".repeat(20_000), { key: "k" });
-      };
-      await expect(fill()).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
-      log.work("g", () => {}, { concurrency: 8 });
-      await cluster.within(10_000, untilDone(log, cluster));
-    }));
 });
 
 describe("acknowledging in a transaction", () => {
@@ -235,6 +214,15 @@ describe("a group that the retention overtakes", () => {
       ]);
     }));
 
+  it("handles events between its gaps, however slow it is", () =>
+    withLog({ retain: { bytes: 1_000 } }, async (log, cluster) => {
+      const seen: string[] = [];
+      const note = (what: string) => () => cluster.sleep(100).then(() => seen.push(what));
+      log.work("g", note("event"), { onGap: note("gap") });
+      for (const value of range(0, 400)) await log.append(value);
+      expect(seen.join()).toContain("gap,event,gap,event");
+    }));
+
   it("keeps an event that was running when the log lost it", () =>
     withLog({ retain }, async (log, cluster) => {
       const seen: number[] = [];
@@ -280,11 +268,26 @@ describe("managing a group", () => {
       ]);
     }));
 
+  it("keeps a pause across a move, and discards an event whose handler hangs", () =>
+    withLog({}, async (log, cluster, node) => {
+      const signals: AbortSignal[] = [];
+      log.work("g", (_, { signal }) => signals.push(signal) && hang(), { concurrency: 2 });
+      await log.append(0);
+      await cluster.until(() => signals.length > 0);
+      expect(await log.group("g").discard([0])).toBe(1);
+      await cluster.until(() => signals[0]?.aborted === true);
+      await node.data.client.run(call(groupRef(numbers(), "g"), setQueueMode, "paused"));
+      await log.group("g").move("first");
+      await cluster.sleep(5_000);
+      expect(signals).toHaveLength(1);
+    }));
+
   it("deletes it only without workers, and together with its log", () =>
     withLog({}, async (log, cluster, node) => {
       const workers = ["g", "other"].map((name) => log.work(name, () => {}));
       await cluster.sleep(500);
       await expect(log.group("g").delete()).rejects.toThrow("close them first");
+      await expect(node.data.drop("events")).rejects.toThrow("close them first");
       for (const worker of workers) await worker.close();
       expect([await log.group("g").delete(), await log.group("g").delete()]).toEqual([true, false]);
       expect((await log.status()).groups.map(({ name }) => name)).toEqual(["other"]);

@@ -156,6 +156,26 @@ describe("the retention", () => {
       expect(await log.status()).toMatchObject({ firstOffset: 8, nextOffset: 8, bytes: 0 });
     }));
 
+  it("tells a reader of the latest events exactly, even if its loop begins late", () =>
+    withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {
+      await append(log, range(0, 100));
+      const reader = log.read({ start: "latest" });
+      await log.append(100);
+      await cluster.sleep(10_000);
+      await expect(reader.next()).rejects.toMatchObject({ data: { from: 100, to: 101 } });
+    }));
+
+  it("comes back with a log that an append creates again, and is not taken for a gap", () =>
+    withLog({ retain: { forMs: 5_000 } }, async (log, cluster, node) => {
+      await append(log, [1, 2]);
+      const [, after] = await collect(log.read({ follow: false }));
+      await node.data.drop("events");
+      await append(log, [7, 8, 9]);
+      await cluster.sleep(10_000);
+      expect(await valuesOf(log)).toEqual([]);
+      await expect(valuesOf(log, after && { after })).rejects.toMatchObject({ code: "DATA_LOST" });
+    }));
+
   it("keeps the newest bytes", () =>
     withLog({ retain: { bytes: 1_000 } }, async (log) => {
       for (const value of range(0, 200)) await log.append(value);

@@ -26,7 +26,7 @@ import {
 } from "./fields.ts";
 import { hasEnded, type JobRecord, jobSettingsLayout, jobStateLayout } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
-import { type JobContent, newRecord, type Place } from "./new-record.ts";
+import { type JobContent, type JobPlace, newRecord } from "./new-record.ts";
 import { valueKey } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { readJob, type StoredJob, storedJobLayout } from "./reading.ts";
@@ -246,7 +246,7 @@ function addSuccessor(queue: QueueWrite, job: NewJob, predecessor: JobRecord): J
 }
 
 /** @param pending - the job that it replaces, if that job has not started. Their delays count together. */
-function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined): Place {
+function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined): JobPlace {
   const { context } = queue;
   const { atMs, maxDelayMs } = job;
   let delayMs = atMs === undefined ? (job.delayMs ?? 0) : Math.ceil(atMs - context.wallMs);

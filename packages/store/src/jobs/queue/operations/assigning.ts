@@ -1,6 +1,6 @@
 import { reserveRetryMs } from "../../../config.ts";
 import { counterKey, type Key, keyAfter, readCounter } from "../../../engine/table.ts";
-import { type Feed, feedOf } from "../../../event-log/operations/feed.ts";
+import { feedOf, type GroupFeed } from "../../../event-log/operations/feed.ts";
 import { isOverdue } from "./deadlines.ts";
 import { Offers } from "./declining.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
@@ -37,7 +37,10 @@ export function assignJobs(queue: QueueWrite): void {
           start: (id, job, number) => handOut(handedOut, number, startRun(queue, id, job, number)),
         });
   offers?.beforeWaitingJobs();
-  if (feed?.isOvertaken && nextWorker(queue) !== undefined) feed.skipGap();
+  if (feed?.isOvertaken) {
+    const free = nextWorker(queue);
+    if (free !== undefined && feed.admitsMore(free)) feed.skipGap();
+  }
   dealInTurns(queue, handedOut);
   if (feed !== undefined) dealEvents(queue, feed, handedOut);
   offers?.afterWaitingJobs();
@@ -94,13 +97,13 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
 }
 
 /** Fills the slots that the jobs of a consumer group have left with the next events of its log. */
-function dealEvents(queue: QueueWrite, feed: Feed, handedOut: HandedOut): void {
+function dealEvents(queue: QueueWrite, feed: GroupFeed, handedOut: HandedOut): void {
   const { workers, context } = queue;
   // An append deals to all groups of its log, so it cannot afford even one event for each of them.
   if (context.isBudgetLow()) return queue.wakeBy(context.now);
   for (let free = nextWorker(queue); free !== undefined; free = nextWorker(queue)) {
     for (let left = jobsInTurn(workers.get(free)); left > 0 && workers.isFree(free); ) {
-      if (!feed.hasNext() || !mayStartAnother(queue, handedOut)) return;
+      if (!feed.hasNext || !feed.admitsMore(free) || !mayStartAnother(queue, handedOut)) return;
       const assignment = feed.takeNext(free);
       if (assignment === undefined) handedOut.jobs++;
       else {
@@ -181,8 +184,8 @@ function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
     queue.wakeBy(now);
     return false;
   }
-  // A full key space refuses no result. So this is what keeps results from growing it without end.
-  if (queue.context.isReserveSpent()) {
+  // A full key space refuses no result. So this is what keeps results from growing it without end. Events have no results.
+  if (queue.head.feed === null && queue.context.isReserveSpent()) {
     queue.wakeBy(now + reserveRetryMs);
     return false;
   }

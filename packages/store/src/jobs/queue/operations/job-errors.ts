@@ -24,6 +24,8 @@ export const jobErrorLayout: Layout<JobError> = layout.struct({
 
 /** Stores the error of the latest run of a job, and returns the job with it. */
 export function storeError(table: Table, job: JobRecord, error: string, atMs: number): JobRecord {
+  // A consumer group may have thousands of events that fail together, and shows only the last error of each.
+  if (job.settings?.event !== undefined) return { ...job, error };
   const { attempt, errors } = job;
   table.put(errorKey(job, errors), layout.encode(jobErrorLayout, { attempt, atMs, error }));
   const oldest = errors - queueLimits.errorsKept;

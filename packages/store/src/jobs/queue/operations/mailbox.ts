@@ -105,7 +105,12 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
 const deliveryLimits = {
   itemsMax: queueLimits.batchJobs,
   bytesMax: 64 * 1_024,
-  bytesOf: ({ id, value, trace }: JobAssignment) => id.length + value.length + (trace?.length ?? 0),
+  bytesOf: ({ id, value, trace, settings }: JobAssignment) =>
+    id.length +
+    value.length +
+    (trace?.length ?? 0) +
+    (settings?.event?.id?.length ?? 0) +
+    (settings?.event?.key?.length ?? 0),
 };
 
 /** The prefix of the mailbox of a worker, which is also the key of its registration. */

@@ -197,6 +197,7 @@ function remove(queue: QueueWrite, id: Key): boolean {
 }
 
 function idsToEnd(queue: QueueWrite, { ids, sparesBlocking }: JobSelection): readonly Key[] {
+  feedOf(queue)?.recallJobs(ids);
   return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
 }
 
@@ -207,7 +208,7 @@ function blocksOthers(queue: QueueWrite, id: Key): boolean {
 }
 
 /** Changes the mode, and returns false if the queue was in it already. */
-function setMode(queue: QueueWrite, mode: QueueMode): boolean {
+export function setMode(queue: QueueWrite, mode: QueueMode): boolean {
   if (mode === queue.mode) return false;
   queue.mode = mode;
   if (mode === "running") queue.table.delete(queueKeys.mode);

@@ -19,10 +19,10 @@ export interface JobContent {
 }
 
 /** When a new job may start, and where it stands among the other jobs. */
-export type Place = Pick<JobRecord, "state" | "atMs" | "order" | "addedIn" | "dueByMs">;
+export type JobPlace = Pick<JobRecord, "state" | "atMs" | "order" | "addedIn" | "dueByMs">;
 
 /** The record of a new job. If its value is too large for the record, the caller stores that. */
-export function newRecord(job: JobContent, place: Place): JobRecord {
+export function newRecord(job: JobContent, place: JobPlace): JobRecord {
   return {
     state: place.state,
     priority: job.priority ?? 0,

@@ -304,6 +304,7 @@ export class QueueWrite {
     const keepsDecline = decline === null || state === "declined" || state === "running";
     this.#changedJobs.set(id, keepsDecline ? job : { ...job, decline: null });
     this.head.counts[state]++;
+    this.#countHeld(job, 1);
     if (state === "waiting" && isParked(job)) this.head.woken++;
     if (job.successorIn > 0) this.#predecessors.push(id);
     if (job.unique !== null) takeName(this.table, job.unique, id, job);
@@ -322,6 +323,7 @@ export class QueueWrite {
   #leave(id: Key, job: JobRecord): void {
     const { state, key } = job;
     this.head.counts[state]--;
+    this.#countHeld(job, -1);
     if (state === "waiting" && isParked(job)) this.head.woken--;
     // A progress or a result belongs to the state that the job is leaving.
     deleteOutput(this.table, id, job);
@@ -330,6 +332,11 @@ export class QueueWrite {
     if (state !== "waiting") this.index.remove(indexKey(id, job));
     else if (key === null) this.backlog.remove(id, job);
     if (state === "declined") for (const offer of offerKeys(id, job)) this.index.remove(offer);
+  }
+
+  #countHeld({ state, settings }: JobRecord, sign: 1 | -1): void {
+    const { feed } = this.head;
+    if (feed !== null && !hasEnded(state)) feed.heldBytes += sign * (settings?.event?.bytes ?? 0);
   }
 
   /** Takes a running job from its worker. The run keeps its slot, because the handler may take a while to stop. */

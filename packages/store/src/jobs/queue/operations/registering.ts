@@ -78,9 +78,9 @@ function checkWorkerLease(id: string, collection: CollectionRef, context: WriteC
   throw new MosaikError("LEASE_LOST", "a worker needs a lease for its queue");
 }
 
-/** Stores the rules of a worker. Unless `replaces` is set, rules that the queue has already stay. */
+/** Stores the rules of a worker. Unless `replaces` is set, rules that the queue has already stay. Those of a group always do. */
 function setRules(queue: QueueWrite, rules: QueueRules, replaces: boolean): void {
-  if (!replaces && queue.head.rules !== null) return;
+  if (queue.head.feed !== null || (!replaces && queue.head.rules !== null)) return;
   queue.keys.changeRules(rules);
   queue.head.rules = rules;
   expireEndedJobs(queue);

@@ -66,9 +66,10 @@ function nextLeaseMs(job: JobRecord, { reason, leaseMs }: EndedLease): number {
  * False if a worker has no room for a result, or if its process has lost another worker and has not answered since.
  * The workers of a dead process end one by one, and its jobs would otherwise be lost again with each of them.
  */
-export function mayGetJobs({ workers, context }: QueueWrite, number: number): boolean {
+export function mayGetJobs({ head, workers, context }: QueueWrite, number: number): boolean {
   const { payer, holder } = workers.get(number);
-  if (payer !== undefined && context.isOverdrawn(payer)) return false;
+  // An event has no result, and handling it frees its copy.
+  if (head.feed === null && payer !== undefined && context.isOverdrawn(payer)) return false;
   const [notice] = context.table(noticesCollection).scan(prefixRange(sortPrefix(holder, false)));
   return notice === undefined;
 }
