@@ -107,8 +107,8 @@ export class Handles {
     const returned = (value: unknown): unknown => {
       if (kind === "lock") this.#driver.locked(this.#life, Reflect.get(Object(value), "signal"));
       if (typeof value === "function") return this.#method(undefined, "", value as Method, what);
-      if (key === "open" && isInstance(value))
-        return this.#proxy(value, `${path}(${Reflect.get(Object(args[0]), "name")})`);
+      if ((key === "open" || key === "group") && isInstance(value))
+        return this.#proxy(value, `${path}(${Reflect.get(Object(args[0]), "name") ?? args[0]})`);
       return isHandle(value) ? this.#proxy(value, what) : value;
     };
     if (!isPromise(result)) return returned(result);
