@@ -28,7 +28,14 @@ import {
   keyspaceClient,
   streams,
 } from "../../src/advanced.ts";
-import { defineFunction, defineMap, defineQueue, defineStream, itemsOf } from "../../src/index.ts";
+import {
+  defineEventLog,
+  defineFunction,
+  defineMap,
+  defineQueue,
+  defineStream,
+  itemsOf,
+} from "../../src/index.ts";
 import { openTelemetry } from "../../src/opentelemetry.ts";
 import { outline } from "./outline.ts";
 
@@ -301,6 +308,54 @@ describe("a call", () => {
       ),
     );
   }
+});
+
+describe("an event", () => {
+  const Payments = defineEventLog("payments", { schema: z.number() });
+
+  it(
+    "continues its trace in every attempt of every group",
+    traced(async ({ network, api, worker, span, tree, named }) => {
+      const payments = await worker.open(Payments);
+      payments.work("audit", () => {});
+      payments.work("billing", async (_, run) => {
+        if (run.attempt === 1) throw new TypeError("no connection");
+        await run.acknowledge((tx) => tx.open(Stock).set("stamps", 1));
+      });
+      const producer = await api.open(Payments);
+      await span("request", () => producer.append(5));
+      await network.sleep(10_000);
+      expect(tree().toSorted()).toEqual([
+        "      transaction CLIENT",
+        "    process payments CONSUMER",
+        "    process payments CONSUMER",
+        "    process payments CONSUMER TypeError",
+        "  append payments PRODUCER",
+        "request",
+      ]);
+      expect(named("process payments").at(-1)?.attributes).toMatchObject({
+        "messaging.consumer.group.name": "billing",
+        "messaging.message.id": "0",
+        "mosaik.job.attempt": 2,
+      });
+    }),
+  );
+
+  it(
+    "continues the trace of the transaction that has appended it",
+    traced(async ({ network, api, worker, span, tree }) => {
+      (await worker.open(Payments)).work("billing", () => span("charge"));
+      await span("request", () => api.transaction((tx) => tx.open(Payments).append(5)));
+      await network.sleep(1_000);
+      expect(tree()).toEqual([
+        "request",
+        "  transaction CLIENT",
+        "    append payments PRODUCER",
+        "      process payments CONSUMER",
+        "        charge",
+      ]);
+    }),
+  );
 });
 
 describe("a job", () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineMap, defineQueue } from "../../src/index.ts";
+import { defineEventLog, defineMap, defineQueue } from "../../src/index.ts";
 import { Scene, type SceneNode } from "../rights/scene.ts";
 
 const Emails = defineQueue("emails", { schema: z.string() });
@@ -33,6 +33,18 @@ test.each([{}, { delayMs: 1 }, { key: "ann" }])(
       await add(9);
     }),
 );
+
+test("events count against the ticket of their appender until the retention removes them", () =>
+  withTenant(async (tenant, db, scene) => {
+    const Orders = defineEventLog("orders", { schema: z.string(), retain: { forMs: 60_000 } });
+    const [own, theirs] = [await tenant.open(Orders), await db.open(Orders)];
+    theirs.work("billing", () => {});
+    const append = () => own.append("x".repeat(4_000));
+    await expect(repeat(6, append)).rejects.toMatchObject(refusal);
+    await theirs.append("x".repeat(40_000));
+    await scene.world.sleep(62_000);
+    await repeat(3, append);
+  }));
 
 test("empty collections count against the ticket until they are dropped", () =>
   withTenant(async (tenant, db) => {

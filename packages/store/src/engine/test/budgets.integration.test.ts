@@ -12,6 +12,8 @@ import {
   writeBytesMax,
 } from "../../config.ts";
 import { encodeKey } from "../../encoding/key-format.ts";
+import { blockLayout, blocksFrom } from "../../event-log/operations/log-layout.ts";
+import { appendEvents } from "../../event-log/operations/log-operations.ts";
 import { addJobs } from "../../jobs/queue/operations/adding.ts";
 import { reportRuns } from "../../jobs/queue/operations/completing.ts";
 import { jobLayout, readJobRecord } from "../../jobs/queue/operations/job-record.ts";
@@ -143,6 +145,13 @@ class Subject {
             [outputKey(id), output],
           ];
         });
+      case "event-log": {
+        const events = [{ value: new Uint8Array(queueLimits.valueBytes) }];
+        return take(table, blocksFrom(0), ids.length).map(([key], firstOffset) => [
+          key,
+          layout.encode(blockLayout, { atMs: this.stamp.now, firstOffset, events }),
+        ]);
+      }
       default:
         return keys.map((key) => [key, largest]);
     }
@@ -212,6 +221,8 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
           page.slice(0, ids.length).map((id) => ({ id, value: small })),
         ),
       ];
+    case "event-log":
+      return page.map(() => call(collection, appendEvents, [{ value: small }]));
     default:
       return page.map((key) => call(collection, putEntry, { key, value: small }));
   }
