@@ -385,5 +385,7 @@ export const queueSurveyPauseMs = 250;
  * milliseconds.
  */
 export const queueUnservedMs = 300_000;
+/** A consumer group is reported once its backlog takes up this share of the retention, which leaves as long again to act. */
+export const retentionUsedWarning = 0.5;
 /** A job that has been declined for this long appears in the health verdict, in milliseconds. */
 export const queueDeclinedMs = 60_000;

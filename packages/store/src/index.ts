@@ -60,12 +60,14 @@ export {
 } from "./data-node/data-node.ts";
 export { type Outlook, outlookOf } from "./data-node/outlook.ts";
 export { type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
-export { keyspaceMetrics, queueMetrics } from "./diagnostics/metrics.ts";
+export { keyspaceMetrics, logMetrics, queueMetrics } from "./diagnostics/metrics.ts";
 export {
   AddJobAction,
+  AppendEventAction,
   ChangeQueueAction,
   type CollectionReport,
   CollectionsSection,
+  type ConsumerGroupReport,
   type DataNodeReport,
   DataNodeSection,
   DropCollectionAction,
@@ -74,10 +76,13 @@ export {
   EntriesSection,
   type EntryEdit,
   type EntryReport,
+  type EventReport,
   type JobReport,
   JobsSection,
   type LockReport,
   LocksSection,
+  LogEventsSection,
+  MoveGroupAction,
   RestartJobAction,
   type ScheduleReport,
   SchedulesSection,

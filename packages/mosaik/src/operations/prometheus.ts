@@ -2,7 +2,7 @@ import { discoveryMetrics } from "@mosaik/discovery";
 import { functionMetrics } from "@mosaik/functions";
 import { groupsMetrics } from "@mosaik/groups";
 import type { Infer, Metric } from "@mosaik/primitives";
-import { keyspaceMetrics, queueMetrics } from "@mosaik/store";
+import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store";
 import { historyMetrics } from "@mosaik/store/history";
 import { streamsMetrics } from "@mosaik/streams";
 import { topicsMetrics } from "@mosaik/streams/topics";
@@ -19,6 +19,7 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     Functions: Object.values(functionMetrics),
     Groups: Object.values(groupsMetrics),
     "Shared data": Object.values(keyspaceMetrics),
+    "Event logs": Object.values(logMetrics),
     Queues: Object.values(queueMetrics),
     Histories: Object.values(historyMetrics),
   };

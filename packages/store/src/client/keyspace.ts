@@ -32,13 +32,13 @@ export interface Keyspace extends Service {
    */
   list(options?: WaitOptions): Promise<CollectionInfo[]>;
   /**
-   * Deletes a collection or a queue with all its entries, so that its name can be used for any
+   * Deletes a collection, a queue or an event log with all its entries, so that its name can be used for any
    * kind. **This cannot be undone.** Handles that are still open see an empty collection, and their
    * next write creates it again.
    *
    * @returns True if a collection with this name existed.
    * @throws `REJECTED` if the name begins with `mosaik/`. `NOT_ALLOWED` if the network uses tickets
-   * and this node lacks the grant `manage:collection:NAME` or `manage:queue:NAME`.
+   * and this node lacks the grant `manage:collection:NAME`, `manage:queue:NAME` or `manage:log:NAME`.
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
    * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example

@@ -19,7 +19,7 @@ export interface Open extends Service {
    * @throws `UNAVAILABLE` if no data node answers within ten seconds, and `NO_QUORUM` if a majority
    * of them is missing. It is always safe to call `open` again.
    * @throws `NOT_ALLOWED` if the network uses tickets and this node has no grant for the collection
-   * or queue.
+   * or queue. Opening an event log needs no grant, but each call on it does.
    * @example
    * ```ts
    * const Accounts = defineMap("accounts", { schema: z.number() });

@@ -2,6 +2,8 @@ import type { Infer } from "@mosaik/primitives";
 import { isEngineFailure } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
 import type { CollectionInfo } from "../engine/operation.ts";
+import { describeGroup } from "../event-log/group-report.ts";
+import { readLogHead } from "../event-log/operations/log-layout.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { readQueueStatus } from "../jobs/queue/operations/queue-head.ts";
 import { countItems } from "../priority-queue/operations.ts";
@@ -54,15 +56,24 @@ function contentsOf(
   machine: KeyspaceMachine,
   collection: CollectionInfo,
   now: number,
-): Pick<CollectionReport, "size" | "queue"> {
+): Pick<CollectionReport, "kind" | "size" | "queue" | "log" | "group"> {
   const { kind, entries } = collection;
   if (kind === "queue") {
     const queue = readQueueStatus(machine.view(collection), now);
-    return { size: jobStates.reduce((sum, state) => sum + queue.counts[state], 0), queue };
+    const size = jobStates.reduce((sum, state) => sum + queue.counts[state], 0);
+    const group = describeGroup(machine, collection, now);
+    return group ? { kind: "consumer-group", size, queue, group } : { kind, size, queue };
+  }
+  if (kind === "event-log") {
+    const { first, next, groups, retain } = readLogHead(machine.view(collection));
+    const { forMs, bytes } = retain ?? {};
+    const limits = { ...(forMs && { forMs }), ...(bytes && { bytes }) };
+    const log = { firstOffset: first, nextOffset: next, groups, retain: limits };
+    return { kind, size: next - first, log };
   }
   // Leaving out the expired entries that are not removed yet could take thousands of steps for each collection.
   const size = kind === "priority-queue" ? countItems(entries) : entries;
   if (!Number.isInteger(size))
     throw new RangeError("a client has stored a malformed item; clear or drop the collection");
-  return { size };
+  return { kind, size };
 }

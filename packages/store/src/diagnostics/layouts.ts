@@ -144,7 +144,7 @@ const priorityQueue: KindDisplay = {
   delete: (collection, edit) => call(collection, deleteRankedItems, [keyOf(collection, edit)]),
 };
 
-/** The layouts by the names of their kinds. Job queues have sections of their own. */
+/** The layouts by the names of their kinds. Job queues and event logs have sections of their own. */
 export const layouts: ReadonlyMap<string, KindDisplay> = new Map([
   ["map", map],
   ["set", set],

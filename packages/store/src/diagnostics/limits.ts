@@ -12,7 +12,7 @@ export const browseLimits = {
   troubledQueues: 16,
   /** The most queues that are examined in one turn of the event loop, for the metrics or the health check. */
   surveyedQueues: 128,
-  /** The most queues that have gauges. */
+  /** The most queues, event logs and consumer groups that have gauges. */
   measuredQueues: 1_000,
   /** The most waiters of a lock that are named. */
   waiters: 8,

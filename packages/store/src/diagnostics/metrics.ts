@@ -90,3 +90,28 @@ export const queueMetrics = {
     buckets: seconds,
   }),
 } as const;
+
+const ofLog = (name: string, unit: string, help: string) =>
+  defineMetric(`mosaik_log_${name}`, { kind: "gauge", unit, label: "log", help });
+
+const ofGroup = (name: string, unit: string, help: string) =>
+  defineMetric(`mosaik_log_group_${name}`, { kind: "gauge", unit, label: "group", help });
+
+/**
+ * The metrics of event logs, and of their consumer groups, whose label is `LOG#GROUP`. Every data node reports the same
+ * values. The workers of a group count their runs in {@link queueMetrics}, under that same name.
+ */
+export const logMetrics = {
+  events: ofLog("events", "events", "Events that the log keeps."),
+  bytes: ofLog("bytes", "bytes", "Size of the events that the log keeps, and of their ids."),
+  nextOffset: ofLog("next_offset", "events", "Events that were ever appended to the log."),
+  lag: ofGroup("lag", "events", "Events that the consumer group still has to handle."),
+  oldest: ofGroup(
+    "oldest_seconds",
+    "seconds",
+    "Age of the oldest event that it still has to handle.",
+  ),
+  missed: ofGroup("missed", "events", "Events that the retention removed before it came to them."),
+  deadLetters: ofGroup("dead_letters", "events", "Events that it has given up on."),
+  workers: ofGroup("workers", "workers", "Its workers that hold a lease."),
+} as const;

@@ -1,19 +1,20 @@
-import type { Timer } from "@mosaik/primitives";
+import type { Gauge, Metric, Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   metricsIntervalMs,
   queueDeclinedMs,
   queueSurveyPauseMs,
   queueUnservedMs,
+  retentionUsedWarning,
 } from "../config.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
 import { readDeclinedAge } from "../jobs/queue/operations/declining.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
-import { type QueueStatus, readQueueHead } from "../jobs/queue/operations/queue-head.ts";
+import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
 import { describeCollections } from "./collections.ts";
 import { browseLimits } from "./limits.ts";
-import { queueMetrics } from "./metrics.ts";
+import { logMetrics, queueMetrics } from "./metrics.ts";
 import type { CollectionReport, DataNodeReport } from "./sections.ts";
 
 type Trouble = NonNullable<DataNodeReport["troubledQueues"]>[number];
@@ -23,13 +24,16 @@ interface SurveyedNode {
   status(): { readonly now: number };
 }
 
-/** The names that one pass over all queues has noted. Both sets are bounded. */
+/** A gauge, and the value that it is to have. */
+type Reading = readonly [gauge: Gauge, value: number];
+
+/** What one pass over all queues has noted, by name. Both are bounded. */
 class Round {
-  readonly measured = new Set<string>();
+  readonly measured = new Map<string, readonly Reading[]>();
   readonly troubled = new Set<string>();
 }
 
-/** Goes through the queues again and again, a page at a time, to update their gauges and to find those in trouble. */
+/** Goes through the queues, event logs and consumer groups again and again, a page at a time, to update their gauges and to find those in trouble. */
 export class QueueSurvey implements Disposable {
   readonly #context: ServiceContext;
   readonly #node: SurveyedNode;
@@ -71,13 +75,15 @@ export class QueueSurvey implements Disposable {
       if (troubled.size < browseLimits.troubledQueues && this.#troubleOf(report))
         troubled.add(report.name);
       if (measured.size >= browseLimits.measuredQueues) continue;
-      measured.add(report.name);
-      this.#setGauges(report.name, report.queue);
+      // The name may have had another kind, with other gauges.
+      reset(this.#previous.measured.get(report.name));
+      const readings = this.#readingsOf(report);
+      for (const [gauge, value] of readings) gauge.set(value);
+      measured.set(report.name, readings);
     }
     if (next !== undefined) return next;
-    // A gauge cannot be removed, so the gauges of a dropped queue are set to zero.
-    for (const name of this.#previous.measured)
-      if (!measured.has(name)) this.#setGauges(name, undefined);
+    for (const [name, readings] of this.#previous.measured)
+      if (!measured.has(name)) reset(readings);
     this.#previous = this.#current;
     this.#current = new Round();
     return undefined;
@@ -85,32 +91,61 @@ export class QueueSurvey implements Disposable {
 
   #page(start: string, limit: number = browseLimits.surveyedQueues) {
     const { now } = this.#node.status();
-    return describeCollections(this.#node.machine, now, { start, limit, onlyQueues: true });
+    return describeCollections(this.#node.machine, now, { start, limit, onlyQueuesAndLogs: true });
   }
 
   #troubleOf(report: CollectionReport): Trouble | undefined {
-    const { name, queue } = report;
+    const { name, queue, group } = report;
     if (queue === undefined) return undefined;
     // Handlers often need a moment to stop, and workers are away during a deployment.
-    const table = this.#node.machine.view(report);
+    const table = this.#node.machine.view({ ...report, kind: "queue" });
     const stuck = readQueueHead(table).longStuck;
+    // Most of the backlog of a group is still in its log.
+    const waitedMs = group?.oldestMs ?? queue.oldestWaitingMs;
     const isUnserved =
-      queue.workers === 0 && queue.mode !== "paused" && queue.oldestWaitingMs >= queueUnservedMs;
-    const unserved = isUnserved ? queue.counts.waiting : 0;
+      queue.workers === 0 && queue.mode !== "paused" && waitedMs >= queueUnservedMs;
+    const unserved = isUnserved ? (group?.lag ?? queue.counts.waiting) : 0;
     const deadLetters = queue.counts.failed;
     // During a rolling deployment, jobs are declined for a moment on their way to a new worker.
     const isDeclining = readDeclinedAge(table, this.#node.status().now) >= queueDeclinedMs;
     const declined = isDeclining ? queue.counts.declined : 0;
-    const isTroubled = deadLetters + stuck + unserved + declined > 0;
-    return isTroubled ? { name, deadLetters, stuck, unserved, declined } : undefined;
+    const isAtRisk = (group?.retentionUsed ?? 0) >= retentionUsedWarning;
+    const isTroubled =
+      deadLetters + stuck + unserved + declined > 0 || isAtRisk || group?.isOvertaken;
+    if (!isTroubled) return undefined;
+    return { name, deadLetters, stuck, unserved, declined, ...(group && { isAtRisk, group }) };
   }
 
-  #setGauges(name: string, status: QueueStatus | undefined): void {
-    const { meter } = this.#context;
-    for (const state of jobStates)
-      meter.gauge(queueMetrics[state], name).set(status?.counts[state] ?? 0);
-    meter.gauge(queueMetrics.workers, name).set(status?.workers ?? 0);
-    meter.gauge(queueMetrics.stuck, name).set(status?.stuck ?? 0);
-    meter.gauge(queueMetrics.oldestWaiting, name).set((status?.oldestWaitingMs ?? 0) / 1_000);
+  #readingsOf({ name, size, bytes, queue, log, group }: CollectionReport): Reading[] {
+    const gauge = (metric: Metric & { kind: "gauge"; label: string }) =>
+      this.#context.meter.gauge(metric, name);
+    if (log !== undefined) {
+      return [
+        [gauge(logMetrics.events), size],
+        [gauge(logMetrics.bytes), bytes],
+        [gauge(logMetrics.nextOffset), log.nextOffset],
+      ];
+    }
+    if (group !== undefined) {
+      return [
+        [gauge(logMetrics.lag), group.lag],
+        [gauge(logMetrics.oldest), group.oldestMs / 1_000],
+        [gauge(logMetrics.missed), group.missed],
+        [gauge(logMetrics.deadLetters), group.deadLetters],
+        [gauge(logMetrics.workers), group.workers],
+      ];
+    }
+    if (queue === undefined) return [];
+    return [
+      ...jobStates.map((state) => [gauge(queueMetrics[state]), queue.counts[state]] as const),
+      [gauge(queueMetrics.workers), queue.workers],
+      [gauge(queueMetrics.stuck), queue.stuck],
+      [gauge(queueMetrics.oldestWaiting), queue.oldestWaitingMs / 1_000],
+    ];
   }
+}
+
+/** A gauge cannot be removed, so the gauges of what was dropped are set to zero. */
+function reset(readings: readonly Reading[] = []): void {
+  for (const [gauge] of readings) gauge.set(0);
 }

@@ -1,5 +1,5 @@
 import type { Discovery } from "@mosaik/discovery";
-import { every } from "@mosaik/primitives";
+import { every, invariant } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { KeyspaceClient } from "../client/client.ts";
 import { metricsIntervalMs } from "../config.ts";
@@ -7,6 +7,8 @@ import type { KeyspaceMember } from "../data-node/member.ts";
 import { dropCollection } from "../engine/common-operations.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import { type Call, call } from "../engine/operation.ts";
+import { need } from "../engine/rights.ts";
+import { appendCall, describeEvents, moveCall } from "../event-log/diagnostics.ts";
 import {
   addJobCall,
   changeQueue,
@@ -26,6 +28,7 @@ import { keyspaceMetrics } from "./metrics.ts";
 import { QueueSurvey } from "./queue-survey.ts";
 import {
   AddJobAction,
+  AppendEventAction,
   ChangeQueueAction,
   CollectionsSection,
   type DataNodeReport,
@@ -36,6 +39,8 @@ import {
   EntriesSection,
   JobsSection,
   LocksSection,
+  LogEventsSection,
+  MoveGroupAction,
   RestartJobAction,
   SchedulesSection,
   SignalJobAction,
@@ -74,6 +79,9 @@ export class Reporter implements Disposable {
     };
     const run = async <Output>(one: Call<Output>): Promise<Output> =>
       (await write([one])).outputs[0] as Output; // the operation's layout has decoded it
+    // The jobs of a consumer group are events, which only the grants on its log may reach.
+    const grantToRead = ({ queue }: { readonly queue: string }) =>
+      need({ name: queue, kind: "queue" }, "read").anyOf[0];
     this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
       unlessEngineFails(() => this.#measure()),
     );
@@ -92,12 +100,17 @@ export class Reporter implements Disposable {
       diagnostics.addSection(
         JobsSection,
         (query) => describeJobs(node.machine, query),
-        ({ queue }) => `read:queue:${queue}`,
+        grantToRead,
       ),
       diagnostics.addSection(
         StepsSection,
         (query) => describeSteps(node.machine, node.status().now, query),
-        ({ queue }) => `read:queue:${queue}`,
+        grantToRead,
+      ),
+      diagnostics.addSection(
+        LogEventsSection,
+        (query) => describeEvents(node.machine, query),
+        ({ log }) => `read:log:${log}`,
       ),
       diagnostics.addSection(
         LocksSection,
@@ -132,6 +145,15 @@ export class Reporter implements Disposable {
       }),
       diagnostics.addAction(ChangeQueueAction, (input) => changeQueue(node.machine, input, run)),
       diagnostics.addAction(RestartJobAction, (input) => restartWorkflow(node.machine, input, run)),
+      diagnostics.addAction(AppendEventAction, async (input) => {
+        const [appended] = await run(appendCall(node.machine, input));
+        invariant(appended !== undefined, "each event has an outcome");
+        return appended;
+      }),
+      diagnostics.addAction(MoveGroupAction, async (input) => {
+        await run(moveCall(node.machine, input));
+        return {};
+      }),
     ];
   }
 

@@ -9,6 +9,34 @@ import { browseLimits } from "./limits.ts";
 const text = v.pipe(v.string(), v.maxLength(browseLimits.textLength));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
+const consumerGroup = v.object({
+  log: text,
+  /** These are as in `ConsumerGroupStatus`. */
+  name: text,
+  nextOffset: count,
+  lag: count,
+  running: count,
+  pending: count,
+  deadLetters: count,
+  missed: count,
+  workers: count,
+  /**
+   * How long ago the oldest event that it still has to handle was appended, in milliseconds; 0 if
+   * there is none. It may be too low if more than 64 events are pending.
+   */
+  oldestMs: count,
+  /**
+   * The share of the retention, by age or by bytes, that the events from `nextOffset` on take up. At
+   * 1, the group begins to miss events. The bytes are estimated from the average size of an event.
+   */
+  retentionUsed: v.number(),
+  /** True if the retention has removed its next events, and no worker has been told yet. */
+  isOvertaken: v.boolean(),
+});
+
+/** A consumer group of an event log as {@link CollectionsSection} reports it. */
+export type ConsumerGroupReport = v.InferOutput<typeof consumerGroup>;
+
 const dataNode = v.object({
   /** The id of the group that replicates the key space, as in `GroupsSection`. */
   group: text,
@@ -49,7 +77,7 @@ const dataNode = v.object({
       areJobsHeld: v.boolean(),
     }),
   ),
-  /** Up to 16 job queues that need attention. It is absent if none does. */
+  /** Up to 16 job queues and consumer groups that need attention. It is absent if none does. */
   troubledQueues: v.optional(
     v.array(
       v.object({
@@ -61,12 +89,15 @@ const dataNode = v.object({
          */
         stuck: count,
         /**
-         * The number of waiting jobs. It is reported if the queue has no worker and a job has
-         * waited for five minutes.
+         * The number of waiting jobs, or the lag of a group. It is reported if there is no worker
+         * and a job or an event has waited for five minutes.
          */
         unserved: count,
         /** The number of declined jobs. It is reported once a job has been declined for a minute. */
         declined: count,
+        /** Whether it is a consumer group whose backlog takes up half of the retention. */
+        isAtRisk: v.optional(v.boolean()),
+        group: v.optional(consumerGroup),
       }),
     ),
   ),
@@ -80,10 +111,10 @@ export const DataNodeSection = defineSection("keyspace", { version: 1, value: da
 
 const collection = v.object({
   name: text,
-  /** `map`, `set`, `cell`, `once`, `list`, `priority-queue` or `queue`. */
+  /** `map`, `set`, `cell`, `once`, `list`, `priority-queue`, `queue`, `event-log` or `consumer-group`. */
   kind: text,
   codec: text,
-  /** The number of its entries, or of its jobs. */
+  /** The number of its entries, jobs or events. A consumer group counts the events that it has taken and still holds. */
   size: count,
   /** The size of what is stored for it, including its indexes. */
   bytes: count,
@@ -93,7 +124,18 @@ const collection = v.object({
   ),
   /** Why its contents could not be described, if that has failed. `size` then counts its records. */
   problem: v.optional(text),
-  /** Present for a job queue. */
+  /** Present for an event log. */
+  log: v.optional(
+    v.object({
+      firstOffset: count,
+      nextOffset: count,
+      groups: count,
+      retain: v.object({ forMs: v.optional(count), bytes: v.optional(count) }),
+    }),
+  ),
+  /** Present for a consumer group, whose name is `LOG#GROUP`. */
+  group: v.optional(consumerGroup),
+  /** Present for a job queue, and for a consumer group, whose jobs are events with their offsets as ids. */
   queue: v.optional(
     v.object({
       mode: v.picklist(["running", "paused", "draining"]),
@@ -116,11 +158,11 @@ const collection = v.object({
   ),
 });
 
-/** A collection or a job queue as {@link CollectionsSection} reports it. */
+/** A collection, a job queue, an event log or a consumer group as {@link CollectionsSection} reports it. */
 export type CollectionReport = v.InferOutput<typeof collection>;
 
 /**
- * The application's collections and job queues, sorted by name, up to 1,000 at a time. If there are more, pass `next`
+ * The application's collections, queues, logs and groups, sorted by name, up to 1,000 at a time. If there are more, pass `next`
  * as `start` to get the next page.
  */
 export const CollectionsSection = defineSection("keyspace.collections", {
@@ -130,7 +172,7 @@ export const CollectionsSection = defineSection("keyspace.collections", {
     v.object({
       start: text,
       limit: v.optional(v.pipe(count, v.minValue(1), v.maxValue(browseLimits.collections))),
-      onlyQueues: v.optional(v.boolean()),
+      onlyQueuesAndLogs: v.optional(v.boolean()),
     }),
   ),
 });
@@ -396,6 +438,58 @@ export const ChangeQueueAction = defineAction("keyspace.change-queue", {
     leftOut: v.optional(v.array(v.string())),
     next: v.optional(keyText),
   }),
+});
+
+const event = v.object({
+  offset: count,
+  /** When it was appended, in milliseconds since 1970. */
+  atMs: count,
+  id: v.optional(v.string()),
+  key: v.optional(v.string()),
+  ...shownValue,
+});
+
+/** An event as {@link LogEventsSection} reports it. */
+export type EventReport = v.InferOutput<typeof event>;
+
+/** A page of the events that a log still has, and the offset that its next event will get. */
+export const LogEventsSection = defineSection("keyspace.log-events", {
+  version: 1,
+  isContent: true,
+  value: v.object({ events: v.array(event), nextOffset: count }),
+  query: v.object({
+    log: text,
+    /** The lowest offset. Default: `limit` events before the end. */
+    from: v.optional(count),
+    /** As in {@link EntriesSection}. */
+    whole: v.optional(v.boolean()),
+    limit,
+  }),
+});
+
+/** Appends an event to a log that exists. Its schema is not checked, and an id stays taken for one hour. */
+export const AppendEventAction = defineAction("keyspace.append-event", {
+  version: 1,
+  input: v.object({
+    log: text,
+    /** A value as `parseValue` reads it. */
+    value: v.string(),
+    id: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.idLength))),
+    key: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(queueLimits.keyLength))),
+  }),
+  output: v.object({ offset: count, isNew: v.boolean() }),
+});
+
+/** Lets a consumer group begin anew at another position, as `ConsumerGroup.move` does. */
+export const MoveGroupAction = defineAction("keyspace.move-group", {
+  version: 1,
+  input: v.object({
+    log: text,
+    group: text,
+    to: v.union([v.picklist(["first", "latest"]), count]),
+    discardDeadLetters: v.boolean(),
+  }),
+  output: v.object({}),
 });
 
 const lock = v.object({

@@ -5,7 +5,12 @@ import type { Engine } from "./engine.ts";
 import { enginePrefixes, indexEntry, indexMark, lastIndexId } from "./indexes.ts";
 import { type CatalogQuery, type CollectionInfo, keyLayout } from "./operation.ts";
 import { limitLayout } from "./requests.ts";
-import { emptyCollection, isOverLimit, type StoredCollection } from "./stored-collection.ts";
+import {
+  emptyCollection,
+  isOverLimit,
+  isQueueOrLog,
+  type StoredCollection,
+} from "./stored-collection.ts";
 import { counterKey, type Key, readCounter, readKey } from "./table.ts";
 
 /** The numbers that describe the whole catalog. They are kept up to date, so that nobody has to walk through it. */
@@ -110,9 +115,9 @@ export class CollectionCatalog {
   }
 
   /** A page of the application's collections, sorted by name. */
-  list({ start = "", limit, onlyQueues }: CatalogQuery): CollectionInfo[] {
+  list({ start = "", limit, onlyQueuesAndLogs }: CatalogQuery): CollectionInfo[] {
     const page: CollectionInfo[] = [];
-    const prefix = onlyQueues ? enginePrefixes.queues : enginePrefixes.collections;
+    const prefix = onlyQueuesAndLogs ? enginePrefixes.queues : enginePrefixes.collections;
     for (const [key] of this.#engine.scan({ start: nameKey(start) }, prefix)) {
       const collection = this.peek(nameOf(key));
       invariant(collection !== undefined, "the catalog lists stored collections");
@@ -131,7 +136,7 @@ export class CollectionCatalog {
       this.#opened.set(name, collection);
       this.#save(collection);
     }
-    if (collection.kind === "queue")
+    if (isQueueOrLog(collection))
       this.#engine.set(enginePrefixes.queues + nameKey(name), indexMark);
     this.reviewCache(collection);
   }
@@ -145,7 +150,7 @@ export class CollectionCatalog {
     this.#opened.delete(name);
     this.#engine.delete(enginePrefixes.names + collection.prefix);
     this.#engine.delete(enginePrefixes.collections + nameKey(name));
-    if (collection.kind === "queue") this.#engine.delete(enginePrefixes.queues + nameKey(name));
+    if (isQueueOrLog(collection)) this.#engine.delete(enginePrefixes.queues + nameKey(name));
   }
 
   /** Whether a record that the current command has opened is still in the catalog. */

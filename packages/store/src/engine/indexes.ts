@@ -8,7 +8,7 @@ export const enginePrefixes = {
   collections: counterKey(1),
   /** The id of a collection, with its name as the value. */
   names: counterKey(2),
-  /** The name of a job queue. */
+  /** The name of a job queue or an event log. */
   queues: counterKey(3),
   /** The id of a cleared or dropped collection, or of its index, whose records are still in the engine. */
   garbage: counterKey(4),

@@ -39,7 +39,10 @@ export type Allowance = "quota" | "reserve" | "locks" | "always";
 
 /** A collection of the key space. */
 export interface CollectionInfo extends CollectionRef {
-  /** The number of stored entries. It includes the indexes of its kind, and expired entries until they are removed. */
+  /**
+   * The number of stored entries. It includes the indexes of its kind, and expired entries until they are removed.
+   * The events of a log share entries, so `EventLog.status` has their number.
+   */
   readonly entries: number;
   /** The size of the keys and values of those entries, in bytes. */
   readonly bytes: number;
@@ -60,7 +63,7 @@ export interface CatalogQuery {
   readonly start?: string | undefined;
   /** The most collections in the page, which must be at least 1. */
   readonly limit: number;
-  readonly onlyQueues?: boolean | undefined;
+  readonly onlyQueuesAndLogs?: boolean | undefined;
 }
 
 /** What a read operation can see in addition to its table. */

@@ -37,9 +37,14 @@ export interface AgeIndex {
   readonly missingFrom?: Key | undefined;
 }
 
+/** Queues and event logs have an index of their own in the catalog, because data nodes keep examining them. */
+export function isQueueOrLog({ kind }: Pick<CollectionRef, "kind">): boolean {
+  return kind === "queue" || kind === "event-log";
+}
+
 /** The records of a collection in the catalog. They count too, or empty collections could fill a data node. */
 export function catalogFootprint({ name, kind, codec }: CollectionRef): Footprint {
-  const records = kind === "queue" ? 3 : 2;
+  const records = isQueueOrLog({ kind }) ? 3 : 2;
   return { records, recordBytes: records * name.length + codec.length };
 }
 

@@ -5,6 +5,7 @@ import {
   EntriesSection,
   JobsSection,
   LocksSection,
+  LogEventsSection,
   StepsSection,
 } from "@mosaik/store";
 import { StreamSampleSection } from "@mosaik/streams";
@@ -112,6 +113,18 @@ export const rows: readonly Row[] = [
       const mails = await node.open(defineQueue("mails", { schema: z.string() }));
       const query = { queue: "mails", id: (await mails.add("welcome")).id };
       return asking(node, (client) => [client.read(StepsSection, { query })]);
+    },
+  },
+  {
+    way: "reads the events of a log, or the dead letters of its groups",
+    protocols,
+    needs: ["read:log:orders"],
+    async setUp(scene) {
+      const { node } = await startDataNode(scene);
+      return asking(node, (client) => [
+        client.read(LogEventsSection, { query: { log: "orders" } }),
+        client.read(JobsSection, { query: { queue: "orders#billing" } }),
+      ]);
     },
   },
   {

@@ -4,12 +4,13 @@ import { z } from "zod";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
 import { hasEntry } from "../../../../store/src/map/operations.ts";
 import { dataNodeOffer, KeyspaceProtocol } from "../../../../store/src/wire.ts";
-import { defineMap, defineQueue } from "../../../src/index.ts";
+import { defineEventLog, defineMap, defineQueue } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
 const Emails = defineQueue("emails", { schema: z.number() });
+const Orders = defineEventLog("orders", { schema: z.number() });
 
 /** A row in which a visitor uses the key space of one data node. Its client checks nothing. */
 function row(
@@ -25,6 +26,7 @@ function row(
       const db = await scene.start({ data: "memory" });
       await (await db.open(Prices)).set("nail", 0);
       await db.open(Emails);
+      await db.open(Orders);
       return (visitor) => approach(visitor, db, scene);
     },
   };
@@ -33,6 +35,7 @@ function row(
 // These skip `node.open`, which would be refused before the request that a row is about.
 const pricesOf = ({ data }: SceneNode) => Prices.createHandle(data.client);
 const emailsOf = ({ data }: SceneNode) => Emails.createHandle(data.client);
+const ordersOf = ({ data }: SceneNode) => Orders.createHandle(data.client);
 
 export const rows: readonly Row[] = [
   row("reads a map", ["read:collection:prices"], (visitor) => async () => {
@@ -116,6 +119,32 @@ export const rows: readonly Row[] = [
   row("schedules jobs", ["manage:queue:emails"], (visitor) => async () => {
     await emailsOf(visitor).schedule("nightly", "0 3 * * *", 1);
     return true;
+  }),
+  row("appends an event", ["append:log:orders"], (visitor) => async () => {
+    return (await ordersOf(visitor).append(1)).isNew;
+  }),
+  row("follows an event log", ["read:log:orders"], (visitor, db, scene) => {
+    let last = -1;
+    const follow = async () => {
+      for await (const { offset } of ordersOf(visitor).read()) last = offset;
+    };
+    follow().catch(() => {}); // a refusal shows in the events that do not arrive
+    return async () => {
+      const { offset } = await ordersOf(db).append(1);
+      return scene.comesTrue(() => last === offset);
+    };
+  }),
+  row("works in a consumer group", ["work:log:orders#billing"], (visitor, db, scene) => {
+    let runs = 0;
+    ordersOf(visitor).work("billing", () => void runs++, { leaseMs: 2_000 });
+    return async () => {
+      const before = runs;
+      await ordersOf(db).append(1);
+      return scene.comesTrue(() => runs > before);
+    };
+  }),
+  row("manages a consumer group", ["manage:log:orders"], (visitor) => async () => {
+    return (await ordersOf(visitor).group("billing").retry([0])) === 0;
   }),
   {
     ...row("replicates the key space", ["keep:data"], async (visitor, db, scene) => {

@@ -2,7 +2,7 @@ import { formatBytes } from "@mosaik/primitives";
 import { dataNodeOffer } from "@mosaik/store";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import { countOf, listOf } from "../format.ts";
+import { countOf, formatSpan, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
 
 /**
@@ -22,6 +22,7 @@ export function dataProblems(snapshot: NetworkSnapshot): FoundProblem[] {
     ...full(snapshot),
     ...unserved(snapshot),
     ...ofQueues(snapshot),
+    ...ofConsumerGroups(snapshot),
   ];
 }
 
@@ -142,7 +143,9 @@ function unserved({ dataNodes, groups }: NetworkSnapshot): FoundProblem[] {
 /** Finds dead letters and stuck jobs. All data nodes report the same queues, so one report is enough. */
 function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
   const problems: FoundProblem[] = [];
-  for (const { name, deadLetters, stuck, unserved, declined } of report?.troubledQueues ?? []) {
+  for (const { name, deadLetters, stuck, unserved, declined, group } of report?.troubledQueues ??
+    []) {
+    if (group !== undefined) continue;
     const warn = (kind: string, texts: Pick<FoundProblem, "title" | "evidence" | "remedy">) =>
       problems.push(
         found({ id: `${kind} ${name}`, severity: "warning", subject: network, ...texts }),
@@ -157,9 +160,7 @@ function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
     if (stuck > 0) {
       warn("stuck handlers", {
         title: `The queue ${name} has stuck handlers`,
-        evidence: `${countOf(stuck, "handler")} did not return after being aborted, and each still occupies a worker slot`,
-        remedy:
-          "restart those workers, and make the handler pass run.signal to everything it awaits",
+        ...stuckHandlers(stuck),
       });
     }
     if (declined > 0) {
@@ -178,4 +179,58 @@ function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
     }
   }
   return problems;
+}
+
+/** Finds the consumer groups of event logs that miss events, will soon miss some, or do not get on. */
+function ofConsumerGroups({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
+  const problems: FoundProblem[] = [];
+  for (const { name, group, isAtRisk, stuck, unserved, declined } of report?.troubledQueues ?? []) {
+    if (group === undefined) continue;
+    const { log, lag, oldestMs, missed, deadLetters, workers } = group;
+    const add = (
+      what: string,
+      texts: Pick<FoundProblem, "evidence" | "remedy">,
+      severity: FoundProblem["severity"] = "warning",
+    ) => {
+      const title = `The consumer group ${group.name} of ${log} ${what}`;
+      problems.push(found({ id: `${what} ${name}`, severity, subject: network, title, ...texts }));
+    };
+    const backlog = `it is ${countOf(lag, "event")} behind, and the oldest was appended ${formatSpan(oldestMs)} ago`;
+    const loss = `the retention has removed ${countOf(missed, "event")} before the group came to them`;
+    const catchUp =
+      workers === 0
+        ? `start a worker, or delete the group if it is no longer used: \`mosaik log delete-group ${log} ${group.name}\``
+        : `check with \`mosaik log show ${log}\` that it is not paused or held up by pending events, and add workers or concurrency`;
+    if (group.isOvertaken) {
+      const remedy = `${catchUp}; a worker is told what is missing, so that you can make up for it`;
+      add("has missed events", { evidence: loss, remedy }, "error");
+    } else if (isAtRisk) {
+      add("will soon miss events", {
+        evidence: `${backlog}; that is ${Math.floor(100 * Math.min(1, group.retentionUsed))} % of what the log retains`,
+        remedy: `${catchUp}; raising \`retain\` of the log gains time`,
+      });
+    } else if (unserved > 0)
+      add("has events but no worker", { evidence: backlog, remedy: catchUp });
+    if (deadLetters > 0) {
+      add("has dead letters", {
+        evidence: `it has ${countOf(deadLetters, "dead letter")}${missed > 0 ? `, and ${loss}` : ""}`,
+        remedy: `read the errors with \`mosaik queue jobs '${name}'\`, then retry or remove them with \`mosaik queue\``,
+      });
+    }
+    if (stuck > 0) add("has stuck handlers", stuckHandlers(stuck));
+    if (declined > 0) {
+      add("has events that its workers cannot read", {
+        evidence: `it has ${countOf(declined, "declined event")}, and the oldest has waited for more than a minute`,
+        remedy: `read the reasons with \`mosaik queue jobs '${name}' --state declined\`, then roll back or deploy a release that can read the events`,
+      });
+    }
+  }
+  return problems;
+}
+
+function stuckHandlers(count: number): Pick<FoundProblem, "evidence" | "remedy"> {
+  return {
+    evidence: `${countOf(count, "handler")} did not return after being aborted, and each still occupies a worker slot`,
+    remedy: "restart those workers, and make the handler pass run.signal to everything it awaits",
+  };
 }

@@ -112,7 +112,8 @@ export const readJobPage: ReadOperation<
   },
 });
 
-function listIndex(table: ReadonlyTable, state: JobState, start: Key, limit: number): Key[] {
+/** The first keys in the index of a state, from `start` on. */
+export function listIndex(table: ReadonlyTable, state: JobState, start: Key, limit: number): Key[] {
   const { end } = prefixRange(indexPrefixes[state]);
   if (state !== "waiting") return readIndex(table, { start, end }, limit);
   // The waiting jobs with keys follow the others, and each has an entry of its own.

@@ -1,0 +1,56 @@
+import type { ConsumerGroupReport } from "../diagnostics/sections.ts";
+import type { KeyspaceMachine } from "../engine/machine.ts";
+import type { CollectionRef } from "../engine/operation.ts";
+import type { ReadonlyTable } from "../engine/table.ts";
+import { decodeJobId } from "../jobs/queue/job-format.ts";
+import { idInIndex, indexPrefixes } from "../jobs/queue/operations/job-index.ts";
+import { readJobRecord } from "../jobs/queue/operations/job-record.ts";
+import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
+import { listIndex } from "../jobs/queue/operations/reading.ts";
+import { parseGroupName } from "./group-names.ts";
+import { jobIdOf } from "./operations/feed.ts";
+import { groupStatus, readProgress } from "./operations/group-operations.ts";
+import { findBlock, readLogHead, timeOfBlock } from "./operations/log-layout.ts";
+
+/** No index sorts the pending events by age, so the oldest is looked for among this many in each state. */
+const examinedJobs = 64;
+
+/** Describes a queue as a consumer group, or returns `undefined` if it is an ordinary queue. */
+export function describeGroup(
+  machine: KeyspaceMachine,
+  queue: CollectionRef,
+  now: number,
+): ConsumerGroupReport | undefined {
+  const names = parseGroupName(queue.name);
+  if (names === undefined) return undefined;
+  const table = machine.view(queue);
+  const [{ feed }, progress] = [readQueueHead(table), readProgress(table)];
+  if (feed === null || progress === undefined) return undefined;
+  const log = machine.view(feed.log);
+  const head = readLogHead(log);
+  const status = groupStatus(names.group, progress, head);
+  const { nextOffset } = status;
+  const ageOf = (offset: number): number =>
+    offset < head.next ? now - timeOfBlock(findBlock(log, offset)) : 0;
+  // Only the events from the cursor on are at risk, because the group gets a copy of those that it has taken.
+  const { forMs = Number.POSITIVE_INFINITY, bytes = Number.POSITIVE_INFINITY } = head.retain ?? {};
+  const backlogBytes = (head.bytes * (head.next - nextOffset)) / (head.next - head.first || 1);
+  const oldestMs = Math.max(ageOf(feed.loans[0]?.offset ?? nextOffset), ageOfJobs(table, now));
+  return {
+    log: names.log,
+    ...status,
+    oldestMs: Math.max(0, Math.round(oldestMs)),
+    retentionUsed: Math.max(0, ageOf(nextOffset) / forMs, backlogBytes / bytes),
+    isOvertaken: feed.cursor < head.first,
+  };
+}
+
+/** How long ago the oldest event that is an unfinished job was appended; 0 if there is none. */
+function ageOfJobs(table: ReadonlyTable, now: number): number {
+  const offsets = (["running", "waiting", "delayed", "declined"] as const)
+    .flatMap((state) => listIndex(table, state, indexPrefixes[state], examinedJobs))
+    .map((key) => Number(decodeJobId(idInIndex(key))));
+  if (offsets.length === 0) return 0;
+  const oldest = readJobRecord(table, jobIdOf(Math.min(...offsets)));
+  return now - (oldest?.settings?.event?.atMs ?? now);
+}
