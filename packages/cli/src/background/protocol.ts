@@ -42,6 +42,8 @@ const looks = new Set([
   "peers show",
   "peers why",
   "queue ls",
+  "log ls",
+  "log show",
   "collections get",
   "collections keys",
   "collections ls",

@@ -24,6 +24,7 @@ import {
   parseCount,
   parseDuration,
   parseFounders,
+  parsePosition,
   parsePriority,
   parseSize,
   printing,
@@ -38,6 +39,7 @@ const collectionText = "name of the collection";
 const keyText = "key as JSON or plain text (for a list, the index)";
 const groupText = "name of the group's state machine, or a prefix of the group's id";
 const queueText = "name of the queue";
+const logText = "name of the event log";
 const streamVersionText = "version of the stream (default: the version that its nodes use)";
 
 /** The code of a command. `Given` are its arguments, its options, and the parsed command itself. */
@@ -175,7 +177,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--class <name>", "ticket class that access rules check, such as join")
         .option(
           "--grant <grant>",
-          "permission for shared data, such as add:queue:emails; repeatable",
+          "permission for shared data, such as add:queue:emails or append:log:orders; repeatable",
           collect,
         )
         .option("--quota <size>", "how much shared data the peer may store, such as 50M", parseSize)
@@ -548,7 +550,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<name>", collectionText)
         .action(run(async () => (await import("./collections/edit.ts")).importEntries)),
-      command("drop", acting, "delete a collection or a queue and everything in it")
+      command("drop", acting, "delete a collection, a queue or an event log and everything in it")
         .argument("<name>", collectionText)
         .action(run(async () => (await import("./collections/edit.ts")).dropWholeCollection)),
     ]),
@@ -649,6 +651,40 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", queueText)
         .action(run(async () => (await import("./queue/change.ts")).changeMode("resume"))),
     ]),
+
+    area("log", "inspect event logs and their consumer groups, and read or append events", [
+      command("ls", listing, "list the event logs").action(
+        run(async () => (await import("./log/show.ts")).listLogs),
+      ),
+      command("show", inspecting, "list the consumer groups of a log with their lag")
+        .argument("<name>", logText)
+        .action(run(async () => (await import("./log/show.ts")).showLog)),
+      command("read", inspecting, "print the events of a log")
+        .argument("<name>", logText)
+        .option("--from <position>", "first, latest or an offset (default: first)", parsePosition)
+        .option("--follow", "keep printing new events (Ctrl-C to stop)")
+        .action(run(async () => (await import("./log/show.ts")).readLog)),
+      command("append", acting, "append an event; only its readers check it against the schema")
+        .argument("<name>", logText)
+        .argument("<value>", "value of the event as JSON")
+        .option("--id <id>", "event id; a repetition within an hour appends nothing")
+        .option("--key <key>", "a group handles the events with the same key in order")
+        .action(run(async () => (await import("./log/change.ts")).appendEvent)),
+      command("move", acting, "move a consumer group, to handle events again or to skip them")
+        .argument("<name>", logText)
+        .argument("<group>", "name of the consumer group")
+        .argument("<position>", "first, latest or an offset", parsePosition)
+        .option("--discard-dead-letters", "move it even though that discards its dead letters")
+        .action(run(async () => (await import("./log/change.ts")).moveConsumerGroup)),
+      command("delete-group", acting, "delete a consumer group that has no workers")
+        .argument("<name>", logText)
+        .argument("<group>", "name of the consumer group")
+        .action(run(async () => (await import("./log/change.ts")).deleteConsumerGroup)),
+    ]).addHelpText(
+      "after",
+      "\nTo see or retry the dead letters of a group, or to pause it, use mosaik queue.\n" +
+        "The name of its queue is LOG#GROUP, and the ids of its jobs are offsets.",
+    ),
 
     command("lock", joining, "run a command while holding a distributed lock")
       .argument("<name>", "name of the lock, as in node.lock(name)")

@@ -21,6 +21,7 @@ const namesByArea: Readonly<Record<string, string>> = {
   metrics: "peers",
   peers: "peers",
   queue: "collections",
+  log: "collections",
   collections: "collections",
   streams: "streams",
 };

@@ -253,6 +253,13 @@ export function parseCount(text: string): number {
   return Number(text);
 }
 
+/** Parses a position in an event log. */
+export function parsePosition(text: string): "first" | "latest" | number {
+  if (text === "first" || text === "latest") return text;
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("expected first, latest or an offset.");
+}
+
 /** Parses an integer, which may be negative. */
 export function parsePriority(text: string): number {
   if (/^-?\d{1,15}$/.test(text)) return Number(text);

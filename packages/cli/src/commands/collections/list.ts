@@ -12,12 +12,12 @@ import { pagesOf } from "../data/paced.ts";
 
 /** What a listing of collections prints. */
 interface Listing<Row> {
-  readonly name: "collections" | "queues";
+  readonly name: "collections" | "queues" | "logs";
   readonly columns: readonly Column<Row>[];
   rowOf(report: CollectionReport): Row | undefined;
 }
 
-/** Prints the collections or the queues, sorted by name. Each page is printed as it arrives. */
+/** Prints the collections, the queues or the event logs, sorted by name. Each page is printed as it arrives. */
 export async function printListing<Row extends Facts>(
   environment: Environment,
   options: ListFlags,
@@ -25,9 +25,9 @@ export async function printListing<Row extends Facts>(
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
     await using dataNode = await openToRead(environment, options, session);
-    const onlyQueues = name === "queues";
+    const onlyQueuesAndLogs = name !== "collections";
     const read = (start: string, signal: AbortSignal) =>
-      dataNode.read(CollectionsSection, { query: { start, onlyQueues }, signal });
+      dataNode.read(CollectionsSection, { query: { start, onlyQueuesAndLogs }, signal });
     async function* pages(): AsyncGenerator<Row[]> {
       for await (const { collections } of pagesOf(session, read)) {
         yield collections.map(rowOf).filter((row) => row !== undefined);
@@ -53,7 +53,7 @@ export async function findCollectionReport(
   return first?.name === name ? first : undefined;
 }
 
-/** A collection that has entries. @throws `NOT_FOUND`, or `USAGE` for a job queue. */
+/** A collection that has entries. @throws `NOT_FOUND`, or `USAGE` for a job queue, an event log or a consumer group. */
 export async function getCollectionReport(
   session: NodeSession<CliNode>,
   dataNode: DiagnosticsClient,
@@ -61,8 +61,12 @@ export async function getCollectionReport(
 ): Promise<CollectionReport> {
   const found = await findCollectionReport(session, dataNode, name);
   if (found === undefined) throw noCollection(name);
-  if (found.queue === undefined) return found;
-  throw new CliError("USAGE", `'${name}' is a job queue`, { hint: `mosaik queue jobs ${name}` });
+  const refuse = (what: string, hint: string) =>
+    new CliError("USAGE", `'${name}' is ${what}`, { hint });
+  if (found.log) throw refuse("an event log", `mosaik log read ${name}`);
+  if (found.group) throw refuse("a consumer group", `mosaik log show ${found.group.log}`);
+  if (found.queue) throw refuse("a job queue", `mosaik queue jobs ${name}`);
+  return found;
 }
 
 /** The error for a name that no collection has. */

@@ -32,14 +32,16 @@ export async function listQueues(environment: Environment, options: ListFlags): 
   await printListing(environment, options, {
     name: "queues",
     columns: queueColumns,
-    rowOf: ({ name, queue }) =>
-      queue && {
-        name,
-        mode: queue.mode,
-        pausedUntilMs: queue.pausedUntilMs,
-        workers: queue.workers,
-        ...queue.counts,
-      },
+    rowOf: ({ name, queue, group }) =>
+      group !== undefined
+        ? undefined
+        : queue && {
+            name,
+            mode: queue.mode,
+            pausedUntilMs: queue.pausedUntilMs,
+            workers: queue.workers,
+            ...queue.counts,
+          },
   });
 }
 

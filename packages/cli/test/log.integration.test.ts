@@ -1,0 +1,99 @@
+import { createNode, defineEventLog, type JobWorker, type Node, PermanentError } from "mosaik";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { z } from "zod";
+import { authorities } from "./authority.ts";
+import { asAuthority, invoke } from "./invoke.ts";
+import { golden as goldenAt } from "./transcript.ts";
+
+const Orders = defineEventLog("orders", { schema: z.string(), retain: { bytes: 1_000_000 } });
+const acting = [...asAuthority, "--yes"];
+
+let node: Node;
+let worker: JobWorker;
+
+/** Compares the transcripts of some commands with a golden file. */
+function golden(name: string, ...runs: readonly (readonly string[])[]): Promise<void> {
+  const nodes = [{ name: "shop", peer: node.peer }];
+  const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
+  return goldenAt({ nodes, join }, `log-${name}`, ...runs.map((args) => ({ args })));
+}
+
+beforeAll(async () => {
+  node = await createNode({
+    network: "orders",
+    data: "memory",
+    listen: ["127.0.0.1:0"],
+    authorities,
+  });
+  const orders = await node.open(Orders);
+  worker = orders.work("billing", (item) => {
+    if (item === "desk") throw Object.assign(new PermanentError("no card"), { stack: "no card" });
+  });
+  await orders.appendMany([{ value: "lamp", key: "ann" }, { value: "desk" }]);
+});
+afterAll(() => node.close());
+
+test("logs, their groups and their events are listed, and a group is no queue in a listing", async () => {
+  const billing = (await node.open(Orders)).group("billing");
+  await expect.poll(() => billing.status()).toMatchObject({ lag: 0, deadLetters: 1 });
+  await golden(
+    "ls",
+    ["log", "ls"],
+    ["log", "ls", "--timeout", "1ms"],
+    ["collections", "ls"],
+    ["queue", "ls"],
+    ["collections", "keys", "orders"],
+  );
+  await golden("show", ["log", "show", "orders"], ["log", "show", "order"]);
+  await golden(
+    "read",
+    ["log", "read", "orders"],
+    ...["1", "latest", "3", "last"].map((from) => ["log", "read", "orders", "--from", from]),
+    ["queue", "jobs", "orders#billing"],
+  );
+});
+
+test("events are appended, and a group is moved and deleted", async () => {
+  const move = ["log", "move", "orders", "billing"];
+  const remove = ["log", "delete-group", "orders", "billing", ...acting];
+  await golden(
+    "refusals",
+    remove,
+    [...move, "0", ...acting],
+    [...move, "9", ...acting],
+    ["log", "append", "order", "1", ...acting],
+  );
+  await worker.close();
+  await golden("append", [
+    "log",
+    "append",
+    "orders",
+    '"sofa"',
+    "--id",
+    "7",
+    "--key",
+    "bob",
+    ...acting,
+  ]);
+  await golden("move", [...move, "1", "--discard-dead-letters", ...acting]);
+  const orders = await node.open(Orders);
+  expect((await orders.status()).groups).toMatchObject([{ nextOffset: 1, lag: 2, deadLetters: 0 }]);
+  expect((await orders.read({ start: { offset: 2 }, follow: false }).next()).value).toMatchObject({
+    value: "sofa",
+    id: "7",
+    key: "bob",
+  });
+  await golden("delete-group", remove);
+  expect((await orders.status()).groups).toEqual([]);
+});
+
+test("with --follow, events are printed as they are appended", async () => {
+  const orders = await node.open(defineEventLog("ticks", { schema: z.number() }));
+  await orders.append(1);
+  const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
+  const { out } = await invoke(["log", "read", "ticks", "--follow", "-o", "value", ...join], {
+    onOut: (text) => void (/^[12]/.test(text) && orders.append(Number(text) + 1)),
+    until: /3/,
+  });
+  expect(out).toBe("1\n2\n3\n");
+});
