@@ -1,6 +1,8 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { route, setScreenState } from "../shell/route.ts";
+import { formatCount } from "./format.ts";
+import { SafeText } from "./text.tsx";
 
 /** A column of a table. */
 export interface Column<Row> {
@@ -118,4 +120,34 @@ function sortedBy<Row>(rows: readonly Row[], { by }: Column<Row>, descends: bool
         : collator.compare(String(x), String(y));
     return sign * order;
   });
+}
+
+/** A column of numbers. */
+export function countColumn<Row>(
+  name: string,
+  title: string,
+  of: (row: Row) => number,
+  format = formatCount,
+): Column<Row> {
+  return { name, title, numeric: true, by: of, cell: (row) => format(of(row)) };
+}
+
+/** A column of text that peers have chosen. */
+export function textColumn<Row>(
+  name: string,
+  title: string,
+  of: (row: Row) => string,
+): Column<Row> {
+  return { name, title, by: of, cell: (row) => <SafeText text={of(row)} max={60} /> };
+}
+
+/** A column of numbers that should be 0. */
+export function troubleColumn<Row>(
+  name: string,
+  title: string,
+  of: (row: Row) => number,
+): Column<Row> {
+  const cell = (row: Row) =>
+    of(row) > 0 ? <strong class="bad">{formatCount(of(row))}</strong> : "0";
+  return { name, title, numeric: true, by: of, cell };
 }

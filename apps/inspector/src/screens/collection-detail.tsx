@@ -8,6 +8,7 @@ import {
 } from "@mosaik/store";
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
+import { sharedDataOf } from "../model/data.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
@@ -18,6 +19,8 @@ import { Link } from "../parts/peer.tsx";
 import { ScreenFrame, SectionStatus } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
+import { view } from "../shell/app.ts";
+import { ConsumerGroups, LatestEvents } from "./event-log.tsx";
 import { QueueJobs } from "./queue-jobs.tsx";
 
 /** A collection, and the data node that it is read from and written through. */
@@ -26,15 +29,22 @@ interface Props {
   readonly peer: string;
 }
 
-/** The entries of a collection with a form to edit them, or the jobs of a queue. */
+const nouns: Readonly<Record<string, string>> = {
+  queue: "queue",
+  "event-log": "event log",
+  "consumer-group": "consumer group",
+};
+
+/** The entries of a collection with a form to edit them, the jobs of a queue or a consumer group, or the events of a log. */
 export function CollectionDetail({ collection, peer }: Props) {
-  const { name, kind, codec, bytes, queue } = collection;
+  const { name, kind, codec, bytes, queue, log } = collection;
+  const all = sharedDataOf(view.value.snapshot)?.collections ?? [];
   const title = sanitize(name, 60) || "A collection";
   return (
     <ScreenFrame
       title={title}
       tools={
-        queue === undefined ? (
+        kind !== "queue" ? (
           <Link screen="data">All shared data</Link>
         ) : (
           <Link screen="queues">All queues</Link>
@@ -43,24 +53,25 @@ export function CollectionDetail({ collection, peer }: Props) {
     >
       <p class="hint">
         <SafeText
-          text={`A ${kind} of ${formatBytes(bytes)}${codec === "" ? "" : `, with the codec ${codec}`}.`}
+          text={`${log ? "An" : "A"} ${nouns[kind] ?? kind} of ${formatBytes(bytes)}${codec === "" ? "" : `, with the codec ${codec}`}.`}
           max={120}
         />
       </p>
-      {queue === undefined ? (
+      <ConsumerGroups among={all.filter((one) => one.name === name || one.group?.log === name)} />
+      {log !== undefined && <LatestEvents log={name} peer={peer} />}
+      {queue !== undefined && <QueueJobs queue={name} status={queue} peer={peer} />}
+      {log === undefined && queue === undefined && (
         <>
           <Entries collection={collection} peer={peer} />
           <Edit collection={collection} peer={peer} />
         </>
-      ) : (
-        <QueueJobs queue={name} status={queue} peer={peer} />
       )}
       <div class="act">
         <ActionButton
           peer={peer}
           action={DropCollectionAction}
           input={() => ({ collection: name })}
-          label={queue === undefined ? "Drop collection" : "Drop queue"}
+          label={`Drop ${nouns[kind] ?? "collection"}`}
           question={`${title} and everything in it will be deleted. This cannot be undone. Continue?`}
           describe={() => "dropped"}
         />

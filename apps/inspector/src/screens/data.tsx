@@ -8,7 +8,7 @@ import {
 import { type DataNode, type SharedData, sharedDataOf } from "../model/data.ts";
 import { nameIn } from "../model/identity.ts";
 import { CatchUpBar } from "../parts/catch-up.tsx";
-import { type Column, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn, DataTable, textColumn } from "../parts/data-table.tsx";
 import { formatBytes, formatCount, formatDateTime } from "../parts/format.ts";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { Empty, ScreenFrame, SectionStatus } from "../parts/states.tsx";
@@ -17,6 +17,7 @@ import { useSection } from "../parts/use-section.ts";
 import { view } from "../shell/app.ts";
 import { route, updateRoute } from "../shell/route.ts";
 import { CollectionDetail } from "./collection-detail.tsx";
+import { ConsumerGroups } from "./event-log.tsx";
 
 /** The data nodes with their collections, locks and schedules, or the details of the selected collection. */
 export function Data() {
@@ -57,29 +58,11 @@ export function Data() {
         keyOf={(row) => row.peer}
       />
       <Collections data={data} />
+      <ConsumerGroups among={data.collections} />
       <Locks peer={peer} />
       <Schedules peer={peer} />
     </ScreenFrame>
   );
-}
-
-/** A column of numbers. */
-export function countColumn<Row>(
-  name: string,
-  title: string,
-  of: (row: Row) => number,
-  format = formatCount,
-): Column<Row> {
-  return { name, title, numeric: true, by: of, cell: (row) => format(of(row)) };
-}
-
-/** A column of text that peers have chosen. */
-export function textColumn<Row>(
-  name: string,
-  title: string,
-  of: (row: Row) => string,
-): Column<Row> {
-  return { name, title, by: of, cell: (row) => <SafeText text={of(row)} max={60} /> };
 }
 
 const dataNodeColumns: readonly Column<DataNode>[] = [
@@ -148,7 +131,7 @@ function Collections({ data: { collections, source } }: { readonly data: SharedD
   const query = route.value.query.toLowerCase();
   return (
     <section class="stack" aria-labelledby="collections">
-      <h2 id="collections">Collections and queues</h2>
+      <h2 id="collections">Collections, queues and event logs</h2>
       {collections.length === 0 ? (
         <p class="hint">
           There are no collections yet. Create a collection with <code>node.open(…)</code>.
@@ -158,7 +141,9 @@ function Collections({ data: { collections, source } }: { readonly data: SharedD
           name="collections"
           caption="Table of collections and queues"
           columns={collectionColumns}
-          rows={collections.filter(({ name }) => name.toLowerCase().includes(query))}
+          rows={collections.filter(
+            ({ name, group }) => !group && name.toLowerCase().includes(query),
+          )}
           keyOf={({ name }) => name}
           onPick={({ name }) => updateRoute({ selected: name })}
         />

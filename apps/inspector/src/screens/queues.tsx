@@ -1,28 +1,22 @@
 import type { CollectionReport } from "@mosaik/store";
 import { formatSpan } from "mosaik/internal";
 import { sharedDataOf } from "../model/data.ts";
-import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatCount } from "../parts/format.ts";
+import {
+  type Column,
+  countColumn,
+  DataTable,
+  textColumn,
+  troubleColumn,
+} from "../parts/data-table.tsx";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { view } from "../shell/app.ts";
 import { route, updateRoute } from "../shell/route.ts";
 import { CollectionDetail } from "./collection-detail.tsx";
-import { countColumn, Schedules, textColumn } from "./data.tsx";
+import { Schedules } from "./data.tsx";
 
 type QueueRow = NonNullable<CollectionReport["queue"]> & { readonly name: string };
-
-/** A column of numbers that should be 0. */
-function troubleColumn(
-  name: string,
-  title: string,
-  of: (row: QueueRow) => number,
-): Column<QueueRow> {
-  const cell = (row: QueueRow) =>
-    of(row) > 0 ? <strong class="bad">{formatCount(of(row))}</strong> : "0";
-  return { name, title, numeric: true, by: of, cell };
-}
 
 const columns: readonly Column<QueueRow>[] = [
   {
@@ -57,7 +51,7 @@ const columns: readonly Column<QueueRow>[] = [
 /** The job queues with their schedules, or the jobs of the selected queue. */
 export function Queues() {
   const data = sharedDataOf(view.value.snapshot);
-  const collections = data?.collections.filter(({ queue }) => queue !== undefined) ?? [];
+  const collections = data?.collections.filter(({ kind }) => kind === "queue") ?? [];
   if (data === undefined || collections.length === 0) {
     return (
       <ScreenFrame title="Queues">

@@ -40,7 +40,7 @@ describe("a page that looks into a network", () => {
     };
     // The code of these two screens is loaded when they are first shown, which needs the network.
     await visit("k");
-    await page.getByText("Collections and queues").first().waitFor();
+    await page.getByText("Collections, queues and event logs").first().waitFor();
     await visit("m");
     await page.getByText("Copy PromQL").first().waitFor();
     await visit("o");
