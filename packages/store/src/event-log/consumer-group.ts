@@ -11,7 +11,12 @@ import type { ConsumerGroupStatus, DeadLetter, EventStart } from "./event-api.ts
 import { decodeName, type EventFormat, readStart } from "./event-format.ts";
 import { checkNoSeparator, groupRef } from "./group-names.ts";
 import { jobIdOf } from "./operations/feed.ts";
-import { deleteGroup, getProgress, groupStatus, moveGroup } from "./operations/group-operations.ts";
+import {
+  consumerGroupStatus,
+  deleteGroup,
+  getProgress,
+  moveGroup,
+} from "./operations/group-operations.ts";
 import { logLimits } from "./operations/limits.ts";
 import { getLog } from "./operations/log-operations.ts";
 
@@ -71,7 +76,7 @@ export class ConsumerGroup<Value> {
       this.#client.run(call(this.#log, getLog, null), options),
       this.#client.run(call(this.#queue, getProgress, null), options),
     ]);
-    return progress && groupStatus(this.name, progress, head);
+    return progress && consumerGroupStatus(this.name, progress, head);
   }
 
   /** Yields the dead letters that the group has, in the order in which they have failed. */

@@ -15,7 +15,7 @@ import { type EventFormat, eventOptions, traced } from "./event-format.ts";
 import { EventReader } from "./event-reader.ts";
 import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
-import { getProgress, groupStatus } from "./operations/group-operations.ts";
+import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
 import { logLimits } from "./operations/limits.ts";
 import { bytesOfEvent, type LogRetention } from "./operations/log-layout.ts";
 import { type Appended, appendEvents, getLog, setRetention } from "./operations/log-operations.ts";
@@ -193,7 +193,7 @@ export class EventLog<Value, Input = Value> {
       names.map(async (name) => {
         const reading = call(groupRef(this.#log, name), getProgress, null);
         const progress = await this.#client.run(reading, options);
-        return progress === undefined ? [] : [groupStatus(name, progress, head)];
+        return progress === undefined ? [] : [consumerGroupStatus(name, progress, head)];
       }),
     );
     const { first, next, bytes } = head;

@@ -9,7 +9,7 @@ import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
 import { listIndex } from "../jobs/queue/operations/reading.ts";
 import { parseGroupName } from "./group-names.ts";
 import { jobIdOf } from "./operations/feed.ts";
-import { groupStatus, readProgress } from "./operations/group-operations.ts";
+import { consumerGroupStatus, readProgress } from "./operations/group-operations.ts";
 import { findBlock, readLogHead, timeOfBlock } from "./operations/log-layout.ts";
 
 /** No index sorts the pending events by age, so the oldest is looked for among this many in each state. */
@@ -28,7 +28,7 @@ export function describeGroup(
   if (feed === null || progress === undefined) return undefined;
   const log = machine.view(feed.log);
   const head = readLogHead(log);
-  const status = groupStatus(names.group, progress, head);
+  const status = consumerGroupStatus(names.group, progress, head);
   const { nextOffset } = status;
   const ageOf = (offset: number): number =>
     offset < head.next ? now - timeOfBlock(findBlock(log, offset)) : 0;

@@ -59,7 +59,7 @@ export function readProgress(table: ReadonlyTable): GroupProgress | undefined {
 }
 
 /** The status of a group. The head of its log may be a little older than its progress. */
-export function groupStatus(
+export function consumerGroupStatus(
   name: string,
   progress: GroupProgress,
   log: LogHead,
