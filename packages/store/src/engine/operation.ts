@@ -39,7 +39,10 @@ export type Allowance = "quota" | "reserve" | "locks" | "always";
 
 /** A collection of the key space. */
 export interface CollectionInfo extends CollectionRef {
-  /** The number of stored entries. It includes the indexes of its kind, and expired entries until they are removed. */
+  /**
+   * The number of stored entries. It includes the indexes of its kind, and expired entries until they are removed.
+   * The events of a log share entries, so `EventLog.status` has their number.
+   */
   readonly entries: number;
   /** The size of the keys and values of those entries, in bytes. */
   readonly bytes: number;
@@ -60,7 +63,7 @@ export interface CatalogQuery {
   readonly start?: string | undefined;
   /** The most collections in the page, which must be at least 1. */
   readonly limit: number;
-  readonly onlyQueues?: boolean | undefined;
+  readonly onlyQueuesAndLogs?: boolean | undefined;
 }
 
 /** What a read operation can see in addition to its table. */
@@ -102,8 +105,8 @@ export interface WriteContext extends ReadContext {
   payer: Payer | undefined;
   /** Whether a peer has used up its quota and the reserve above it. */
   isOverdrawn(payer: Payer): boolean;
-  /** Whether the data has outgrown the quota. */
-  isFull(): boolean;
+  /** Whether this many more bytes would fit into the quota. */
+  hasRoom(bytes: number): boolean;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
   /** Whether this write has done so much that it should leave all work that can wait to a later write. */

@@ -11,7 +11,12 @@ import type { ConsumerGroupStatus, DeadLetter, EventStart } from "./event-api.ts
 import { decodeName, type EventFormat, readStart } from "./event-format.ts";
 import { checkNoSeparator, groupRef } from "./group-names.ts";
 import { jobIdOf } from "./operations/feed.ts";
-import { deleteGroup, getProgress, groupStatus, moveGroup } from "./operations/group-operations.ts";
+import {
+  consumerGroupStatus,
+  deleteGroup,
+  getProgress,
+  moveGroup,
+} from "./operations/group-operations.ts";
 import { logLimits } from "./operations/limits.ts";
 import { getLog } from "./operations/log-operations.ts";
 
@@ -71,7 +76,7 @@ export class ConsumerGroup<Value> {
       this.#client.run(call(this.#log, getLog, null), options),
       this.#client.run(call(this.#queue, getProgress, null), options),
     ]);
-    return progress && groupStatus(this.name, progress, head);
+    return progress && consumerGroupStatus(this.name, progress, head);
   }
 
   /** Yields the dead letters that the group has, in the order in which they have failed. */
@@ -98,8 +103,8 @@ export class ConsumerGroup<Value> {
   }
 
   /**
-   * Gives up dead letters or pending events for good, and resolves with their number. The events
-   * stay in the log.
+   * Gives up dead letters, pending events or running events for good, and resolves with their number.
+   * The signal of a running handler aborts with `JOB_CANCELLED`. The events stay in the log.
    */
   discard(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
     return this.#change("discard()", removeJobs, offsets, options);
