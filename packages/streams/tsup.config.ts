@@ -2,6 +2,5 @@ import { library } from "../../tooling/config/tsup.shared.ts";
 
 export default library({
   index: "src/index.ts",
-  advanced: "src/advanced.ts",
   topics: "src/topics/index.ts",
 });

@@ -28,7 +28,7 @@ describe("bundled for browsers", () => {
     ["mosaik/operations", 46],
     ["@mosaik/primitives/storage", 2],
     ["@mosaik/primitives/storage/memory", 4],
-    ["@mosaik/store/history", 77],
+    ["@mosaik/store/views", 77],
     ["mosaik", 554],
     ["mosaik/advanced", 513],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {

@@ -7,7 +7,6 @@ const runs: Readonly<Record<string, string>> = {
   data: "../../packages/mosaik/test/soak/main.ts",
   operations: "../../packages/mosaik/test/soak/main.ts",
   groups: "../../packages/groups/test/processes/main.ts",
-  streams: "../../packages/store/src/history/simulation/processes/main.ts",
 };
 
 const [what = "groups"] = process.argv.slice(2);

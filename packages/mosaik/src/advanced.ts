@@ -133,23 +133,6 @@ export {
   type Transact,
   type TransactionOptions,
 } from "@mosaik/store";
-export {
-  type BlockStorage,
-  type CheckpointStorage,
-  type Gap,
-  type History,
-  type HistoryConsumeOptions,
-  type HistoryDelivery,
-  type HistoryStart,
-  type HistoryStatus,
-  history,
-  type Position,
-  type RetainedHistory,
-  type RetainOptions,
-  type ViewChange,
-  type Views,
-  views,
-} from "@mosaik/store/history";
 export type {
   AddedJob,
   AddResult,
@@ -179,6 +162,13 @@ export type {
   WorkerEvent,
   WorkOptions,
 } from "@mosaik/store/jobs";
+export {
+  type CheckpointStorage,
+  type Position,
+  type ViewChange,
+  type Views,
+  views,
+} from "@mosaik/store/views";
 export {
   type EgressOptions,
   type ItemHandler,
@@ -261,7 +251,7 @@ export {
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
 export { createMemoryNetwork } from "@mosaik/transport/memory";
-export { blockFiles, checkpointFiles, fileStorage, openDataFolder, sqliteEngine } from "#platform";
+export { checkpointFiles, fileStorage, openDataFolder, sqliteEngine } from "#platform";
 export type { DataTuning } from "./data-node.ts";
 export type { CloseOnSignalsOptions, NodeTuning } from "./node.ts";
 export type { DataFolder, StandardServices } from "./standard-services.ts";

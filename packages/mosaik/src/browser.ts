@@ -27,11 +27,6 @@ export function fileStorage(): never {
 }
 
 /** @throws TypeError always. */
-export function blockFiles(): never {
-  return needsFiles("blockFiles()", 'storage: "memory", or retain the stream on a server');
-}
-
-/** @throws TypeError always. */
 export function checkpointFiles(): never {
   return needsFiles("checkpointFiles()", 'storage: "memory", or fold the view on a server');
 }

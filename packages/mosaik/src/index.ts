@@ -95,12 +95,6 @@ export {
   type SharedSet,
 } from "@mosaik/store";
 export {
-  defineView,
-  type HistoryConsumer,
-  type View,
-  type ViewDefinition,
-} from "@mosaik/store/history";
-export {
   defineQueue,
   defineSignal,
   type Job,
@@ -110,6 +104,11 @@ export {
   type Queue,
   RetryLaterError,
 } from "@mosaik/store/jobs";
+export {
+  defineView,
+  type View,
+  type ViewDefinition,
+} from "@mosaik/store/views";
 export {
   type ConsumeOptions,
   type Consumer,

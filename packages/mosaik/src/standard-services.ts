@@ -9,14 +9,7 @@ import { type Functions, type FunctionsTuning, functions } from "@mosaik/functio
 import { type Groups, groups, type LogStorage } from "@mosaik/groups";
 import type { StoredIdentity } from "@mosaik/primitives";
 import { type DataNode, type KeyspaceServices, keyspaceClient } from "@mosaik/store";
-import {
-  type BlockStorage,
-  type CheckpointStorage,
-  type History,
-  history,
-  type Views,
-  views,
-} from "@mosaik/store/history";
+import { type CheckpointStorage, type Views, views } from "@mosaik/store/views";
 import { type Streams, type StreamsTuning, streams } from "@mosaik/streams";
 import {
   type Presence,
@@ -47,8 +40,6 @@ export interface StandardServices extends KeyspaceServices {
   readonly functions: Functions;
   /** Runs your own state machines, replicated with Raft. */
   readonly groups: Groups;
-  /** Stores the items of streams, so that consumers can replay them. */
-  readonly history: History;
   /** Folds the items of a stream into local state. */
   readonly views: Views;
   /** Reads the diagnostics of this node and of its peers. */
@@ -79,8 +70,6 @@ export interface DataFolder extends StoredIdentity {
   readonly addressBook: AddressBook;
   /** The logs of groups. Pass it to `groups({ storage })`. */
   readonly groups: LogStorage;
-  /** The history of streams. Pass it to `history({ storage })`. */
-  readonly streams: BlockStorage;
   /** The checkpoints of views. Pass it to `views({ storage })`. */
   readonly views: CheckpointStorage;
   /**
@@ -106,7 +95,6 @@ export function standardServices(
     groups: groups(data && { storage: data.groups }),
     ...(dataNode && { dataNode }),
     ...keyspaceClient(),
-    history: history(data && { storage: data.streams }),
     views: views(data && { storage: data.views }),
     diagnostics: diagnostics({ localKey, ...options }),
   };

@@ -189,23 +189,10 @@ export const flushesBeforePause = 32;
 export const pendingSendsMax = 65_536;
 
 /**
- * The maximum size of the encoded items whose `send()` calls wait for keepers or for room, in
- * bytes. Further calls fail with `OVERLOADED`.
+ * The maximum size of the encoded items whose `send()` calls wait for room, in bytes.
+ * Further calls fail with `OVERLOADED`.
  */
 export const waitingSendBytesMax = 64 * 1024 * 1024;
-
-/**
- * How long a `send()` with `confirm` waits for enough keepers before it fails without sending. If
- * this is too short, sends fail while a node starts. If it is too long, a deployment without a
- * keeper seems to hang.
- */
-export const keeperWaitMs = 10_000;
-
-/**
- * How long keepers have to confirm an item that was sent, in milliseconds. It is long enough for a
- * keeper to restart.
- */
-export const confirmTimeoutMs = 30_000;
 
 /**
  * How long a producer keeps the items of a consumer group without members. If this is too short, a
@@ -215,14 +202,8 @@ export const confirmTimeoutMs = 30_000;
 export const idleGroupMs = 600_000;
 
 /**
- * The maximum number of a stream's groups without members that a keeper holds in memory. The others
- * resume from their stored positions.
- */
-export const idleKeptGroupsMax = 16;
-
-/**
- * The maximum number of a stream's consumer groups that a producer or a keeper coordinates at a
- * time. Each group has its own queue.
+ * The maximum number of a stream's consumer groups that a producer coordinates at a time.
+ * Each group has its own queue.
  */
 export const groupsMax = 128;
 
@@ -230,21 +211,6 @@ export const groupsMax = 128;
  * How many of those groups one peer may have started, so that it cannot crowd out the other peers.
  */
 export const groupsPerPeerMax = 32;
-
-/**
- * How many members a keeper accepts from one peer for a stream. This allows one member in each
- * group that the keeper can have.
- */
-export const keptMembersPerPeerMax: number = groupsMax;
-
-/** The maximum number of a stream's keepers that a node remembers and reports to readers. */
-export const namedKeepersMax = 64;
-
-/**
- * How long a keeper may be silent before it is forgotten and no longer reported to readers, in
- * milliseconds.
- */
-export const keeperMemoryMs = 600_000;
 
 /**
  * The maximum number of items in one `assign` message, so that the message stays within its size
@@ -308,13 +274,6 @@ export const windowBytesDefault = 4 * 1024 * 1024;
 export const windowBytesMin = 1_024;
 /** Largest `windowBytes`. */
 export const windowBytesMax = 1024 * 1024 * 1024;
-
-/**
- * Limits how often a producer starts a new run because a consumer knows a later run than the
- * current run. Each new run makes all consumers resubscribe, so a hostile consumer could otherwise
- * keep them from getting items.
- */
-export const newRunsLimit = { perSecond: 0.1, burst: 4 } as const;
 
 /** How many refused consumers a producer remembers for diagnostics. */
 export const refusedMax = 64;

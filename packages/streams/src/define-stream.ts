@@ -25,29 +25,19 @@ import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transp
 import { itemBytesMax, versionsMax } from "./config.ts";
 
 /**
- * The rules that say which peers may use a stream. They also apply to its history, initial states
- * and consumer groups. The sender of an item checks who may receive it, and the receiver
- * checks who may send it.
+ * The rules that say which peers may use a stream. The sender of an item checks who may receive it,
+ * and the receiver checks who may send it.
  */
 export interface StreamPolicy {
-  /** The peers that may send items and initial states. Default: all peers. */
+  /** The peers that may send items. Default: all peers. */
   readonly produce?: PeerRule;
-  /** The peers that may read the stream, its history and its initial states. Default: all peers. */
+  /** The peers that may read the stream. Default: all peers. */
   readonly consume?: PeerRule;
   /**
    * The consumers that may join consumer groups. If this rule is set, producers always wait for
    * their groups. Default: all consumers.
    */
   readonly work?: PeerRule;
-  /**
-   * The peers that may be keepers: readers accept their histories, and producers count their
-   * confirmations. A keeper can alter the items that it serves. In a network with `admit`, a keeper
-   * also needs the grant `retain:stream:NAME`. Default: the peers that may produce.
-   *
-   * A peer that matches an explicit `retain` rule gets all items even if `consume` refuses it. It
-   * then cannot use filters, a lag policy or consumer groups.
-   */
-  readonly retain?: PeerRule;
 }
 
 /** The part of a stream's definition that a producer and a consumer must agree on. */
@@ -149,12 +139,12 @@ export interface StreamOptions<Item, Input = Item> {
   readonly previous?: Readonly<Record<number, PreviousVersion<NoInfer<Input>>>>;
   /**
    * Returns the key of an item. A consumer group handles a producer's items with the same key one
-   * at a time and in order, though not always on the same member. The function runs on producers
-   * and keepers. Default: items have no key and are handled in any order.
+   * at a time and in order, though not always on the same member. The function runs on producers.
+   * Default: items have no key and are handled in any order.
    */
   readonly partitionBy?: (item: Item) => string | number;
   /**
-   * The rules that say which peers may produce, consume and retain the stream. A rule is a function
+   * The rules that say which peers may produce and consume the stream. A rule is a function
    * of the peer, such as the result of `jwtTickets()`. The options `allow` of `produce()` and
    * `peers` of `consume()` apply in addition. Default: all nodes in the network may use the stream.
    */
@@ -167,7 +157,6 @@ const policyRoles: OptionNames<StreamPolicy> = {
   produce: true,
   consume: true,
   work: true,
-  retain: true,
 };
 
 const streamOptions: OptionNames<StreamOptions<never>> = {
@@ -259,19 +248,6 @@ function invalidItem(stream: string, item: unknown, cause: unknown): MosaikError
 }
 
 /**
- * Validates and encodes an item of a stream.
- *
- * @throws `INVALID_VALUE` if the schema or the codec rejects the item.
- * @throws `TOO_LARGE` if the encoded item exceeds 4 MiB.
- */
-export function encodeItem<Item, Input>(
-  definition: StreamDefinition<Item, Input>,
-  item: Input,
-): Uint8Array {
-  return encodeValidItem(definition, validateItem(definition, item));
-}
-
-/**
  * Encodes an item that {@link validateItem} returned. With `borrowed`, the caller must copy the
  * bytes immediately: see `encodeBorrowed`.
  *
@@ -330,8 +306,6 @@ export interface Translation {
    * throws.
    */
   keyOf(item: unknown): number;
-  /** Returns the hash of the key of an encoded item in the given version. */
-  keyOfEncoded(item: Uint8Array, version: number): number;
 }
 
 /** Bytes that codecs for structured items cannot decode, so the consumer gets a gap of one item. */
@@ -385,17 +359,6 @@ export function translationOf<Item>(
       }
     },
     keyOf,
-    keyOfEncoded: (item, version) => {
-      if (definition.partitionBy === undefined) return 0;
-      try {
-        return keyOf(decodeItem(definition, item, version));
-      } catch {
-        // This node's schema may be older than the producer's and reject the item. The key is
-        // usually still in the same field.
-        const decoded = codec.decode(item);
-        return decoded.ok ? keyOf(decoded.value) : 0;
-      }
-    },
   };
 }
 
@@ -411,7 +374,7 @@ export function splitFrames(frames: Uint8Array): Uint8Array[] {
   return items;
 }
 
-/** Converts framed items from a producer or a history to an earlier version. */
+/** Converts framed items to an earlier version. */
 export function translateFrames(
   { translate }: Pick<Translation, "translate">,
   frames: Uint8Array,
@@ -421,14 +384,6 @@ export function translateFrames(
     frame(frameKinds.data, translate(item, version)),
   );
   return concatBytes(...translated);
-}
-
-/**
- * Returns true if `stream` is a full definition, which can convert items, and not just a
- * {@link StreamIdentity}.
- */
-export function isDefinition(stream: StreamIdentity): stream is StreamDefinition<unknown> {
-  return "previous" in stream;
 }
 
 /** Returns the earlier versions that a consumer with this definition can read. */

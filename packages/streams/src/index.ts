@@ -38,7 +38,6 @@ export {
 } from "./diagnostics.ts";
 export type { FieldFilter, FilterValue, StreamFilter } from "./filter.ts";
 export type { LagChoice } from "./lag-choice.ts";
-export type { ConfirmOptions } from "./producer/confirmations.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";
 export type { EgressOptions, LagOptions, ProduceOptions } from "./producer/produce-options.ts";
 export type { Producer, SendOptions } from "./producer/producer.ts";

@@ -3,7 +3,6 @@ import {
   checkDefinition,
   checkOptions,
   decodeId,
-  invariant,
   MosaikError,
   OncePerTurn,
   type OptionNames,
@@ -24,28 +23,21 @@ import { ConsumerCounts } from "./consumer/consumer-counts.ts";
 import { ConsumerSpans } from "./consumer/consumer-spans.ts";
 import { HandlerPool } from "./consumer/handler-pool.ts";
 import { Inbox } from "./consumer/inbox.ts";
+import type { RawListener } from "./consumer/incoming-stream.ts";
 import {
   type ConsumeOptions,
-  checkRawConsumeOptions,
   consumeOptions,
   type GroupSubscription,
-  type RawConsumeOptions,
   RawConsumer,
 } from "./consumer/raw-consumer.ts";
 import { type ItemHandler, type StreamWorkOptions, workSettings } from "./consumer/work-options.ts";
 import { StreamWorker } from "./consumer/worker.ts";
-import {
-  type StreamDefinition,
-  type StreamIdentity,
-  translationOf,
-  versionsRead,
-} from "./define-stream.ts";
+import { type StreamDefinition, translationOf } from "./define-stream.ts";
 import { PublishAction, StreamSampleSection, StreamsSection } from "./diagnostics.ts";
 import { compileFilter } from "./filter.ts";
 import { encodeLagChoice, isConflating, type LagChoice } from "./lag-choice.ts";
 import { SubscribeAcceptor } from "./producer/acceptor.ts";
 import { FanOut } from "./producer/fan-out.ts";
-import { KeptGroups, type KeptGroupsOptions } from "./producer/kept-groups.ts";
 import { checkProduceOptions, type ProduceOptions } from "./producer/produce-options.ts";
 import { Producer } from "./producer/producer.ts";
 import { createSendBuffers, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
@@ -109,8 +101,6 @@ export class Streams implements Service {
   /** The consumers, each with the number by which diagnostics identify it. */
   readonly #consumers = new Map<RawConsumer, number>();
   readonly #workers = new Set<StreamWorker>();
-  /** The groups that this node coordinates as a keeper, by stream. */
-  readonly #keptGroups = new Map<StreamId, KeptGroups>();
   #lastNumber = 0;
   /** Producers that are closing: they still send what is queued. */
   readonly #closingProducers = new Set<Promise<void>>();
@@ -192,7 +182,7 @@ export class Streams implements Service {
    * items, unless `own` is false.
    *
    * Every consumer gets its own copy of each item, at most once. To share the items among workers,
-   * use {@link work}. To read items that were sent earlier, use `history.consume()`.
+   * use {@link work}.
    *
    * @throws `CLOSED` if the node is closed.
    * @throws `TypeError` if an option is unknown, or `RangeError` if an option is out of range or
@@ -231,16 +221,7 @@ export class Streams implements Service {
       },
       spans,
     );
-    const alsoReads = versionsRead(definition);
-    const raw = this.consumeRaw(definition, {
-      ...others,
-      ...choices,
-      listener: inbox,
-      traces: true,
-      own: options.own ?? true,
-      reportsMissedStart: true,
-      alsoReads,
-    });
+    const raw = this.#addConsumer(definition, { ...others, ...choices }, inbox);
     return new Consumer(definition, inbox, raw, spans);
   }
 
@@ -251,8 +232,8 @@ export class Streams implements Service {
    * one at a time and in order.
    *
    * Each producer holds the group's items in its memory. **Items that are unfinished when their
-   * producer stops are lost.** For a group that outlives its producers, retain the stream and use
-   * `history.work()`.
+   * producer stops are lost.** For a group that outlives its producers, use a consumer group of an
+   * event log.
    *
    * @throws `CLOSED` if the node is closed.
    * @throws `TypeError` or `RangeError` if an option is invalid.
@@ -271,56 +252,19 @@ export class Streams implements Service {
     handler: ItemHandler<NoInfer<Item>>,
     options: StreamWorkOptions<NoInfer<Item>>,
   ): StreamWorker {
-    return this.#work(definition, handler, options, { isKept: false, onClosed: () => {} });
-  }
-
-  /**
-   * Works like {@link work}, but joins the group at a keeper of the stream. This method is for
-   * services that retain streams. Applications call `history.work()` instead.
-   *
-   * @param onClosed - Called when the worker has closed.
-   * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` or `RangeError` if an option is invalid.
-   */
-  workAtKeeper<Item>(
-    definition: StreamDefinition<Item, never>,
-    handler: ItemHandler<Item>,
-    options: StreamWorkOptions<Item>,
-    onClosed: () => void,
-  ): StreamWorker {
-    return this.#work(definition, handler, options, { isKept: true, onClosed });
-  }
-
-  #work<Item>(
-    definition: StreamDefinition<Item, never>,
-    handler: ItemHandler<Item>,
-    options: StreamWorkOptions<Item>,
-    { isKept, onClosed }: { readonly isKept: boolean; readonly onClosed: () => void },
-  ): StreamWorker {
     checkDefinition(definition, "defineStream");
     const settings = workSettings(handler, options);
     const { context } = this.#environment;
     const listener = new HandlerPool({ context, definition, handler, options, settings });
     const { peers, own = true, tuning: { windowBytes } = {} } = options;
-    const group = {
-      name: options.group,
-      concurrency: settings.concurrency,
-      ...(isKept && { isKept, isPartitioned: definition.partitionBy !== undefined }),
-    };
-    const rawOptions = {
-      listener,
+    const group = { name: options.group, concurrency: settings.concurrency };
+    const choices = {
       own,
       ...(peers !== undefined && { peers }),
       ...(windowBytes !== undefined && { tuning: { windowBytes } }),
-      traces: true,
-      reportsMissedStart: true,
-      alsoReads: versionsRead(definition),
     };
-    const raw = this.#addConsumer(definition, rawOptions, { group, listener });
-    const closed = (): void => {
-      this.#workers.delete(worker);
-      onClosed();
-    };
+    const raw = this.#addConsumer(definition, choices, listener, { group, listener });
+    const closed = () => this.#workers.delete(worker);
     const worker: StreamWorker = new StreamWorker(listener, raw, closed, {
       lifecycle: context.lifecycle,
       name: `stream ${definition.id} ${options.group}`,
@@ -329,62 +273,25 @@ export class Streams implements Service {
     return worker;
   }
 
-  /**
-   * Consumes a stream without decoding its items. This method is for services that store or forward
-   * items. Applications call {@link consume} instead.
-   *
-   * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` or `RangeError` if an option is invalid.
-   */
-  consumeRaw(definition: StreamIdentity, options: RawConsumeOptions): RawConsumer {
-    return this.#addConsumer(definition, options);
-  }
-
   #addConsumer(
-    definition: StreamIdentity,
-    options: RawConsumeOptions,
+    definition: StreamDefinition<unknown, never>,
+    options: ConsumeOptions,
+    listener: RawListener,
     membership?: GroupSubscription,
   ): RawConsumer {
     this.#checkOpen();
-    checkRawConsumeOptions(options);
     const number = ++this.#lastNumber;
     const onClose = () => this.#consumers.delete(consumer);
     const consumer: RawConsumer = new RawConsumer(
       this.#environment,
       definition,
       options,
+      listener,
       onClose,
       membership,
     );
     this.#consumers.set(consumer, number);
     return consumer;
-  }
-
-  /**
-   * Coordinates the consumer groups that {@link workAtKeeper} joins, until you close the result.
-   * This method is for services that retain streams. The service supplies the items and stores the
-   * positions of the groups.
-   *
-   * @throws `CLOSED` if the node is closed.
-   */
-  coordinateGroups(definition: StreamIdentity, options: KeptGroupsOptions): KeptGroups {
-    this.#checkOpen();
-    const { id } = definition;
-    invariant(!this.#keptGroups.has(id), "a node retains a stream once");
-    const onClose = () => this.#keptGroups.delete(id);
-    const groups = new KeptGroups(this.#environment, definition, options, onClose);
-    this.#keptGroups.set(id, groups);
-    return groups;
-  }
-
-  /**
-   * Returns the position and the subscriptions of this node's producer of a stream, or `undefined`
-   * if the node does not produce the stream. This method is for services that retain streams.
-   */
-  producerOf(
-    stream: StreamIdentity,
-  ): Pick<Producer<unknown>, "position" | "consumers"> | undefined {
-    return this.#producers.get(stream.id)?.producer;
   }
 
   /**
@@ -404,21 +311,12 @@ export class Streams implements Service {
     const finished = Promise.all([...this.#workers].map((worker) => worker.close()));
     if (this.#workers.size > 0) await waitAtMost(clock, lifecycle.limitMs(Infinity), finished);
     for (const consumer of [...this.#consumers.keys()]) consumer.close();
-    const leaving = [...this.#keptGroups.values()].map((groups) => groups.close());
     for (const { fanOut } of [...this.#producers.values()]) void fanOut.close("going-away");
-    await Promise.all([...leaving, ...this.#closingProducers]);
+    await Promise.all(this.#closingProducers);
     this.#server[Symbol.dispose]();
   }
 
   #subscribe(link: StreamLink, message: Subscribe): ReturnType<FanOut["subscribe"]> {
-    const { group } = message;
-    if (group?.isKept) {
-      const groups = this.#keptGroups.get(decodeId<StreamId>(message.stream));
-      if (groups === undefined) return void link.close("not-found");
-      const info = this.#consumerInfo(link, message);
-      if (info === "outdated") return void link.close("going-away");
-      return groups.subscribe(link, { ...message, group }, info);
-    }
     const produced = this.#producers.get(decodeId<StreamId>(message.stream));
     if (produced === undefined) {
       link.close("not-found");
@@ -451,7 +349,6 @@ export class Streams implements Service {
     const isNews = peers !== this.#reviewedPeers; // mostly it is, unless the own entry changed
     this.#reviewedPeers = peers;
     if (isNews) for (const { fanOut } of this.#producers.values()) fanOut.review();
-    if (isNews) for (const groups of this.#keptGroups.values()) groups.review();
     for (const consumer of this.#consumers.keys()) consumer.review();
   }
 

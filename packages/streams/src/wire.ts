@@ -6,7 +6,6 @@ import {
   concurrencyMax,
   filterLimits,
   itemBytesMax,
-  namedKeepersMax,
   sampleIntervalMaxMs,
   settledMax,
   versionsMax,
@@ -37,11 +36,6 @@ const Subscribe = v.object({
   window: v.pipe(v.number(), v.integer(), v.minValue(windowBytesMin), v.maxValue(windowBytesMax)),
   /** The consumer's signed catalog entry, which the producer needs to decide. */
   entry: bytes(1, 32 * 1024),
-  /**
-   * The id of the producer's latest run that the consumer knows. If the producer's current run is
-   * earlier, it begins a later run.
-   */
-  after: v.optional(bytes(8, 8)),
   /** How many consumers of the stream the node has, see `FirstConsumers`. Default: 1. */
   consumers: v.optional(count(1)),
   /** The consumer group that the consumer is a member of. */
@@ -50,18 +44,10 @@ const Subscribe = v.object({
       name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)),
       /** How many items the member handles at a time. */
       concurrency: v.pipe(count(1), v.maxValue(concurrencyMax)),
-      /** True if the member asks a keeper for the retained items, and not a producer for its own. */
-      isKept: v.optional(v.boolean()),
-      /** True if the member's definition has `partitionBy`. */
-      isPartitioned: v.optional(v.boolean()),
     }),
   ),
   /** True if the consumer reads items with trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
-  /** True if the consumer is a keeper: it syncs the items to a disk, and can confirm that in `credit`. */
-  keeps: v.optional(v.boolean()),
-  /** Size of the largest item that a keeper stores, in bytes. Default: any size. */
-  keptItemBytesMax: v.optional(count(0)),
   /** Filter of the items that the consumer wants, see `filter.ts`. */
   filter: v.optional(bytes(1, filterLimits.bytesMax)),
   /** The lag policy that the consumer has chosen. See `lag-choice.ts`. */
@@ -84,16 +70,8 @@ const Subscribe = v.object({
  */
 const Credit = v.object({
   kind: v.literal("credit"),
-  /** From a keeper that was asked to confirm: the sequences that it has synced, or that its storage has failed. */
-  stored: v.optional(v.union([v.object({ from: count(0), to: count(1) }), v.literal("failed")])),
-  bytes: v.optional(count(1)),
+  bytes: count(1),
 });
-
-/** The keepers of a stream that the sender knows, see `KnownKeepers`. */
-export const NamedKeepers = v.pipe(
-  v.array(v.object({ peer: bytes(32, 32), awayMs: count(0) })),
-  v.maxLength(namedKeepersMax),
-);
 
 /** The producer's answer if it accepts the subscription. */
 const Accepted = v.object({
@@ -113,18 +91,6 @@ const Accepted = v.object({
   window: v.optional(count(windowBytesMin)),
   /** True if the items have trace contexts. */
   traces: v.optional(v.boolean()),
-  /**
-   * True if the producer wants confirmations from this keeper. `sequence` then refers to the oldest
-   * unconfirmed item, which an earlier subscription may have received already.
-   */
-  confirms: v.optional(v.boolean()),
-  /**
-   * True if the producer sends only while keepers store its items, so that missing items are
-   * probably on a disk.
-   */
-  kept: v.optional(v.boolean()),
-  /** The keepers that have subscribed to the producer, and so may have its earlier items. */
-  keepers: v.optional(NamedKeepers),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
   /**
@@ -144,14 +110,11 @@ const counts = (lengthMax: number) =>
   );
 
 /**
- * From a coordinator to a member of a consumer group: one data frame follows for each of the `sequences`. The items
+ * From a producer to a member of a consumer group: one data frame follows for each of the `sequences`. The items
  * form parcels, see `work-queue.ts`. Both ends give the items of a subscription ids, counting from 0.
  */
 const Assign = v.object({
   kind: v.literal("assign"),
-  producer: bytes(32, 32),
-  incarnation: bytes(8, 8),
-  version,
   sequences: counts(assignedItemsMax),
   /** The number of items in each parcel. Default: 1 each. */
   lengths: v.optional(counts(assignedItemsMax)),
@@ -168,7 +131,7 @@ const ReturnedParcel = v.object({
 });
 
 /**
- * A member's report to its coordinator on the outcome of items. Members send it instead of
+ * A member's report to a producer on the outcome of items. Members send it instead of
  * `credit`.
  */
 const Settle = v.object({
@@ -180,14 +143,13 @@ const Settle = v.object({
   isBusy: v.optional(v.boolean()),
 });
 
-/** From a coordinator to one member: the group will not get some items. Without `count`, their number is unknown. */
+/** From a producer to one member: the group will not get some items. */
 const Missed = v.object({
   kind: v.literal("missed"),
-  producer: bytes(32, 32),
-  count: v.optional(count(1)),
+  count: count(1),
 });
 
-/** The member's answer to `missed`, with the same fields. Until then, the coordinator would tell another member. */
+/** The member's answer to `missed`, with the same fields. Until then, the producer would tell another member. */
 const Noted = v.object({ ...Missed.entries, kind: v.literal("noted") });
 
 /** Number of items that the producer dropped between the item before and the item after. */
@@ -252,8 +214,6 @@ const StreamMessage = v.variant("kind", [
 
 /** A message between a producer and a consumer. Items travel beside messages, as data frames. */
 export type StreamMessage = v.InferOutput<typeof StreamMessage>;
-/** What a keeper says about its storage: it has synced the items `from` up to `to` (exclusive), or it has failed. */
-export type StoredReport = NonNullable<v.InferOutput<typeof Credit>["stored"]>;
 /** Items for a member of a consumer group. */
 export type Assign = v.InferOutput<typeof Assign>;
 /** What a member of a consumer group reports. */

@@ -19,7 +19,6 @@ const ofBrowsers = [
   "packages/groups/test/basics.test.ts",
   "packages/store/src/client/test/client.test.ts",
   "packages/store/src/map/test/map.test.ts",
-  "packages/store/src/history/test/replay/replay.test.ts",
 ];
 
 /**
@@ -41,7 +40,6 @@ const unchanged = [
   "packages/groups/test/{diagnostics,faults,hostile,scenarios-*,snapshots}.test.ts",
   "packages/groups/test/raft/{checkpoint,election,log-fetch}.test.ts",
   "packages/store/src/collection/test/watch.test.ts",
-  "packages/store/src/history/test/replay/hostile.test.ts",
 ];
 
 /** The test files that run in a browser, relative to the root. */

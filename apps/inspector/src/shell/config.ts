@@ -32,7 +32,6 @@ const intervals: { readonly [Field in ReportField]?: number } = {
   reachability: 5_000,
   relay: 5_000,
   catalog: 5_000,
-  histories: 5_000,
 };
 
 /** The sections that are followed on every node, with their intervals, ms: its report, and what only screens need. */

@@ -1,8 +1,8 @@
 // The Node.js version of `#platform`. `../browser.ts` exports the same names.
 export { fileStorage } from "@mosaik/groups/node";
 export { localKey } from "@mosaik/primitives/storage/node";
-export { blockFiles, checkpointFiles } from "@mosaik/store/history/node";
 export { sqliteEngine } from "@mosaik/store/node";
+export { checkpointFiles } from "@mosaik/store/views/node";
 export { openDataFolder } from "./data-folder.ts";
 export { joinRule } from "./join-rule.ts";
 export { registerDataNode } from "./local-data-nodes.ts";

@@ -3,7 +3,7 @@ import { functionMetrics } from "@mosaik/functions";
 import { groupsMetrics } from "@mosaik/groups";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { keyspaceMetrics, queueMetrics } from "@mosaik/store";
-import { historyMetrics } from "@mosaik/store/history";
+import { viewMetrics } from "@mosaik/store/views";
 import { streamsMetrics } from "@mosaik/streams";
 import { topicsMetrics } from "@mosaik/streams/topics";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
@@ -20,7 +20,7 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     Groups: Object.values(groupsMetrics),
     "Shared data": Object.values(keyspaceMetrics),
     Queues: Object.values(queueMetrics),
-    Histories: Object.values(historyMetrics),
+    Views: Object.values(viewMetrics),
   };
 }
 

@@ -3,7 +3,6 @@ import { GroupsSection } from "@mosaik/groups";
 import { type Clock, checkOptions, type Infer, type OptionNames } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { ClientSection, DataNodeSection } from "@mosaik/store";
-import { RetainedStreamsSection } from "@mosaik/store/history";
 import { StreamsSection } from "@mosaik/streams";
 import {
   ConnectionsSection,
@@ -50,8 +49,6 @@ export interface NodeReport {
   readonly dataNode?: Infer<typeof DataNodeSection.value> | undefined;
   /** Its state as a client of the data nodes. */
   readonly dataClient?: Infer<typeof ClientSection.value> | undefined;
-  /** The streams whose history it retains. */
-  readonly histories?: Infer<typeof RetainedStreamsSection.value> | undefined;
 }
 
 /** The fields of a report that hold a section. */
@@ -77,7 +74,6 @@ const requests: { readonly [Field in ReportField]: SectionRequest<NodeReport[Fie
   groups: { section: GroupsSection },
   dataNode: { section: DataNodeSection },
   dataClient: { section: ClientSection },
-  histories: { section: RetainedStreamsSection },
 };
 
 /**

@@ -8,7 +8,7 @@ import {
   digest,
   type OptionNames,
 } from "@mosaik/primitives";
-import type { StreamIdentity, StreamPolicy } from "@mosaik/streams";
+import type { StreamPolicy } from "@mosaik/streams";
 
 /** The rules of a zone. Each rule is a function that decides about a peer. */
 export interface ZoneRules {
@@ -25,11 +25,6 @@ export interface ZoneRules {
   readonly serve?: PeerRule;
   /** Which members may call functions. Default: all members. */
   readonly call?: PeerRule;
-  /**
-   * Which nodes may keep the history of streams. Nodes that are not members receive the encrypted
-   * items and nothing else. Default: the members that may produce.
-   */
-  readonly retain?: PeerRule;
 }
 
 const zoneRules: OptionNames<ZoneRules> = {
@@ -38,7 +33,6 @@ const zoneRules: OptionNames<ZoneRules> = {
   consume: true,
   serve: true,
   call: true,
-  retain: true,
 };
 
 /** The definition of a zone, which all members import. Create it with {@link defineZone}. */
@@ -49,13 +43,6 @@ export interface ZoneDefinition {
   readonly id: Digest;
   /** The rules that were passed to {@link defineZone}. */
   readonly rules: ZoneRules;
-  /**
-   * Returns the zone's version of a stream for a node that does not have the keys. Such a node can
-   * store the encrypted items with `history.retain(Trading.encrypted(Orders))`.
-   */
-  encrypted<Stream extends StreamIdentity>(
-    stream: Stream,
-  ): Omit<StreamIdentity, "partitionBy"> & { readonly codec: Pick<Codec, "id"> };
 }
 
 /**
@@ -89,14 +76,6 @@ export function defineZone(name: string, rules: ZoneRules): ZoneDefinition {
     name,
     id,
     rules,
-    encrypted: (stream) => ({
-      name: stream.name,
-      id: stream.id,
-      version: stream.version,
-      codec: { id: encryptedCodecId(stream.codec, id) },
-      sensitive: true,
-      allow: streamPolicy(rules, stream.allow),
-    }),
   };
 }
 
@@ -113,20 +92,13 @@ export function encryptedCodecId({ id }: Pick<Codec, "id">, zone: Digest): strin
  * rules.
  */
 export function streamPolicy(rules: ZoneRules, own: StreamPolicy | undefined): StreamPolicy {
-  const { join, produce, consume, retain } = rules;
+  const { join, produce, consume } = rules;
   const producers = allRules(join, produce, own?.produce) ?? join;
   const consumers = allRules(join, consume, own?.consume) ?? join;
-  // A `retain` rule gives the items to peers that may not consume them. If only the zone or only
-  // the stream has such a rule, the other side's rule for consumers stands in, so that neither can
-  // widen what the other allows.
-  const keepers =
-    (retain ?? own?.retain) &&
-    allRules(retain ?? allRules(join, consume), own?.retain ?? own?.consume);
   return {
     ...own,
     produce: producers,
     consume: consumers,
-    ...(keepers && { retain: keepers }),
   };
 }
 

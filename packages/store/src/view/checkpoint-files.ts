@@ -11,7 +11,7 @@ import type { CheckpointStorage } from "./checkpoint-storage.ts";
  *
  * @example
  * ```ts
- * import { checkpointFiles } from "@mosaik/store/history/node";
+ * import { checkpointFiles } from "@mosaik/store/views/node";
  *
  * const view = node.views.fold(Revenue, { storage: checkpointFiles(dir) });
  * ```

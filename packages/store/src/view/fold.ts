@@ -1,8 +1,8 @@
 import { detached, encodeUtf8, type PeerId } from "@mosaik/primitives";
-import { producerRunsMax, viewKeyBytesMax } from "../history/config.ts";
-import { compareOffsets, firstRunOf, type Position, type RunOffset } from "../history/position.ts";
 import type { HistoryDelivery } from "../history/replay/replay-inbox.ts";
+import { producerRunsMax, viewKeyBytesMax } from "./config.ts";
 import type { FoldContext, ViewDefinition } from "./define-view.ts";
+import { compareOffsets, firstRunOf, type Position, type RunOffset } from "./position.ts";
 import { copyPosition, newEntries, type ViewState } from "./view-state.ts";
 
 /**

@@ -1,18 +1,13 @@
 import type { PeerPredicate } from "@mosaik/discovery";
 import { Deadline, OncePerTurn, type OptionNames } from "@mosaik/primitives";
-import {
-  type NodeEnvironment,
-  readyWaitMs,
-  repairGapTimeoutMs,
-  repairPauseMs,
-} from "../history/config.ts";
 import type { History } from "../history/history.ts";
-import type { PeersByRole } from "../history/peers.ts";
-import { PositionWithRuns, reaches } from "../history/position.ts";
 import type { HistoryConsumer } from "../history/replay/history-consumer.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
+import { type NodeEnvironment, readyWaitMs, repairGapTimeoutMs, repairPauseMs } from "./config.ts";
 import type { ViewDefinition } from "./define-view.ts";
 import { Fold } from "./fold.ts";
+import type { PeersByRole } from "./peers.ts";
+import { PositionWithRuns, reaches } from "./position.ts";
 import { View } from "./view.ts";
 import { ViewCheckpoints } from "./view-checkpoints.ts";
 import type { ViewState } from "./view-state.ts";

@@ -1,8 +1,8 @@
 import type { Clock, Logger, Meter, Timer } from "@mosaik/primitives";
-import { checkpointDelayMs } from "../history/config.ts";
-import { historyMetrics } from "../history/diagnostics.ts";
 import type { CheckpointStorage, StoredCheckpoint } from "./checkpoint-storage.ts";
+import { checkpointDelayMs } from "./config.ts";
 import type { ViewDefinition } from "./define-view.ts";
+import { viewMetrics } from "./diagnostics.ts";
 import { decodeCheckpoint, encodeCheckpoint, type ViewState } from "./view-state.ts";
 
 /** Settings of {@link ViewCheckpoints}. */
@@ -74,7 +74,7 @@ export class ViewCheckpoints<Item, Value> {
     try {
       bytes = await stored.read();
     } catch (error) {
-      this.#init.meter.counter(historyMetrics.storageErrors, "corrupt").add();
+      this.#init.meter.counter(viewMetrics.storageErrors, "corrupt").add();
       this.#init.log.error("the checkpoint of a view is damaged; the view is folded again", {
         error,
       });
@@ -124,7 +124,7 @@ export class ViewCheckpoints<Item, Value> {
   }
 
   #fail(message: string, error: unknown): void {
-    this.#init.meter.counter(historyMetrics.storageErrors, "io").add();
+    this.#init.meter.counter(viewMetrics.storageErrors, "io").add();
     this.#init.log.error(message, { error });
     void this.#closeStorage();
   }

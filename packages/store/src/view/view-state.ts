@@ -3,8 +3,8 @@ import { decodeTotal, writeBytes } from "@mosaik/primitives/binary";
 import { msgpackCodec } from "@mosaik/primitives/msgpack";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
-import { viewChunkBytes, viewKeyBytesMax } from "../history/config.ts";
-import type { Offset, Position, RunOffset } from "../history/position.ts";
+import { viewChunkBytes, viewKeyBytesMax } from "./config.ts";
+import type { Offset, Position, RunOffset } from "./position.ts";
 
 /** The entries of a view at a version. Immutable. */
 export interface ViewState<Value> {

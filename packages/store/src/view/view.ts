@@ -6,10 +6,10 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { KeyRange } from "@mosaik/primitives/sorted-tree";
-import { reportedProducersMax, watchedKeysMax } from "../history/config.ts";
-import type { ReportedView } from "../history/diagnostics.ts";
-import { type Position, reaches } from "../history/position.ts";
+import { reportedProducersMax, watchedKeysMax } from "./config.ts";
 import type { ViewDefinition } from "./define-view.ts";
+import type { ReportedView } from "./diagnostics.ts";
+import { type Position, reaches } from "./position.ts";
 import { hashEntries, newEntries, type ViewState } from "./view-state.ts";
 
 /**

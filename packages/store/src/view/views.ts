@@ -1,13 +1,13 @@
 import type { Discovery } from "@mosaik/discovery";
 import { checkDefinition, checkOptions, type Digest, MosaikError } from "@mosaik/primitives";
 import type { Service, ServiceFactory } from "@mosaik/transport";
-import { ViewsSection } from "../history/diagnostics.ts";
 import type { History } from "../history/history.ts";
-import { peersByRole } from "../history/peers.ts";
 import { version } from "../version.ts";
 import type { CheckpointStorage } from "./checkpoint-storage.ts";
 import type { ViewDefinition } from "./define-view.ts";
+import { ViewsSection } from "./diagnostics.ts";
 import { type FoldEnvironment, FoldedView, type FoldOptions, foldOptions } from "./folded-view.ts";
+import { peersByRole } from "./peers.ts";
 import type { View } from "./view.ts";
 
 /** Options of {@link views}. */
@@ -26,8 +26,8 @@ export interface ViewsOptions {
  * @throws `TypeError` if an option is unknown.
  * @example
  * ```ts
- * import { views } from "@mosaik/store/history";
- * import { checkpointFiles } from "@mosaik/store/history/node";
+ * import { views } from "@mosaik/store/views";
+ * import { checkpointFiles } from "@mosaik/store/views/node";
  *
  * // Pass these to composeNode() together with discovery, streams and history.
  * const services = { views: views({ storage: checkpointFiles("./checkpoints") }) };
@@ -39,7 +39,7 @@ export function views(
   checkOptions("views()", options, { storage: true });
   return {
     package: { name: "@mosaik/store", version },
-    dependencies: ["discovery", "history"],
+    dependencies: ["discovery", "streams"],
     create: (context, { discovery, history }) =>
       new Views({ context, discovery, history }, options),
   };

@@ -45,16 +45,16 @@ export class AssignmentReader {
   }
 }
 
-/** The subscription of a consumer group's member to one coordinator. */
+/** The subscription of a consumer group's member to one producer. */
 export interface GroupSource extends RawSource {
   /** Sends a report, and frees the part of the window that the settled items used. */
   settle(message: Settle, cost: number): void;
 }
 
-/** Collects what a member has to tell one coordinator, and sends it once per turn of the event loop. */
+/** Collects what a member has to tell one producer, and sends it once per turn of the event loop. */
 export class Settlements {
   readonly source: GroupSource;
-  /** True once the subscription has ended: the coordinator has taken all items back. */
+  /** True once the subscription has ended: the producer has taken all items back. */
   isOver = false;
   readonly #nextReport: OncePerTurn;
   #done: number[] = [];
@@ -83,7 +83,7 @@ export class Settlements {
     this.#added(cost);
   }
 
-  /** Says whether the coordinator should send no more items for now. */
+  /** Says whether the producer should send no more items for now. */
   setBusy(isBusy: boolean): void {
     if (isBusy === this.#isBusy) return;
     this.#isBusy = isBusy;

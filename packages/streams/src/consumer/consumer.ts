@@ -12,8 +12,7 @@ import type { StreamDefinition } from "../define-stream.ts";
 import { readableOf } from "../web-streams.ts";
 import type { RefusalReason } from "../wire.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
-import { emptyInbox } from "./empty-inbox.ts";
-import type { Delivery, Inbox } from "./inbox.ts";
+import { type Delivery, emptyInbox, type Inbox } from "./inbox.ts";
 import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
 
 /**

@@ -1,8 +1,6 @@
 import {
   backoffMs,
-  decodeId,
   detached,
-  encodeHex,
   inSpan,
   isPromise,
   type Logger,
@@ -19,7 +17,7 @@ import {
 import type { ServiceContext } from "@mosaik/transport";
 import { itemCost } from "@mosaik/transport/advanced";
 import { prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
-import { decodeItem, type StreamDefinition, versionsRead } from "../define-stream.ts";
+import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import type { ReturnedParcel } from "../wire.ts";
 import { type Assignment, type GroupSource, Settlements } from "./assignments.ts";
@@ -48,7 +46,7 @@ interface Parcel {
 type Outcome = "done" | "failed";
 
 /**
- * Runs the handler of a group member on the items that coordinators assign to it. To keep each key
+ * Runs the handler of a group member on the items that producers assign to it. To keep each key
  * in order, it only has to work through each parcel in order: see `work-queue.ts`.
  *
  * Invariant: an item is acknowledged only after the handler or `onDeadLetter` has returned for it.
@@ -58,7 +56,6 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #context: ServiceContext;
   readonly #log: Logger;
   readonly #definition: StreamDefinition<Item, never>;
-  readonly #versions: readonly number[];
   readonly #handler: ItemHandler<Item>;
   readonly #options: StreamWorkOptions<Item>;
   readonly #settings: WorkSettings;
@@ -87,7 +84,6 @@ export class HandlerPool<Item> implements MemberListener {
     this.#context = init.context;
     this.#log = init.context.log.child(init.definition.name);
     this.#definition = init.definition;
-    this.#versions = [init.definition.version, ...versionsRead(init.definition)];
     this.#handler = init.handler;
     this.#options = init.options;
     this.#settings = init.settings;
@@ -127,8 +123,7 @@ export class HandlerPool<Item> implements MemberListener {
     const settlements = this.#sources.get(source);
     if (settlements === undefined) return;
     const { items, lengths, failures: counts } = assignment;
-    const producer = decodeId<PeerId>(assignment.producer);
-    const origin = { producer, incarnation: encodeHex(assignment.incarnation) };
+    const origin = { producer: source.peer, incarnation: source.incarnation };
     const arrivedAtMs = this.#context.clock.monotonic();
     for (let [index, at] = [0, 0]; at < items.length; index++) {
       const end = at + (lengths?.[index] ?? 1);
@@ -144,18 +139,14 @@ export class HandlerPool<Item> implements MemberListener {
     // A member gets assignments instead.
   }
 
-  onGap(source: RawSource, count: number | undefined): void {
-    this.onMissed(source.peer, count);
-  }
-
-  onMissed(producer: PeerId, count: number | undefined): void {
+  onGap({ peer: producer }: RawSource, count: number | undefined): void {
     const { onGap } = this.#options;
     if (onGap !== undefined) {
       const report = async () => detached(() => onGap({ producer, count }));
       report().catch((error: unknown) => this.#log.error("`onGap` threw an error", { error }));
     } else if (count !== undefined) {
       const text =
-        "data loss: a consumer group will not get some items, because their producer or keeper no longer has them";
+        "data loss: a consumer group will not get some items, because their producer no longer has them";
       this.#warn(text, { producer, count });
     }
   }
@@ -219,8 +210,8 @@ export class HandlerPool<Item> implements MemberListener {
     const { assignment, settlements, origin, at } = parcel;
     const sequence = assignment.sequences[at] ?? 0;
     const bytes = assignment.items[at] ?? new Uint8Array();
-    const { traces } = settlements.source;
-    const read = () => this.#decode(traces ? itemOfTraced(bytes) : bytes, assignment.version);
+    const { traces, version } = settlements.source;
+    const read = () => decodeItem(this.#definition, traces ? itemOfTraced(bytes) : bytes, version);
     let item: Item;
     try {
       item = read();
@@ -250,11 +241,6 @@ export class HandlerPool<Item> implements MemberListener {
     span?.set("mosaik.item.sequence", run.sequence);
     span?.set("mosaik.item.attempt", run.attempt);
     return span;
-  }
-
-  #decode(bytes: Uint8Array, version: number): Item {
-    if (this.#versions.includes(version)) return decodeItem(this.#definition, bytes, version);
-    throw new MosaikError("INCOMPATIBLE", `the item has version ${version} of the stream`);
   }
 
   /** Decides what happens to an item whose handler has thrown. `read` decodes it again: the handler may have changed it. */

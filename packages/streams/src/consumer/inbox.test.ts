@@ -3,8 +3,7 @@ import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineStream } from "../define-stream.ts";
-import { emptyInbox } from "./empty-inbox.ts";
-import { Inbox, type InboxSelection } from "./inbox.ts";
+import { emptyInbox, Inbox, type InboxSelection } from "./inbox.ts";
 import type { RawSource } from "./raw-source.ts";
 
 /** A source that notes what it is told. */

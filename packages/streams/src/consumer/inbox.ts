@@ -4,9 +4,14 @@ import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
-import { emptyInbox } from "./empty-inbox.ts";
 import type { RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
+
+/**
+ * The result of taking an item from an empty inbox. It is a symbol because an item may have any
+ * value, even `undefined`.
+ */
+export const emptyInbox: unique symbol = Symbol("emptyInbox");
 
 /**
  * Small items are acknowledged together until they reach this cost. If it is too large, the
@@ -79,9 +84,9 @@ interface Entry {
  *    asks for more and the inbox is empty.
  * 3. An item that cannot be decoded becomes a gap of one item, and the next item follows.
  */
-export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<Item>> {
+export class Inbox<Item> implements RawListener {
   /** Reader that waits for items. */
-  readonly reader: InboxReader<Item, Delivery<Item>>;
+  readonly reader: InboxReader<Item>;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #matches: InboxSelection["matches"];
   readonly #isConflating: boolean;
@@ -103,6 +108,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     this.reader = new InboxReader(this);
   }
 
+  /** True if there is neither an item nor a gap. */
   get empty(): boolean {
     return this.#head === this.#entries.length;
   }
@@ -134,6 +140,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     this.reader.end();
   }
 
+  /** Takes the next item, skipping gaps. Returns {@link emptyInbox} if there is none. */
   take(): Item | typeof emptyInbox {
     let entry = this.#entries[this.#head];
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
@@ -147,6 +154,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     return emptyInbox;
   }
 
+  /** Takes up to `max` items, skipping gaps. */
   takeBatch(max: number): Item[] {
     const batch: Item[] = [];
     while (batch.length < max) {
@@ -198,6 +206,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     source.acknowledge(taken);
   }
 
+  /** Takes the next item or gap with its origin. */
   takeDelivery(): Delivery<Item> | undefined {
     let entry = this.#entries[this.#head];
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
@@ -298,30 +307,18 @@ function sum(left: number | undefined, right: number | undefined): number | unde
   return left === undefined || right === undefined ? undefined : left + right;
 }
 
-/** The source of an {@link InboxReader}. */
-export interface ReadableInbox<Item, Delivery> {
-  /** True if there is neither an item nor a gap. */
-  readonly empty: boolean;
-  /** Takes the next item, skipping gaps. Returns {@link emptyInbox} if there is none. */
-  take(): Item | typeof emptyInbox;
-  /** Takes up to `max` items, skipping gaps. */
-  takeBatch(max: number): readonly Item[];
-  /** Takes the next item or gap with its origin. */
-  takeDelivery(): Delivery | undefined;
-}
-
 /** A function that takes something from an inbox, or returns {@link emptyInbox}. */
 type Take<Value> = () => Value | typeof emptyInbox;
 
 /** Waits for the content of an inbox. Concurrent reads are served in the order in which they started. */
-export class InboxReader<Item, Delivery> {
-  readonly #inbox: ReadableInbox<Item, Delivery>;
+class InboxReader<Item> {
+  readonly #inbox: Inbox<Item>;
   /** The pending reads, each with the result that it gets if the inbox ends. */
   readonly #reads = new PendingCalls<{ take: Take<unknown>; whenEnded: unknown }, unknown>();
   readonly #waking = new OncePerTurn(microtasks, () => this.#serve());
   #isEnded = false;
 
-  constructor(inbox: ReadableInbox<Item, Delivery>) {
+  constructor(inbox: Inbox<Item>) {
     this.#inbox = inbox;
   }
 
@@ -367,7 +364,7 @@ export class InboxReader<Item, Delivery> {
   }
 
   /** Iterates over items and gaps with their origin. */
-  deliveries(): AsyncIterator<Delivery> {
+  deliveries(): AsyncIterator<Delivery<Item>> {
     return this.#iterate(() => this.#inbox.takeDelivery() ?? emptyInbox);
   }
 

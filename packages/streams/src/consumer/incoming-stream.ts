@@ -1,7 +1,5 @@
 import {
   type Counter,
-  decodeHex,
-  decodeId,
   encodeHex,
   isMosaikError,
   type Logger,
@@ -20,14 +18,12 @@ import {
 } from "@mosaik/transport/advanced";
 import { type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
 import { streamsMetrics } from "../diagnostics.ts";
-import type { NamedKeeper } from "../known-keepers.ts";
 import { isConflating } from "../lag-choice.ts";
 import type { Sampler } from "../sampler.ts";
 import {
   type RefusalReason,
   type SelectionState,
   type Settle,
-  type StoredReport,
   type StreamLink,
   type StreamMessage,
   StreamProtocol,
@@ -42,11 +38,8 @@ import type { RawSource } from "./raw-source.ts";
  * must not throw.
  */
 export interface RawListener {
-  /**
-   * Called when a subscription is established, with the sequence number of the producer's next
-   * item.
-   */
-  onSubscribed(source: RawSource, sequence: number): void;
+  /** Called when a subscription is established. */
+  onSubscribed(source: RawSource): void;
   /**
    * Called with a batch of framed items, their number, and the sequence number of the first item.
    */
@@ -66,8 +59,6 @@ export interface RawListener {
 export interface MemberListener extends RawListener {
   /** Called in place of `onBatch`. */
   onAssignment(source: RawSource, assignment: Assignment): void;
-  /** Called when the group will not get some items. `count` is undefined if their number is unknown. */
-  onMissed(producer: PeerId, count: number | undefined): void;
 }
 
 /**
@@ -109,8 +100,6 @@ export class ConsumerStats {
  * Invariants:
  * 1. Each item of an incarnation is counted once, either as received or as lost.
  * 2. The position never decreases within an incarnation.
- *
- * Keepers are exempt from both, because they get unconfirmed items again.
  */
 export class SequenceTracker {
   #incarnation: string | undefined;
@@ -166,11 +155,6 @@ export class SequenceTracker {
     return lost >= 0 && lost <= missed ? missed - lost : 0;
   }
 
-  /** Goes back to an earlier item of the current run, which the producer sends to a keeper again. */
-  rewind(incarnation: string, sequence: number): void {
-    if (incarnation === this.#incarnation) this.#position = Math.min(this.#position, sequence);
-  }
-
   /** Counts selected items that were received or lost. */
   countSelected(items: number): void {
     if (this.#selection !== undefined) this.#selection.selected += items;
@@ -195,11 +179,9 @@ export interface ConsumerContext {
   readonly stats: ConsumerStats;
   readonly sampler: Sampler;
   /** The `subscribe` message without the parts that differ between attempts. */
-  readonly request: Omit<Subscribe, "entry" | "kind" | "after">;
+  readonly request: Omit<Subscribe, "entry" | "kind">;
   /** True if it asks producers for their load before it subscribes. */
   readonly asksLoad: boolean;
-  /** Returns the id of a producer's latest run, if it is known from elsewhere. */
-  latestRun(producer: PeerId): string | undefined;
 }
 
 /** Callbacks of an {@link IncomingStream}. */
@@ -214,7 +196,7 @@ export interface IncomingStreamEvents {
   /** Called when the link is open and its round-trip time known. Returns false to give up. */
   onOpen(): boolean;
   /** Called when the producer accepted the subscription. */
-  onSubscribed(stream: IncomingStream, sequence: number): void;
+  onSubscribed(stream: IncomingStream): void;
   /** Called when the application took items after the stream had ended. */
   onLateAcknowledge(): void;
   /** Called once, when the attempt failed or the subscription ended. */
@@ -224,10 +206,6 @@ export interface IncomingStreamEvents {
 /** The consumer's end of a subscription: one attempt to subscribe, and the items if it succeeds. */
 export class IncomingStream implements GroupSource, RunListener, LinkListener<StreamMessage> {
   readonly peer: PeerId;
-  isKept = false;
-  keepers: readonly NamedKeeper[] = [];
-  endedAt: number | undefined;
-  confirm: ((report: StoredReport) => void) | undefined;
   readonly #consumer: ConsumerContext;
   readonly #tracker: SequenceTracker;
   readonly #events: IncomingStreamEvents;
@@ -271,8 +249,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#tracker = tracker;
     this.#events = events;
     const entry = discovery.signedEntry;
-    const latest = [tracker.incarnation ?? "", consumer.latestRun(peer) ?? ""].sort().at(-1);
-    const after = latest ? { after: decodeHex(latest) } : {};
     this.#assignments = consumer.member && new AssignmentReader();
     const consumers = consumer.environment.consumerCounts.of(consumer.streamId).all;
     this.#request = {
@@ -281,7 +257,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
       window,
       entry,
       ...(consumers > 1 && { consumers }),
-      ...after,
     };
     const { filter, lag } = consumer.request;
     this.#runs = filter === undefined && lag === undefined ? undefined : new ItemRuns(this);
@@ -401,11 +376,9 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     else if (message.kind === "assign" && this.subscribed && this.#assignments?.begin(message))
       return;
     else if (message.kind === "missed" && this.subscribed && this.#consumer.member) {
-      this.#consumer.stats.countLost(message.count ?? 0);
-      this.#consumer.member.onMissed(decodeId<PeerId>(message.producer), message.count);
+      this.#reportGap(message.count);
       this.#send({ ...message, kind: "noted" });
     } else if (message.kind === "end" && this.subscribed) {
-      this.endedAt = this.#tracker.position;
       // A member gets `end` only when its group has finished every item, so the next run is no reason for a gap.
       if (this.#assignments !== undefined) this.#tracker.finishRun();
       this.close("not-found");
@@ -431,8 +404,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     const [item] = assignment.items;
     if (sampler.active && item !== undefined) {
       const batch = { frames: frame(frameKinds.data, item), items: 1 };
-      const producer = decodeId<PeerId>(assignment.producer);
-      sampler.take(producer, batch, assignment.sequences[0] ?? 0, this.#traces);
+      sampler.take(this.peer, batch, assignment.sequences[0] ?? 0, this.#traces);
     }
     member?.onAssignment(this, assignment);
   }
@@ -476,12 +448,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
 
   #start({ sequence, selection, ...accepted }: StreamMessage & { kind: "accepted" }): void {
     const incarnation = encodeHex(accepted.incarnation);
-    this.isKept = accepted.kept === true;
-    this.keepers = accepted.keepers ?? [];
-    if (accepted.confirms && this.#request.keeps) {
-      this.confirm = (stored) => this.#send({ kind: "credit", stored });
-      this.#tracker.rewind(incarnation, sequence);
-    }
     const missed = this.#missedBefore(incarnation, sequence, accepted.ageMs);
     if (missed === "impossible") return this.#closeAsViolation();
     this.#timer.cancel();
@@ -492,7 +458,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#consumer.stats.filtered += filtered;
     if (missed === "unknown") this.#reportGap(undefined);
     else if (missed > filtered) this.#reportGap(missed - filtered);
-    this.#events.onSubscribed(this, sequence);
+    this.#events.onSubscribed(this);
   }
 
   /**

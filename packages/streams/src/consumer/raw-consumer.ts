@@ -9,11 +9,9 @@ import {
   checkInteger,
   checkOptions,
   encodeId,
-  hashText,
   jitter,
   type OptionNames,
   type PeerId,
-  rendezvousScore,
   type Timer,
 } from "@mosaik/primitives";
 import {
@@ -34,11 +32,11 @@ import {
   type SubscriptionCount,
   type SubscriptionInfo,
 } from "../connected-peers.ts";
-import type { StreamIdentity } from "../define-stream.ts";
+import { type StreamDefinition, type StreamIdentity, versionsRead } from "../define-stream.ts";
 import { type ConsumedStream, streamsMetrics } from "../diagnostics.ts";
 import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
-import { isRestricted, type PeerRight, StreamRights, TrustedServers } from "../rights.ts";
+import { isRestricted, type PeerRight, StreamRights } from "../rights.ts";
 import { Sampler } from "../sampler.ts";
 import type { RefusalReason, Subscribe } from "../wire.ts";
 import { BestProducers, type ProducerCandidate } from "./best-producers.ts";
@@ -110,64 +108,6 @@ export const consumeOptions: OptionNames<ConsumeOptions> = {
   tuning: true,
 };
 
-/** Options of `streams.consumeRaw()`. */
-export interface RawConsumeOptions extends ConsumeOptions {
-  /**
-   * Receives the encoded items. The listener must apply `filter` itself if `filters` of the source
-   * is false.
-   */
-  readonly listener: RawListener;
-  /** True if the listener can read items with trace contexts. Default: false. */
-  readonly traces?: boolean;
-  /** Whether to receive the items that this node produces itself. Default: false. */
-  readonly own?: boolean;
-  /**
-   * Reports a gap if a producer that started after this consumer has sent items before the
-   * subscription began. Default: false, which suits listeners that detect missing items from the
-   * sequence numbers.
-   */
-  readonly reportsMissedStart?: boolean;
-  /**
-   * Returns the id of a producer's latest run if it is known from elsewhere, such as a history.
-   * Default: no run is known.
-   */
-  readonly latestRun?: (producer: PeerId) => string | undefined;
-  /**
-   * True if the listener syncs the items to disk and reports that with `confirm` of their source. A
-   * producer that wants confirmations starts each subscription with its unconfirmed items, so the
-   * listener may get an item twice. Default: false.
-   */
-  readonly keeps?: boolean;
-  /**
-   * The size of the largest item that a listener with `keeps` stores, in bytes. Default: any size.
-   */
-  readonly keptItemBytesMax?: number | undefined;
-  /**
-   * The earlier versions that the listener can also read. `version` of a source says which version
-   * it sends. Default: none.
-   */
-  readonly alsoReads?: readonly number[];
-}
-
-const rawConsumeOptions: OptionNames<RawConsumeOptions> = {
-  ...consumeOptions,
-  listener: true,
-  traces: "boolean",
-  reportsMissedStart: "boolean",
-  latestRun: true,
-  keeps: "boolean",
-  keptItemBytesMax: true,
-  alsoReads: true,
-};
-
-/** Throws a `TypeError` for an unknown option of a consumer, or a rule that is not a function. */
-export function checkRawConsumeOptions(options: RawConsumeOptions): void {
-  checkOptions("consumeRaw()", options, rawConsumeOptions);
-  checkOptions("tuning", options.tuning, { windowBytes: true });
-  checkCountOptions("onlineWhen", options.onlineWhen);
-  checkRule("peers", options.peers);
-}
-
 /** The consumer group that a raw consumer is a member of. */
 export interface GroupSubscription {
   readonly group: NonNullable<Subscribe["group"]>;
@@ -187,7 +127,7 @@ export interface ConsumerTotals {
 }
 
 /**
- * A consumer of encoded items, for services that store or forward items without decoding them. It
+ * The subscriptions of a consumer or of a group member, which deal only with encoded items. It
  * stays subscribed to all matching producers in the catalog. It buffers nothing: the listener gets
  * each item immediately, and producers get credit back only when the listener acknowledges items.
  */
@@ -197,20 +137,14 @@ export class RawConsumer {
   readonly #consumer: SubscribingConsumer;
   readonly #connected: ConnectedPeers;
   /**
-   * The checks that a producer or keeper must pass: first the right to send the items, then the
+   * The checks that a producer must pass: first the right to send the items, then the
    * `peers` option.
    */
   readonly #needs: readonly PeerRight[];
-  /** Set if this consumer subscribes to keepers. */
-  readonly #keepers: TrustedServers | undefined;
   readonly #reviews: Disposable | undefined;
   readonly #best: BestProducers | undefined;
   readonly #own: boolean;
-  /** The name of the group, if this consumer is a member that subscribes to a keeper instead of the producers. */
-  readonly #keptGroup: string | undefined;
-  /** The keeper that coordinates that group. */
-  #keeper: PeerId | undefined;
-  readonly #offer: Disposable | undefined;
+  readonly #offer: Disposable;
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
   /**
@@ -233,15 +167,18 @@ export class RawConsumer {
   /** `onClose` is called when the consumer is closed. */
   constructor(
     environment: StreamsEnvironment,
-    definition: StreamIdentity,
-    options: RawConsumeOptions,
+    definition: StreamDefinition<unknown, never>,
+    options: ConsumeOptions,
+    listener: RawListener,
     onClose: () => void,
     membership?: GroupSubscription,
   ) {
-    this.#keptGroup = membership?.group.isKept ? membership.group.name : undefined;
-    const { onlineWhen = { atLeast: 0 }, own = false, listener } = options;
+    checkOptions("tuning", options.tuning, { windowBytes: true });
+    checkCountOptions("onlineWhen", options.onlineWhen);
+    checkRule("peers", options.peers);
+    const { onlineWhen = { atLeast: 0 }, own = true } = options;
+    const alsoReads = versionsRead(definition);
     const { windowBytes = windowBytesDefault } = options.tuning ?? {};
-    const { latestRun = () => undefined, alsoReads = [] } = options;
     checkInteger("tuning.windowBytes", windowBytes, windowBytesMin, windowBytesMax);
     if (options.prefer !== undefined && options.best === undefined) {
       throw new TypeError(
@@ -258,11 +195,9 @@ export class RawConsumer {
     this.#onClose = onClose;
     this.#ownEntry = discovery.catalog.value.me;
     const { gate } = context;
-    const { produce, retain } = new StreamRights(definition, log);
-    const isKept = this.#keptGroup !== undefined;
-    const needs = [isKept ? retain : produce, { rule: options.peers, log }];
-    this.#needs = needs.filter((right) => isRestricted(gate, right));
-    this.#keepers = isKept ? TrustedServers.ofHistory(gate, definition, log) : undefined;
+    const { produce } = new StreamRights(definition, log);
+    const needs = [produce, { rule: options.peers, log }];
+    this.#needs = needs.filter(isRestricted);
     this.#consumer = {
       environment,
       streamId: definition.id,
@@ -275,42 +210,29 @@ export class RawConsumer {
         stream: encodeId(definition.id),
         codec: definition.codec.id,
         version: definition.version,
-        ...(alsoReads.length > 0 && { alsoReads: [...alsoReads] }),
+        ...(alsoReads.length > 0 && { alsoReads }),
         window: windowBytes,
-        ...(options.traces && { traces: true }),
-        ...(options.keeps && { keeps: true }),
-        ...(options.keptItemBytesMax !== undefined && {
-          keptItemBytesMax: options.keptItemBytesMax,
-        }),
+        traces: true,
         ...(membership && { group: membership.group }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
       },
       matchesPeers: (producer) => this.#matches(producer),
       isUndecided: (producer) => this.#needs.some((right) => gate.pending(producer, right)),
-      startedAtMs: options.reportsMissedStart ? context.clock.monotonic() : Infinity,
+      startedAtMs: context.clock.monotonic(),
       asksLoad: this.#best?.needsLoads === true,
       onLoad: (producer, consumers, isSubscribed) => {
         this.#best?.setLoad(producer, consumers, isSubscribed);
         if (isSubscribed) context.clock.soon(() => this.review());
       },
-      isChosen: (producer, isSubscribed) =>
-        this.#keptGroup === undefined
-          ? (this.#best?.includes(producer, isSubscribed) ?? true)
-          : producer.peer === this.#keeper,
+      isChosen: (producer, isSubscribed) => this.#best?.includes(producer, isSubscribed) ?? true,
       onRetryDue: () => this.#best && this.review(),
-      latestRun,
       acquireSlot: () => this.#acquireSlot(),
-      onSubscribed: (subscription, stream, sequence) =>
-        this.#subscribed(subscription, stream, sequence),
+      onSubscribed: (subscription, stream) => this.#subscribed(subscription, stream),
       onEnd: (subscription, stream) => this.#ended(subscription, stream),
     };
-    // New producers wait for the consumers that they know of, and a member that subscribes to a
-    // keeper would never come.
-    if (this.#keptGroup === undefined) {
-      environment.consumerCounts.change(definition.id, own, 1);
-      this.#offer = discovery.offer("stream.consumer", definition.id);
-    }
+    environment.consumerCounts.change(definition.id, own, 1);
+    this.#offer = discovery.offer("stream.consumer", definition.id);
     this.#reviews = this.#needs.length > 0 ? gate.onReview(() => this.review()) : undefined;
     if (this.#best?.needsLoads === true) this.#measureLater(this.#best);
     this.review();
@@ -375,7 +297,7 @@ export class RawConsumer {
 
   /**
    * Evaluates `peers` again for all producers. This happens automatically when the catalog changes,
-   * and twice a second. Call this method to apply any other change immediately.
+   * and twice a second.
    */
   review(): void {
     if (this.#isClosed) return;
@@ -386,7 +308,7 @@ export class RawConsumer {
     this.#ownEntry = catalog.me;
     this.#isSlotNeeded = false;
     const gone = new Set(this.#subscriptions.keys());
-    const others = catalog.offering(this.#offerKind, this.definition.id);
+    const others = catalog.offering("stream.producer", this.definition.id);
     const offering = this.#consumesOwn() ? [...others, catalog.me] : [...others];
     for (const entry of offering) {
       gone.delete(entry.peer);
@@ -394,7 +316,6 @@ export class RawConsumer {
       this.#subscriptions.set(entry.peer, new Subscription(this.#consumer, entry));
     }
     this.#best?.choose(this.#candidates(offering));
-    if (this.#keptGroup !== undefined) this.#chooseKeeper(this.#keptGroup, offering);
     for (const entry of offering) {
       this.#subscriptions.get(entry.peer)?.update(entry, areOwnClaimsNew);
     }
@@ -416,10 +337,8 @@ export class RawConsumer {
     this.#measuring?.cancel();
     this.#reviews?.[Symbol.dispose]();
     this.#onClose();
-    if (this.#offer !== undefined) {
-      this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
-      this.#offer[Symbol.dispose]();
-    }
+    this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
+    this.#offer[Symbol.dispose]();
     this.sampler.close();
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
@@ -430,7 +349,6 @@ export class RawConsumer {
   }
 
   #matches(producer: PeerInfo): boolean {
-    if (this.#keepers?.includes(producer) === false) return false; // it warns of the keeper
     const { gate } = this.#consumer.environment.context;
     return this.#needs.every((right) => gate.stillAllows(producer, right));
   }
@@ -456,10 +374,10 @@ export class RawConsumer {
     return true;
   }
 
-  #subscribed({ info: { peer } }: Subscription, stream: IncomingStream, sequence: number): void {
+  #subscribed({ info: { peer } }: Subscription, stream: IncomingStream): void {
     this.#attempts--;
     const { listener, log } = this.#consumer;
-    listener.onSubscribed(stream, sequence);
+    listener.onSubscribed(stream);
     log.debug("subscribed", { producer: peer });
     this.#settled(peer);
     this.#emit("stream.connected", { producer: peer });
@@ -488,7 +406,7 @@ export class RawConsumer {
       this.#hasLackedRoom = true; // one warning: the consumer tries again and again
       const { group } = this.#consumer.request;
       const text = group
-        ? "a producer or keeper has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream"
+        ? "a producer has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream"
         : "a producer has no room for this consumer or its filter, so the consumer gets no items from it yet: use fewer consumers or smaller filters, or increase maxConsumers or maxConsumersPerPeer of the producer";
       log.warn(text, { producer: peer, ...(group && { group: group.name }) });
     } else log.debug("not subscribed", { producer: peer, reason: refusal });
@@ -518,34 +436,14 @@ export class RawConsumer {
     });
   }
 
-  /**
-   * Chooses by name alone, so that all members of a group choose the same keeper without talking to
-   * each other. A member that cannot reach that keeper waits, because at a second keeper it would
-   * repeat the work of the others.
-   */
-  #chooseKeeper(group: string, offering: readonly PeerEntry[]): void {
-    const score = (peer: PeerId): number => rendezvousScore(hashText(group), hashText(peer));
-    const peers = this.#candidates(offering).map(({ info }) => info.peer);
-    // A keeper that has left the catalog may be closing, and waits for the items that this member has.
-    const isLeaving = (peer: PeerId): boolean =>
-      !offering.some((entry) => entry.peer === peer) &&
-      this.#subscriptions.get(peer)?.stream !== undefined;
-    if (this.#keeper !== undefined && isLeaving(this.#keeper)) return;
-    [this.#keeper] = peers.sort().sort((a, b) => score(b) - score(a));
-  }
-
-  get #offerKind(): string {
-    return this.#keptGroup === undefined ? "stream.producer" : "stream.history";
-  }
-
   #consumesOwn(): boolean {
     const { offers } = this.#consumer.environment.discovery.catalog.value.me;
-    return this.#own && offers.get(this.#offerKind)?.has(this.definition.id) === true;
+    return this.#own && offers.get("stream.producer")?.has(this.definition.id) === true;
   }
 
   #slotFreed(): void {
     this.#updateConnected();
-    if (this.#isSlotNeeded || this.#best !== undefined || this.#keptGroup !== undefined)
+    if (this.#isSlotNeeded || this.#best !== undefined)
       this.#consumer.environment.context.clock.soon(() => this.review());
   }
 

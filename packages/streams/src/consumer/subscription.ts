@@ -18,7 +18,7 @@ export interface SubscribingConsumer extends ConsumerContext {
   readonly matchesPeers: PeerPredicate;
   /** True while an asynchronous rule has not decided about a producer. */
   isUndecided(producer: PeerInfo): boolean;
-  /** When the consumer started, in milliseconds of the monotonic clock. Infinite if it reports no missed start. */
+  /** When the consumer started, in milliseconds of the monotonic clock. */
   readonly startedAtMs: number;
   /**
    * True if a matching producer is among the `best`, or if the consumer does not use that option.
@@ -34,7 +34,7 @@ export interface SubscribingConsumer extends ConsumerContext {
    */
   acquireSlot(): boolean;
   /** Called when an attempt succeeded. */
-  onSubscribed(subscription: Subscription, stream: IncomingStream, sequence: number): void;
+  onSubscribed(subscription: Subscription, stream: IncomingStream): void;
   /** Called when an attempt failed or the subscription ended. */
   onEnd(subscription: Subscription, stream: IncomingStream): void;
 }
@@ -158,9 +158,9 @@ export class Subscription implements IncomingStreamEvents {
     return this.#consumer.matchesPeers(info) && this.#consumer.isChosen(info, false);
   }
 
-  onSubscribed(stream: IncomingStream, sequence: number): void {
+  onSubscribed(stream: IncomingStream): void {
     this.#retry.succeed(this.#now());
-    this.#consumer.onSubscribed(this, stream, sequence);
+    this.#consumer.onSubscribed(this, stream);
   }
 
   onLateAcknowledge(): void {

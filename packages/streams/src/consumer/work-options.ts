@@ -16,7 +16,7 @@ export interface ItemRun {
    * across redeliveries.
    */
   readonly producer: PeerId;
-  /** The id of the producer's run. It is greater each time the producer starts. */
+  /** The id of the producer's run. It changes each time the producer starts. */
   readonly incarnation: string;
   /** The number of the item in that run, counted from 0. */
   readonly sequence: number;
@@ -39,7 +39,7 @@ export interface ItemRun {
  */
 export type ItemHandler<Item> = (item: Item, run: ItemRun) => unknown;
 
-/** Options of {@link Streams.work} and `history.work()`. */
+/** Options of {@link Streams.work}. */
 export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, "peers" | "own"> {
   /**
    * The name of the consumer group, 1 to 128 characters. Workers with the same name share the
@@ -82,7 +82,7 @@ export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, 
   /** Advanced settings. */
   readonly tuning?: {
     /**
-     * The maximum number of bytes of items that this member holds from one producer or keeper.
+     * The maximum number of bytes of items that this member holds from one producer.
      * Default: 4 MiB.
      */
     readonly windowBytes?: number;

@@ -25,7 +25,7 @@ export interface WorkerTotals {
   readonly deadLetters: number;
 }
 
-/** A member of a consumer group, created by {@link Streams.work} or `history.work()`. */
+/** A member of a consumer group, created by {@link Streams.work}. */
 export class StreamWorker {
   readonly #pool: Pick<HandlerPool<never>, "counts" | "leave">;
   readonly #raw: RawConsumer;
@@ -54,7 +54,7 @@ export class StreamWorker {
     return this.#raw.definition;
   }
 
-  /** The current subscriptions: to the producers, or to one keeper for `history.work()`. */
+  /** The current subscriptions, one for each producer. */
   get producers(): readonly SubscriptionInfo[] {
     return this.#raw.producers;
   }
@@ -65,7 +65,7 @@ export class StreamWorker {
     return { items, bytes, gaps, ...this.#pool.counts };
   }
 
-  /** The known producers or keepers that this worker is not subscribed to, each with the reason. */
+  /** The known producers that this worker is not subscribed to, each with the reason. */
   get refusals(): ReadonlyMap<PeerId, RefusalReason> {
     return this.#raw.refusals;
   }

@@ -92,21 +92,12 @@ export function agreedVersion(
   return common.length === 0 ? undefined : Math.max(...common);
 }
 
-/** The rights that a subscription depends on. */
-export interface ConsumerRole {
-  /** False for a keeper that may only copy the items as they are encoded. */
-  readonly consumes: boolean;
-  /** True if the consumer says that it stores the items, and holds the right to. */
-  readonly keeps: boolean;
-}
-
-/** The parts of a request that need rights. */
-type Wishes = Pick<Subscribe, "keeps" | "filter" | "lag" | "group">;
-
 /** An accepted subscription, as far as its rights are concerned. */
 interface Admitted {
   readonly info: PeerInfo;
-  close(reason: "not-allowed" | "going-away"): void;
+  /** The name of its consumer group, if it has one. */
+  readonly group?: string;
+  close(reason: "not-allowed"): void;
 }
 
 /** Settings of a {@link ConsumerAdmission}. */
@@ -124,24 +115,23 @@ export interface ConsumerAdmissionInit {
   readonly review: () => void;
 }
 
-/** Decides whom a producer or a keeper accepts as a consumer, and in which role. */
+/** Decides whom a producer accepts as a consumer. */
 export class ConsumerAdmission {
   readonly offered: OfferedVersions & { readonly codec: string };
   readonly #init: ConsumerAdmissionInit;
-  readonly #admitted = new WeakMap<Admitted, { wishes: Wishes; role: ConsumerRole }>();
   readonly #reviews: Disposable | undefined;
 
   constructor(init: ConsumerAdmissionInit) {
     const { gate, rights } = init;
     this.offered = init.offered;
     this.#init = init;
-    const all = [rights.consume, rights.work, rights.retain, rights.local];
-    const canChange = all.some((right) => isRestricted(gate, right));
+    const all = [rights.consume, rights.work, rights.local];
+    const canChange = all.some(isRestricted);
     this.#reviews = canChange ? gate.onReview(init.review) : undefined;
   }
 
   /**
-   * Returns the role of a consumer, or the reason for refusing it. Permanent reasons take
+   * Returns the reason for refusing a consumer, if there is one. Permanent reasons take
    * precedence. `consumers` is the number of current consumers. While a rule has not decided, it
    * returns a promise, and the caller must ask again when that resolves.
    */
@@ -149,32 +139,23 @@ export class ConsumerAdmission {
     request: Subscribe,
     info: PeerInfo | undefined,
     consumers: number,
-  ): ConsumerRole | StreamReason | Promise<void> {
+  ): StreamReason | undefined | Promise<void> {
     const { gate, allowsWait, consumersMax } = this.#init;
     const version = agreedVersion(this.offered, request);
     if (this.offered.codec !== request.codec || version === undefined) return "incompatible";
     if (info === undefined || (request.lag?.policy === "wait" && !allowsWait)) return "not-allowed";
-    const role = judge(gate, info, (holds) => this.#roleOf(info.peer, request, holds));
-    if (role instanceof Promise) return role;
-    if (role === undefined) return "not-allowed";
-    return consumers >= consumersMax ? "no-capacity" : role;
+    const isMember = request.group !== undefined;
+    const isAllowed = judge(gate, info, (holds) => this.#isAllowed(info.peer, isMember, holds));
+    if (isAllowed instanceof Promise) return isAllowed;
+    if (!isAllowed) return "not-allowed";
+    return consumers >= consumersMax ? "no-capacity" : undefined;
   }
 
-  /** Remembers which rights a subscription depends on, for {@link review}. */
-  admit(subscription: Admitted, { keeps, filter, lag, group }: Wishes, role: ConsumerRole): void {
-    this.#admitted.set(subscription, { wishes: { keeps, filter, lag, group }, role });
-  }
-
-  /** Ends a subscription whose consumer has lost its rights. If it has only changed roles, it subscribes again. */
+  /** Ends a subscription whose consumer has lost its rights. */
   review(subscription: Admitted): void {
-    const admitted = this.#admitted.get(subscription);
-    if (admitted === undefined) return; // it is being accepted at this moment
-    const { info } = subscription;
+    const { info, group } = subscription;
     const holds: Holds = (right) => this.#init.gate.stillAllows(info, right);
-    const role = this.#roleOf(info.peer, admitted.wishes, holds);
-    if (role === undefined) subscription.close("not-allowed");
-    else if (role.consumes !== admitted.role.consumes || role.keeps !== admitted.role.keeps)
-      subscription.close("going-away");
+    if (!this.#isAllowed(info.peer, group !== undefined, holds)) subscription.close("not-allowed");
   }
 
   /** Ends the reviews. */
@@ -182,17 +163,9 @@ export class ConsumerAdmission {
     this.#reviews?.[Symbol.dispose]();
   }
 
-  #roleOf(peer: PeerId, wishes: Wishes, holds: Holds): ConsumerRole | undefined {
+  #isAllowed(peer: PeerId, isMember: boolean, holds: Holds): boolean {
     const { own, rights } = this.#init;
-    const consumes = peer === own || rights.mayConsume(holds);
-    if (!consumes) {
-      // The producer evaluates filters and keys on the unencrypted items, so the results would
-      // reveal their content to a keeper that cannot decrypt them. As a member of a group, such a
-      // keeper could also acknowledge items that nobody has handled.
-      const wantsAll = !wishes.filter && !wishes.lag && !wishes.group;
-      if (!wantsAll || !rights.mayCopy(holds)) return undefined;
-    }
-    if (wishes.group && peer !== own && !holds(rights.work)) return undefined;
-    return { consumes, keeps: wishes.keeps === true && holds(rights.retain) };
+    if (peer === own) return true;
+    return holds(rights.consume) && holds(rights.local) && (!isMember || holds(rights.work));
   }
 }

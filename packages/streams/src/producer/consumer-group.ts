@@ -1,14 +1,13 @@
-import type { PeerId, Timer } from "@mosaik/primitives";
+import type { Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { groupReviewMs, stuckMemberMs } from "../config.ts";
 import type { ReturnedParcel } from "../wire.ts";
 import { type JoiningMember, type MemberOwner, MemberStream } from "./member-stream.ts";
-import { type GroupItem, type GroupItemOrigin, WorkQueue } from "./work-queue.ts";
+import { type GroupItem, WorkQueue } from "./work-queue.ts";
 
-/** Consecutive items of one run of a producer. */
+/** Consecutive items of a producer. */
 export interface GroupBatch {
-  readonly origin: GroupItemOrigin;
   /** Sequence of the first item. */
   readonly sequence: number;
   /** The items, framed and back to back. They must not change afterwards. */
@@ -30,8 +29,7 @@ export interface ConsumerGroupInit {
 }
 
 /**
- * A consumer group at its coordinator, which is a producer or a keeper. It keeps assigning each
- * item until a member has finished it.
+ * A consumer group at a producer. It keeps assigning each item until a member has finished it.
  *
  * Invariants:
  * 1. An item leaves the queue only when a member acknowledges it, or as part of a gap. A gap is
@@ -47,11 +45,8 @@ export class ConsumerGroup implements MemberOwner {
   readonly #init: ConsumerGroupInit;
   /** The timers that end the backoff of failed items. */
   readonly #backoffs = new Set<Timer>();
-  /**
-   * The lost items that have not been reported to a member, by producer. `isOpenEnded` means that
-   * an unknown number of further items is lost too.
-   */
-  readonly #missed = new Map<PeerId, { count: number; isOpenEnded: boolean }>();
+  /** The number of lost items that have not been reported to a member. */
+  #missed = 0;
   /** The problems in the node's status: stuck members, and items that no member can read. */
   readonly #problems = new Map<MemberStream | "unreadable", Disposable>();
   #review: Timer | undefined;
@@ -73,25 +68,22 @@ export class ConsumerGroup implements MemberOwner {
 
   /** True if items were lost and no member has acknowledged that yet. */
   get hasUnreportedGap(): boolean {
-    return this.#missed.size > 0 || [...this.members].some((member) => member.hasUnnotedGap);
+    return this.#missed > 0 || [...this.members].some((member) => member.hasUnnotedGap);
   }
 
   /** Adds items. {@link share} sends them. */
-  push({ origin, sequence, frames, keys }: GroupBatch): void {
+  push({ sequence, frames, keys }: GroupBatch): void {
     for (let [index, from] = [0, 0]; from < frames.byteLength; index++) {
       const to = from + frameHeaderBytes + frameLength(frames, from);
       const key = keys === undefined ? undefined : (keys[index] ?? 0);
-      this.queue.push({ origin, sequence: sequence + index, frames, from, to }, key);
+      this.queue.push({ sequence: sequence + index, frames, from, to }, key);
       from = to;
     }
   }
 
-  /** Records items that the group will not get. `count` is `undefined` if their number is unknown. */
-  lose(producer: PeerId, count: number | undefined): void {
-    const missed = this.#missed.get(producer) ?? { count: 0, isOpenEnded: false };
-    if (count === undefined) missed.isOpenEnded = true;
-    else missed.count += count;
-    this.#missed.set(producer, missed);
+  /** Records items that the group will not get. */
+  lose(count: number): void {
+    this.#missed += count;
   }
 
   /** Drops the oldest waiting items until at most that many are left. Returns how many it dropped. */
@@ -101,7 +93,7 @@ export class ConsumerGroup implements MemberOwner {
       const { items, bytes } = this.queue.waiting;
       return items > itemsMax || (items > 1 && bytes > bytesMax);
     };
-    this.queue.drop(isTooMuch, ({ origin }) => this.lose(origin.producer, 1));
+    this.queue.drop(isTooMuch, () => this.lose(1));
     return before - this.queue.waiting.items;
   }
 
@@ -117,7 +109,7 @@ export class ConsumerGroup implements MemberOwner {
   share(): void {
     if (this.#isSharing || this.members.size === 0) return; // a member may leave while it is sent items
     this.#isSharing = true;
-    if (this.#missed.size > 0) this.#reportGaps();
+    if (this.#missed > 0) this.#reportGaps();
     const candidates = new Set(this.isStopped ? [] : this.members);
     const shareMax = Math.ceil(this.queue.waiting.items / Math.max(1, candidates.size));
     for (let member = leastBusy(candidates); member !== undefined; member = leastBusy(candidates)) {
@@ -160,9 +152,9 @@ export class ConsumerGroup implements MemberOwner {
     this.#backoffs.add(timer);
   }
 
-  onUnnoted(producer: PeerId, count: number | undefined): void {
+  onUnnoted(count: number): void {
     // A group that is closed disconnects its members one by one, and would tell each of them of the same gap.
-    if (!this.#isClosed) this.lose(producer, count);
+    if (!this.#isClosed) this.lose(count);
   }
 
   onEnd(member: MemberStream, returned: number): void {
@@ -175,12 +167,9 @@ export class ConsumerGroup implements MemberOwner {
   #reportGaps(): void {
     const members = [...this.members];
     const member = members.find(({ hasRoom }) => hasRoom) ?? members[0];
-    const missed = [...this.#missed];
-    this.#missed.clear();
-    for (const [producer, { count, isOpenEnded }] of missed) {
-      if (count > 0) member?.sendMissed(producer, count);
-      if (isOpenEnded) member?.sendMissed(producer, undefined);
-    }
+    const count = this.#missed;
+    this.#missed = 0;
+    member?.sendMissed(count);
   }
 
   #reviewLater(): void {
@@ -200,8 +189,7 @@ export class ConsumerGroup implements MemberOwner {
       const item = member.workingSince(stuckSinceMs);
       if (item === undefined || over.delete(member)) continue;
       const text = `a member of a consumer group has been working on one item for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: give the handler a time limit, or restart the member`;
-      const { origin, sequence } = item;
-      const facts = { member: member.info.peer, producer: origin.producer, sequence };
+      const facts = { member: member.info.peer, sequence: item.sequence };
       this.#problems.set(member, this.#report("stream.member-stuck", text, facts));
     }
     if (this.queue.unreadable > 0 && !over.delete("unreadable")) {

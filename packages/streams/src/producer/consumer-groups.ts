@@ -10,11 +10,6 @@ export interface ConsumerGroupsInit {
   readonly context: ServiceContext;
   /** Name of the stream. */
   readonly stream: string;
-  /**
-   * How many groups without members are kept, for coordinators that can forget a group without
-   * losing items. Default: all.
-   */
-  readonly idleMax?: number;
   /** Called when items of a group may have been finished, or may have left its queue. */
   onProgress(group: ConsumerGroup): void;
   /** Called when a member has left. `returned` is the number of items that go to other members. */
@@ -23,13 +18,13 @@ export interface ConsumerGroupsInit {
   onForget(group: ConsumerGroup): void;
 }
 
-/** The consumer groups of one stream at their coordinator. A group without members is kept for a while. */
+/** The consumer groups of one stream at its producer. A group without members is kept for a while. */
 export class ConsumerGroups {
   readonly #init: ConsumerGroupsInit;
   readonly #groups = new Map<string, ConsumerGroup>();
   /** The peer whose member has started each group. */
   readonly #founders = new Map<ConsumerGroup, PeerId>();
-  /** The groups without members, the oldest first, each with the timer that ends it. */
+  /** The groups without members, each with the timer that ends it. */
   readonly #idle = new Map<ConsumerGroup, Timer>();
 
   constructor(init: ConsumerGroupsInit) {
@@ -128,7 +123,5 @@ export class ConsumerGroups {
   #keep(group: ConsumerGroup): void {
     const timer = this.#init.context.clock.after(idleGroupMs, () => this.forget(group));
     this.#idle.set(group, timer);
-    const [oldest = group] = this.#idle.keys();
-    if (this.#idle.size > (this.#init.idleMax ?? Infinity)) this.forget(oldest);
   }
 }

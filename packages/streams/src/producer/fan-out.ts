@@ -1,5 +1,7 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import { encodeHex, keepBorrowed, type Timer, waitAtMost } from "@mosaik/primitives";
+import { ByteWriter } from "@mosaik/primitives/binary";
+import type { ServiceContext } from "@mosaik/transport";
 import { frameHeaderBytes, payloadBytes } from "@mosaik/transport/advanced";
 import {
   flushesBeforePause,
@@ -17,13 +19,11 @@ import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
 import { BatchWriter } from "./batch-writer.ts";
-import { Confirmations } from "./confirmations.ts";
 import { FirstConsumers } from "./first-consumers.ts";
-import { hasSpace, holdsUp, least, spaceLeft } from "./lag-policies.ts";
+import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
 import type { EncodedBatch, Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 import { type ProduceOptions, type ProducerSettings, producerSettings } from "./produce-options.ts";
-import { ProducerRun } from "./producer-run.ts";
 import { describeSubscriptions, figuresOf, ProducerStats } from "./producer-stats.ts";
 import type { Selection } from "./selection.ts";
 import { SendBudget } from "./send-budget.ts";
@@ -49,8 +49,6 @@ const noStreams: ReadonlySet<OutgoingStream> = new Set();
 export class FanOut {
   readonly definition: StreamIdentity;
   readonly connected: ConnectedPeers;
-  /** The items that wait for keepers, if the producer has the option `confirm`. */
-  readonly confirmations: Confirmations | undefined;
   #sampler: Sampler | undefined;
   /** Called when {@link outcome} has become `sent` or `closed`: pending sends can be settled. */
   onOutcome: () => void = () => {};
@@ -71,7 +69,8 @@ export class FanOut {
   #isAllWanted = false;
   readonly #offer: Disposable;
   readonly #onClose: (closing: Promise<void>) => void;
-  #currentRun: ProducerRun | undefined;
+  /** The id of this run of the producer, in hex. */
+  readonly #incarnation: string;
   readonly #writer: BatchWriter;
   readonly #budget: SendBudget;
   /** Hashes of the keys of the items in the current batch, if the stream is partitioned. */
@@ -140,25 +139,12 @@ export class FanOut {
         this.#changed();
       });
     }
-    this.confirmations =
-      this.#settings.confirm &&
-      new Confirmations({
-        ...this.#settings.confirm,
-        limits: this.#settings.lag,
-        clock: environment.context.clock,
-        log: environment.context.log.child(definition.name),
-        onProgress: () => this.#progressed(),
-      });
+    this.#incarnation = newIncarnation(environment.context);
     this.#writer = new BatchWriter(environment.buffers);
     this.#onClose = onClose;
     this.#translation = translation;
     this.#updateOutcome();
     this.#offer = environment.discovery.offer("stream.producer", definition.id);
-  }
-
-  get #run(): ProducerRun {
-    this.#currentRun ??= new ProducerRun(this.#environment.context);
-    return this.#currentRun;
   }
 
   get #stats(): ProducerStats {
@@ -172,25 +158,14 @@ export class FanOut {
     return this.#sampler;
   }
 
-  /** The rule in the options of the producer. */
-  get allow(): ProduceOptions["allow"] {
-    return this.#settings.allow;
-  }
-
   /** Outcome of sending an item now. */
   get outcome(): SendOutcome {
     return this.#outcome;
   }
 
-  /** Sequence of the next item, over all runs. */
-  get sequence(): number {
-    return this.#sequence;
-  }
-
   /** Id of this run of the producer, and sequence of its next item. */
   get position(): { readonly incarnation: string; readonly sequence: number } {
-    const sequence = this.#sequence - this.#run.start;
-    return { incarnation: encodeHex(this.#run.incarnation), sequence };
+    return { incarnation: this.#incarnation, sequence: this.#sequence };
   }
 
   /** The current subscriptions. */
@@ -298,9 +273,8 @@ export class FanOut {
       definition: this.definition,
       settings: this.#settings,
       translation: this.#translation,
-      run: this.#run,
+      incarnation: this.#incarnation,
       stats: this.#stats,
-      confirmations: this.confirmations,
       startedAtMs: this.#startedAtMs,
       sequence: () => this.#sequence,
       subscribe: (...asking) => this.subscribe(...asking),
@@ -322,14 +296,13 @@ export class FanOut {
     this.#subscribers?.review();
   }
 
-  /** Waits until all items so far were written to the links of the remaining consumers, and none waits for keepers. */
+  /** Waits until all items so far were written to the links of the remaining consumers. */
   flush(signal?: AbortSignal): Promise<void> {
     this.#distribute();
     this.#flushes ??= new PendingCalls();
     const flushed = this.#flushes.add(this.#sequence, signal);
     this.#resolveFlushes();
-    if (this.confirmations === undefined) return flushed;
-    return Promise.all([flushed, this.confirmations.whenSettled(signal)]).then(() => {});
+    return flushed;
   }
 
   /**
@@ -354,17 +327,11 @@ export class FanOut {
     this.#distribute();
     this.#offer[Symbol.dispose]();
     this.connected.close();
-    const endMs = context.clock.monotonic() + closeDeadlineMs;
-    if (this.confirmations !== undefined) {
-      // Keepers end their subscriptions when they learn of the last item, so their confirmations must come first.
-      await waitAtMost(context.clock, closeDeadlineMs, this.confirmations.whenSettled());
-      this.confirmations.close();
-    }
     this.#subscribers?.finish();
     const empty = Promise.withResolvers<void>();
     this.#onEmpty = empty.resolve;
     if (!this.#subscribers?.all.length) empty.resolve();
-    await waitAtMost(context.clock, Math.max(0, endMs - context.clock.monotonic()), empty.promise);
+    await waitAtMost(context.clock, closeDeadlineMs, empty.promise);
     this.#subscribers?.close(reason);
   }
 
@@ -421,7 +388,7 @@ export class FanOut {
     this.#stats.bytes.add(payloadBytes(batch.frames, batch.items));
     this.#environment.queueMemory.count(batch.frames.byteLength);
     if (this.#sampler?.active) {
-      const sequence = this.position.sequence - batch.items;
+      const sequence = this.#sequence - batch.items;
       this.#sampler.take(undefined, batch, sequence, this.traces);
     }
     // All queues get the batch before any link sends: a consumer that leaves meanwhile changes nothing.
@@ -434,7 +401,6 @@ export class FanOut {
       }
     }
     paused?.push(batch);
-    this.confirmations?.push(batch, this.#sequence - batch.items);
     if (this.#hasGroups) groups?.push(batch, this.#sequence - batch.items, this.#keys);
     this.#keys = [];
     for (const stream of active) stream.flush();
@@ -484,14 +450,13 @@ export class FanOut {
 
   #updateOutcome(): void {
     const consumers = this.#lagging();
-    let space = this.#space(consumers);
+    const space = this.#space(consumers);
     this.#overrun = hasSpace(space) ? [...consumers].filter(holdsUp) : [];
-    if (this.confirmations !== undefined) space = least(space, this.confirmations.space);
     const groups = this.#hasGroups ? this.#subscribers?.groups : undefined;
     this.#budget.limitTo(groups?.limit(space, consumers, this.connected.isOnlineWith([])) ?? space);
     const before = this.#outcome;
     if (!this.#isOpen) this.#outcome = "closed";
-    else if (!this.#isOnline || this.confirmations?.hasKeepers === false) this.#outcome = "offline";
+    else if (!this.#isOnline) this.#outcome = "offline";
     else this.#outcome = this.#budget.isLeft ? "sent" : "full";
     if (this.#outcome === before) return;
     if (this.#outcome === "sent" || this.#outcome === "closed") this.onOutcome();
@@ -534,4 +499,12 @@ export class FanOut {
     const sent = Math.min(...positions, groups?.position ?? Number.POSITIVE_INFINITY);
     for (const flush of this.#flushes) if (sent >= flush.call) flush.resolve();
   }
+}
+
+/**
+ * Creates the id of a producer's run, in hex. It has six bytes with the time in milliseconds and two
+ * random bytes, so the runs of one producer sort by time as long as its clock does not go back.
+ */
+function newIncarnation({ clock, random }: ServiceContext): string {
+  return encodeHex(new ByteWriter(8).u48(clock.now()).raw(random.bytes(2)).finish());
 }

@@ -1,4 +1,4 @@
-import { encodeHex, type Timer } from "@mosaik/primitives";
+import type { Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { stallMs } from "../config.ts";
 import type { StreamIdentity } from "../define-stream.ts";
@@ -6,15 +6,12 @@ import type { ConsumerGroup } from "./consumer-group.ts";
 import { ConsumerGroups } from "./consumer-groups.ts";
 import { hasSpace, least, oneBatch } from "./lag-policies.ts";
 import type { EncodedBatch, Lag, LaggingConsumer, Space } from "./outgoing-queue.ts";
-import type { ProducerRun } from "./producer-run.ts";
 import type { ProducerStats } from "./producer-stats.ts";
-import type { GroupItemOrigin } from "./work-queue.ts";
 
 /** The producer of {@link LiveGroups}. */
 export interface LiveGroupsInit {
   readonly context: ServiceContext;
   readonly definition: StreamIdentity;
-  readonly run: ProducerRun;
   readonly lag: Lag;
   /** True if the producer waits for a group even while that delays its other consumers. */
   readonly mayHoldUp: boolean;
@@ -28,9 +25,6 @@ export interface LiveGroupsInit {
 /** The consumer groups that a producer coordinates, see `streams.work()`. They exist only in its memory. */
 export class LiveGroups extends ConsumerGroups {
   readonly #init: LiveGroupsInit;
-  /** The origin of the items of each run, with the sequence at which the run began. */
-  readonly #runStarts = new WeakMap<GroupItemOrigin, number>();
-  #current: { readonly incarnation: Uint8Array; readonly origin: GroupItemOrigin } | undefined;
   /**
    * The groups with full queues that the producer no longer waits for. They lose their oldest
    * items.
@@ -59,15 +53,14 @@ export class LiveGroups extends ConsumerGroups {
   }
 
   /**
-   * The sequence number, counted over all runs, of the first item that a group with members has not
-   * finished. It is infinite if there is no such item.
+   * The sequence number of the first item that a group with members has not finished.
+   * It is infinite if there is no such item.
    */
   get position(): number {
     let position = Number.POSITIVE_INFINITY;
     for (const { members, queue } of this.all) {
       if (members.size === 0 || queue.oldest === undefined) continue;
-      const { origin, sequence } = queue.oldest;
-      position = Math.min(position, (this.#runStarts.get(origin) ?? 0) + sequence);
+      position = Math.min(position, queue.oldest.sequence);
     }
     return position;
   }
@@ -78,15 +71,14 @@ export class LiveGroups extends ConsumerGroups {
   }
 
   /**
-   * Adds a batch for all groups. `sequence` is counted over all runs, and `keys` holds the hash of
+   * Adds a batch for all groups. `sequence` belongs to its first item, and `keys` holds the hash of
    * each item's key.
    */
   push(batch: EncodedBatch, sequence: number, keys: readonly number[]): void {
     if (this.size === 0) return;
-    const { definition, lag, run, stats } = this.#init;
+    const { definition, lag, stats } = this.#init;
     const shared = {
-      origin: this.#origin(),
-      sequence: sequence - run.start,
+      sequence,
       frames: new Uint8Array(batch.frames), // the producer uses its buffer again
       keys: definition.partitionBy === undefined ? undefined : keys,
     };
@@ -148,7 +140,7 @@ export class LiveGroups extends ConsumerGroups {
     for (const group of this.all) {
       const unfinished = group.queue.waiting.items + group.unacknowledged;
       this.forget(group);
-      if (unfinished > 0) group.lose(this.#init.context.peer, unfinished);
+      if (unfinished > 0) group.lose(unfinished);
       group.share();
     }
   }
@@ -188,17 +180,5 @@ export class LiveGroups extends ConsumerGroups {
     }
     this.#init.onProgress();
     this.#init.stats.measureUnacknowledged(() => this.unacknowledged);
-  }
-
-  #origin(): GroupItemOrigin {
-    const { context, definition, run } = this.#init;
-    const { incarnation } = run;
-    if (this.#current?.incarnation !== incarnation) {
-      const { version } = definition;
-      const origin = { producer: context.peer, incarnation: encodeHex(incarnation), version };
-      this.#current = { incarnation, origin };
-      this.#runStarts.set(origin, run.start);
-    }
-    return this.#current.origin;
   }
 }

@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { type Clock, decodeHex, decodeId, encodeId, type PeerId } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
 import { frameHeaderBytes, itemCost } from "@mosaik/transport/advanced";
 import { assignedItemsMax } from "../config.ts";
@@ -18,8 +18,8 @@ export interface MemberOwner {
   readonly queue: WorkQueue;
   /** Called with the first item of a parcel that was taken back from the member. */
   onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void;
-  /** Called with a gap that the member has left without acknowledging. `count` is `undefined` if its size is unknown. */
-  onUnnoted(producer: PeerId, count: number | undefined): void;
+  /** Called with the size of the gaps that the member has left without acknowledging. */
+  onUnnoted(count: number): void;
   /** Called when the member can take more items, or has finished some. */
   onProgress(): void;
   /**
@@ -40,8 +40,6 @@ export interface JoiningMember {
   readonly bulk: BulkWindow | undefined;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
-  /** Returns the version to which items of the given version are converted for this member. */
-  versionFor(version: number): number;
   /**
    * Converts the frame of an item to the form that the member reads. Returns `undefined` if no
    * conversion is needed.
@@ -59,7 +57,7 @@ interface Assigned {
 }
 
 /**
- * The coordinator's end of the subscription of a consumer group's member. Both ends number the items of the
+ * The producer's end of the subscription of a consumer group's member. Both ends number the items of the
  * subscription from 0, and the member names them by these ids.
  */
 export class MemberStream implements LinkListener<StreamMessage> {
@@ -76,8 +74,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   readonly #egress: Pace | undefined;
   /** The items that the member has, by id. */
   readonly #assigned = new Map<number, Assigned>();
-  /** By producer, the gaps that were sent and not acknowledged: their items, and how many had an unknown size. */
-  readonly #unnoted = new Map<PeerId, { items: number; openEnded: number }>();
+  /** The number of items in the gaps that were sent and not acknowledged. */
+  #unnoted = 0;
   #pace = new MemberPace();
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
@@ -129,7 +127,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   /** True if it was sent a gap that it has not acknowledged. */
   get hasUnnotedGap(): boolean {
-    return this.#unnoted.size > 0;
+    return this.#unnoted > 0;
   }
 
   /** True if the member can take a parcel now. */
@@ -155,8 +153,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** Sends the member up to that many items in one message, as far as it has room. Returns false if it sent none. */
   fill(itemsMax: number): boolean {
     const { queue } = this.#owner;
-    const origin = queue.peek(this)?.origin;
-    if (origin === undefined) return false;
+    if (queue.peek(this) === undefined) return false;
     const allowance = this.#egress?.allowance() ?? Number.POSITIVE_INFINITY;
     this.#isPaced = allowance <= 0;
     if (this.#isPaced) return false;
@@ -165,7 +162,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const sinceMs = this.#clock.monotonic();
     const batch = new OutgoingParcels();
     const fits = (item: GroupItem | undefined): item is GroupItem =>
-      item?.origin === origin &&
+      item !== undefined &&
       batch.sequences.length < Math.min(itemsMax, assignedItemsMax) &&
       this.#cost < costMax;
     for (let first = queue.peek(this); fits(first) && this.hasRoom; first = queue.peek(this)) {
@@ -183,12 +180,12 @@ export class MemberStream implements LinkListener<StreamMessage> {
       this.#parcels++;
     }
     if (batch.sequences.length === 0) return false;
-    this.#send(origin, batch);
+    this.#send(batch);
     return true;
   }
 
-  #send(origin: GroupItem["origin"], batch: OutgoingParcels): void {
-    const { link, bulk, versionFor } = this.#member;
+  #send(batch: OutgoingParcels): void {
+    const { link, bulk } = this.#member;
     const { sequences, lengths, failures } = batch;
     const now = this.#clock.monotonic();
     this.#bytes += batch.bytes - sequences.length * frameHeaderBytes;
@@ -197,9 +194,6 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#egress?.spend(batch.bytes);
     link.send({
       kind: "assign",
-      producer: encodeId(origin.producer),
-      incarnation: decodeHex(origin.incarnation),
-      version: versionFor(origin.version),
       sequences,
       ...(lengths.length < sequences.length && { lengths }),
       ...(failures.some((count) => count > 0) && { failures }),
@@ -208,10 +202,9 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   /** Tells the member that the group will not get some items. */
-  sendMissed(producer: PeerId, count: number | undefined): void {
-    const known = count === undefined ? {} : { count };
-    this.#countUnnoted(producer, count, 1);
-    this.#member.link.send({ kind: "missed", producer: encodeId(producer), ...known });
+  sendMissed(count: number): void {
+    this.#unnoted += count;
+    this.#member.link.send({ kind: "missed", count });
   }
 
   /** Asks the member to end the subscription: everything is done. */
@@ -227,7 +220,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   message(message: StreamMessage): void {
     const isValid =
       message.kind === "noted"
-        ? this.#countUnnoted(decodeId<PeerId>(message.producer), message.count, -1)
+        ? this.#note(message.count)
         : message.kind === "settle" && this.#settle(message);
     if (isValid) this.#owner.onProgress();
     else this.#member.link.close("protocol-violation");
@@ -246,21 +239,14 @@ export class MemberStream implements LinkListener<StreamMessage> {
       if (item === item.lane.first) this.#takeBack({ id, reason: "not-begun" });
     }
     // These gaps may have been lost with the connection, so the next member is told.
-    for (const [producer, { items, openEnded }] of this.#unnoted) {
-      if (items > 0) this.#owner.onUnnoted(producer, items);
-      if (openEnded > 0) this.#owner.onUnnoted(producer, undefined);
-    }
+    if (this.#unnoted > 0) this.#owner.onUnnoted(this.#unnoted);
     this.#owner.onEnd(this, returned);
   }
 
-  /** Counts a gap as sent (1) or as acknowledged (-1). Returns false if the member acknowledges more than it was sent. */
-  #countUnnoted(producer: PeerId, count: number | undefined, sign: 1 | -1): boolean {
-    let { items, openEnded } = this.#unnoted.get(producer) ?? { items: 0, openEnded: 0 };
-    if (count === undefined) openEnded += sign;
-    else items += sign * count;
-    if (items < 0 || openEnded < 0) return false;
-    if (items + openEnded === 0) this.#unnoted.delete(producer);
-    else this.#unnoted.set(producer, { items, openEnded });
+  /** Counts a gap as acknowledged. Returns false if the member acknowledges more than it was sent. */
+  #note(count: number): boolean {
+    if (count > this.#unnoted) return false;
+    this.#unnoted -= count;
     return true;
   }
 

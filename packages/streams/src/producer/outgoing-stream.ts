@@ -3,13 +3,7 @@ import { type Clock, concatBytes } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { stallMs } from "../config.ts";
-import {
-  type StoredReport,
-  type StreamLink,
-  type StreamMessage,
-  StreamProtocol,
-  type Subscribe,
-} from "../wire.ts";
+import { type StreamLink, type StreamMessage, StreamProtocol, type Subscribe } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
 import { NewestQueue } from "./newest-queue.ts";
@@ -19,11 +13,6 @@ import type { Selection } from "./selection.ts";
 /** The producer's end of a subscription: sends the items of its queue over its link. */
 export class OutgoingStream implements LinkListener<StreamMessage> {
   queue: OutgoingQueue;
-  /**
-   * Handles the reports of a keeper that was asked to confirm items. Returns false if a report is
-   * impossible.
-   */
-  onStored: ((report: StoredReport) => boolean) | undefined;
   /** How many times there was something to send since the consumer ran out of credit. */
   flushesWithoutCredit = 0;
   /** True if the consumer has ever returned credit. */
@@ -191,12 +180,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
 
   message(message: StreamMessage): void {
     if (message.kind !== "credit") return this.#link.close("protocol-violation");
-    if (message.stored !== undefined) {
-      if (!this.onStored?.(message.stored)) return this.#link.close("protocol-violation");
-      if (message.bytes === undefined) return;
-    }
     const cost = message.bytes;
-    if (cost === undefined || !this.queue.addCredit(cost)) {
+    if (!this.queue.addCredit(cost)) {
       return this.#link.close("protocol-violation");
     }
     if (this.#bulk !== undefined) {

@@ -9,7 +9,6 @@ import {
 import { checkCountOptions, type SubscriptionCount } from "../connected-peers.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import type { Subscribe } from "../wire.ts";
-import type { ConfirmOptions } from "./confirmations.ts";
 import { type PaceLimits, SharedEgress } from "./egress.ts";
 import type { Lag } from "./outgoing-queue.ts";
 import type { Selection } from "./selection.ts";
@@ -92,13 +91,6 @@ export interface ProduceOptions {
    */
   readonly onlineWhen?: SubscriptionCount;
   /**
-   * Makes `send()` resolve only after a keeper has synced the item to disk. A keeper is a node that
-   * retains the stream on disk with `history.retain()`. `true` waits for one keeper, and
-   * `{ keepers: 2 }` for two different nodes. The limits in `lag` also apply to the unconfirmed
-   * items. Default: false, so `send()` resolves when the item is queued.
-   */
-  readonly confirm?: boolean | ConfirmOptions;
-  /**
    * How far a consumer may fall behind, and what happens then. Default: a consumer is disconnected
    * at 65,536 items or 8 MiB.
    */
@@ -118,7 +110,6 @@ const produceOptions: OptionNames<ProduceOptions> = {
   maxConsumers: true,
   maxConsumersPerPeer: true,
   onlineWhen: true,
-  confirm: true,
   lag: true,
   egress: true,
   priority: true,
@@ -130,8 +121,6 @@ const lagOptions: OptionNames<LagOptions> = {
   bytesMax: true,
   allowWait: "boolean",
 };
-
-const confirmOptions: OptionNames<ConfirmOptions> = { keepers: true, peers: true };
 
 const egressOptions: OptionNames<EgressOptions> = {
   bytesPerSecond: true,
@@ -145,9 +134,6 @@ export function checkProduceOptions(options: ProduceOptions): void {
   checkOptions("egress", options.egress, egressOptions);
   checkCountOptions("onlineWhen", options.onlineWhen);
   checkRule("allow", options.allow);
-  if (typeof options.confirm === "boolean") return;
-  checkOptions("confirm", options.confirm, confirmOptions);
-  checkRule("confirm.peers", options.confirm?.peers);
 }
 
 /** The validated options of a producer, with the defaults filled in. */
@@ -155,8 +141,6 @@ export interface ProducerSettings {
   readonly allow: PeerRule | undefined;
   readonly consumersMax: number;
   readonly consumersPerPeerMax: number;
-  /** The keepers that must confirm an item, or `undefined` if sends are not confirmed. */
-  readonly confirm: ConfirmOptions | undefined;
   readonly lag: Lag;
   /** The limits for consumers that get only the newest items. */
   readonly latestLag: Lag;
@@ -190,15 +174,12 @@ export function producerSettings(
   const half = Math.max(1, Math.floor(maxConsumers / 2));
   const { maxConsumersPerPeer = Math.min(consumersPerPeerMaxDefault, half) } = options;
   checkInteger("maxConsumersPerPeer", maxConsumersPerPeer, 1);
-  const confirm = options.confirm === true ? {} : options.confirm || undefined;
-  if (confirm) checkInteger("confirm.keepers", confirm.keepers ?? 1, 1, maxConsumers);
   const checked = checkedLag(lag);
   const isLow = isLowPriority(options.priority);
   return {
     allow: options.allow,
     consumersMax: maxConsumers,
     consumersPerPeerMax: maxConsumersPerPeer,
-    confirm,
     lag: checked,
     latestLag: { ...checked, policy: "latest", bytesMax: lag.bytesMax ?? latestBytesMaxDefault },
     allowsWait: lag.allowWait ?? checked.policy === "wait",

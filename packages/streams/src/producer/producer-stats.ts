@@ -72,7 +72,7 @@ export class ProducerStats {
     if (items === 0) return;
     this.countLost(items);
     const message =
-      "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or retain the stream and use history.work()";
+      "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or use an event log";
     this.#context.log.child(this.#stream).warn(message, { group, items });
   }
 
@@ -83,7 +83,7 @@ export class ProducerStats {
     if (this.#hasWarnedOfOverrun) return;
     this.#hasWarnedOfOverrun = true;
     const message =
-      "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for groups with lag.allowWait or an allow.work rule, or retain the stream and use history.work()";
+      "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for groups with lag.allowWait or an allow.work rule, or use an event log";
     this.#context.log.child(this.#stream).warn(message, { group });
   }
 

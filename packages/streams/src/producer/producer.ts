@@ -1,4 +1,3 @@
-import type { PeerRule } from "@mosaik/discovery";
 import {
   checkOptions,
   inSpan,
@@ -8,28 +7,23 @@ import {
   type PreparedValue,
   type Span,
   type SpanDescription,
-  type Timer,
   type TraceContext,
   type Tracer,
   waitOptions,
 } from "@mosaik/primitives";
-import { keeperWaitMs, pendingSendsMax, waitingSendBytesMax } from "../config.ts";
+import { pendingSendsMax, waitingSendBytesMax } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import { encodeValidItem, type StreamDefinition, validateItem } from "../define-stream.ts";
 import { withTrace } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { writableOf } from "../web-streams.ts";
-import type { Confirmations } from "./confirmations.ts";
 import type { FanOut, SendOutcome } from "./fan-out.ts";
 
 const sent = Promise.resolve();
 
 /** Options of {@link Producer.send}. */
 export interface SendOptions {
-  /**
-   * Stops waiting when it aborts. The item is then not sent, unless it was already waiting for its
-   * confirmation.
-   */
+  /** Stops waiting when it aborts. The item is then not sent. */
   readonly signal?: AbortSignal;
 }
 
@@ -40,11 +34,6 @@ interface PendingSend<Item> {
   readonly item: unknown;
   readonly valid: Item;
   readonly bytes: Uint8Array;
-  readonly signal: AbortSignal | undefined;
-  /**
-   * When the call began to wait, by the monotonic clock. Only a producer with `confirm` needs this.
-   */
-  readonly sinceMs: number;
 }
 
 /** The sending side of a stream, created by {@link Streams.produce}. */
@@ -53,9 +42,7 @@ export class Producer<Item, Input = Item> {
   readonly definition: StreamDefinition<Item, Input>;
   readonly #fanOut: FanOut;
   readonly #tracing: { readonly tracer: Tracer; readonly span: SpanDescription } | undefined;
-  #sends: PendingCalls<PendingSend<Item>, Promise<void> | undefined> | undefined;
-  /** Runs while sends wait at a producer with `confirm`. */
-  #keepersTimer: Timer | undefined;
+  #sends: PendingCalls<PendingSend<Item>> | undefined;
 
   constructor(
     definition: StreamDefinition<Item, Input>,
@@ -80,17 +67,11 @@ export class Producer<Item, Input = Item> {
   }
 
   /**
-   * The position of the next item. `incarnation` identifies this run of the producer, and is
-   * greater each time the node starts to produce the stream. `sequence` counts the items of the run
-   * from 0.
+   * The position of the next item. `incarnation` identifies this run of the producer, and changes
+   * each time the node starts to produce the stream. `sequence` counts the items of the run from 0.
    */
   get position(): { readonly incarnation: string; readonly sequence: number } {
     return this.#fanOut.position;
-  }
-
-  /** The `allow` rule in the options of this producer. It also applies to the producer's initial state. */
-  get allow(): PeerRule | undefined {
-    return this.#fanOut.allow;
   }
 
   /** The current subscriptions, one for each consumer. */
@@ -109,21 +90,12 @@ export class Producer<Item, Input = Item> {
    * reach each consumer at most once. An item that no consumer's filter matches is not even
    * encoded.
    *
-   * If the producer has the option `confirm`, the call also waits for enough keepers, and resolves
-   * only when they have synced the item to disk. For throughput, keep many such calls pending: one
-   * sync confirms all items that have arrived.
-   *
-   * The item was not sent if the call rejects with any error other than `UNKNOWN_OUTCOME`.
+   * The item was not sent if the call rejects.
    *
    * @throws `INVALID_VALUE` if the schema or the codec rejects the item.
-   * @throws `TOO_LARGE` if the encoded item exceeds 4 MiB or, with `confirm`, the `bytes` limit of
-   * the keepers' histories.
+   * @throws `TOO_LARGE` if the encoded item exceeds 4 MiB.
    * @throws `OVERLOADED` if 65,536 calls or 64 MiB of items are already waiting.
    * @throws `CLOSED` if the producer is closed. The item is in `error.data.item`.
-   * @throws `UNAVAILABLE`, only with `confirm`, if too few keepers were subscribed for ten seconds.
-   * @throws `UNKNOWN_OUTCOME`, only with `confirm`, if the item was sent and **may or may not be
-   * stored**. This happens if no confirmation arrives within 30 seconds, the storage of a required
-   * keeper fails, the producer closes, or `signal` aborts after the item was sent.
    * @throws The reason of `signal` if it aborts before the item is sent.
    * @example
    * ```ts
@@ -154,9 +126,8 @@ export class Producer<Item, Input = Item> {
       if (this.#fanOut.outcome === "closed") throw closedError(item);
       const valid = validateItem(this.definition, item);
       if (this.#fanOut.outcome === "sent" && !this.#sends?.size) {
-        const { confirmations, sequence } = this.#fanOut;
         this.#append(valid, trace);
-        return confirmations?.add(sequence, item, signal) ?? sent;
+        return sent;
       }
       return this.#sendLater(item, valid.value, this.#encode(valid, trace), signal);
     } catch (error) {
@@ -172,7 +143,6 @@ export class Producer<Item, Input = Item> {
    * sent.
    * @throws `INVALID_VALUE` if the schema or the codec rejects the item.
    * @throws `TOO_LARGE` if the encoded item exceeds 4 MiB.
-   * @throws `TypeError` if the producer has the option `confirm`.
    * @example
    * ```ts
    * // Wait only if there is backpressure.
@@ -180,12 +150,7 @@ export class Producer<Item, Input = Item> {
    * ```
    */
   trySend(item: Input): SendOutcome {
-    const { outcome, confirmations } = this.#fanOut;
-    if (confirmations !== undefined) {
-      throw new TypeError(
-        "trySend() cannot wait for keepers: use send() with the option `confirm`",
-      );
-    }
+    const { outcome } = this.#fanOut;
     if (outcome !== "sent") return outcome;
     if (this.#sends?.size) return "full";
     const valid = validateItem(this.definition, item);
@@ -212,9 +177,6 @@ export class Producer<Item, Input = Item> {
    * Waits until all items sent so far have been handed to the network, and until the consumer
    * groups of `streams.work()` that have members have finished them. It does not wait for consumers
    * that disconnect in the meantime.
-   *
-   * Flushing says nothing about storage. With `confirm`, however, it also waits until the `send()`
-   * calls of those items have resolved or rejected.
    *
    * @throws The reason of `signal` if it aborts.
    * @example
@@ -270,48 +232,22 @@ export class Producer<Item, Input = Item> {
     bytes: Uint8Array,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    const { confirmations } = this.#fanOut;
     this.#sends ??= new PendingCalls();
     if (this.#sends.size >= pendingSendsMax)
       throw fullError(item, `${pendingSendsMax.toLocaleString("en")} sends`);
     const { weight } = this.#sends;
     if (weight + bytes.byteLength > waitingSendBytesMax)
       throw fullError(item, `sends of ${weight} bytes`);
-    if (confirmations !== undefined) this.#watchKeepers(confirmations);
-    const sinceMs = confirmations?.clock.monotonic() ?? 0;
-    // If the call is resolved with the promise of its confirmation, it adopts that promise.
-    return this.#sends.add(
-      { item, valid, bytes, signal, sinceMs },
-      signal,
-      bytes.byteLength,
-    ) as Promise<void>;
-  }
-
-  /** Rejects the waiting sends that have lacked enough keepers for too long. */
-  #watchKeepers(confirmations: Confirmations): void {
-    this.#keepersTimer ??= confirmations.clock.after(keeperWaitMs / 10, () => {
-      this.#keepersTimer = undefined;
-      for (const { call, reject } of this.#sends ?? []) {
-        const refusal = confirmations.refusalOf(call.item, call.sinceMs);
-        if (refusal === undefined) return this.#watchKeepers(confirmations);
-        reject(refusal);
-      }
-    });
+    return this.#sends.add({ item, valid, bytes }, signal, bytes.byteLength);
   }
 
   /** Appends a valid item. It is not encoded if no consumer wants it. */
   #append(valid: PreparedValue<Item>, trace: TraceContext | undefined): void {
     const item = valid.value; // filters and keys see what consumers will get
     if (this.#fanOut.isPlain) {
-      this.#appendEncoded(encodeValidItem(this.definition, valid, "borrowed"), item);
-    } else if (this.#fanOut.isWanted(item)) this.#appendEncoded(this.#encode(valid, trace), item);
+      this.#fanOut.append(encodeValidItem(this.definition, valid, "borrowed"), item);
+    } else if (this.#fanOut.isWanted(item)) this.#fanOut.append(this.#encode(valid, trace), item);
     else this.#fanOut.skip(item);
-  }
-
-  #appendEncoded(bytes: Uint8Array, item: Item): void {
-    const tooLarge = this.#fanOut.confirmations?.tooLargeError(bytes);
-    if (tooLarge !== undefined) throw tooLarge;
-    this.#fanOut.append(bytes, item);
   }
 
   #encode(valid: PreparedValue<Item>, trace: TraceContext | undefined): Uint8Array {
@@ -322,11 +258,9 @@ export class Producer<Item, Input = Item> {
   #settleSends(): void {
     for (const { call, resolve, reject } of this.#sends ?? []) {
       const { outcome } = this.#fanOut;
-      const tooLarge = this.#fanOut.confirmations?.tooLargeError(call.bytes);
       if (outcome === "closed") reject(closedError(call.item));
-      else if (tooLarge !== undefined) reject(tooLarge);
       else if (outcome === "sent") {
-        resolve(this.#fanOut.confirmations?.add(this.#fanOut.sequence, call.item, call.signal));
+        resolve();
         if (this.#fanOut.isWanted(call.valid)) this.#fanOut.append(call.bytes, call.valid);
         else this.#fanOut.skip(call.valid);
       } else return;

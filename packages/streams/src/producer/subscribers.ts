@@ -1,24 +1,21 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { invariant, type PeerId } from "@mosaik/primitives";
+import { decodeHex, invariant, type PeerId } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
 import type { StreamsEnvironment } from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";
-import { KnownKeepers, type NamedKeeper } from "../known-keepers.ts";
 import { StreamRights } from "../rights.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
-import type { Confirmations, Keeper } from "./confirmations.ts";
 import { ItemForms } from "./item-forms.ts";
 import { LiveGroups } from "./live-groups.ts";
 import type { MemberStream } from "./member-stream.ts";
 import { NewestQueue } from "./newest-queue.ts";
-import type { EncodedBatch, Lag, MemoryShare } from "./outgoing-queue.ts";
+import type { Lag, MemoryShare } from "./outgoing-queue.ts";
 import { OutgoingStream } from "./outgoing-stream.ts";
 import { PausedConsumers } from "./paused-consumers.ts";
 import { type ProducerSettings, policyFor } from "./produce-options.ts";
-import type { ProducerRun } from "./producer-run.ts";
 import type { ProducerStats } from "./producer-stats.ts";
 import {
   readSelectionRequest,
@@ -39,12 +36,12 @@ export interface SubscribedProducer {
   readonly settings: ProducerSettings;
   /** Converts items for consumers that can read only earlier versions. */
   readonly translation: Translation;
-  readonly run: ProducerRun;
+  /** The id of the producer's run. */
+  readonly incarnation: string;
   readonly stats: ProducerStats;
-  readonly confirmations: Confirmations | undefined;
   /** When the producer started, in milliseconds of the monotonic clock. */
   readonly startedAtMs: number;
-  /** Sequence of the next item, over all runs. */
+  /** Sequence of the next item. */
   sequence(): number;
   /** Accepts or refuses a consumer that a rule has decided about. */
   subscribe(
@@ -75,11 +72,6 @@ export class Subscribers {
   groups: LiveGroups | undefined;
   readonly #producer: SubscribedProducer;
   readonly #admission: ConsumerAdmission;
-  /** The consumers that confirm items. */
-  readonly #keepers = new Map<OutgoingStream, Keeper>();
-  /** The consumers that store the items on a disk, whether or not they are asked to confirm them. */
-  readonly #storing = new Set<OutgoingStream>();
-  readonly #knownKeepers = new KnownKeepers();
   readonly #memory: MemoryShare;
   /** The lag limits from the settings, reduced if little memory is free. */
   readonly #lag: Lag;
@@ -138,39 +130,29 @@ export class Subscribers {
     message: Subscribe,
     info: PeerInfo | undefined,
   ): Subscribed | Promise<Subscribed> {
-    const { definition, environment, run, settings, startedAtMs, stats } = this.#producer;
+    const { definition, environment, incarnation, settings, startedAtMs, stats } = this.#producer;
     const { version } = definition;
-    const role = this.#admission.decide(message, info, this.all.length);
-    if (role instanceof Promise) {
-      return role.then(() =>
+    const refusal = this.#admission.decide(message, info, this.all.length);
+    if (refusal instanceof Promise) {
+      return refusal.then(() =>
         link.closed ? undefined : this.#producer.subscribe(link, message, info),
       );
     }
-    if (typeof role === "string") return this.#refuse(link, role);
+    if (refusal !== undefined) return this.#refuse(link, refusal);
     invariant(info !== undefined, "a consumer without a catalog entry is refused");
     const choice = message.group ? undefined : readSelectionRequest(message);
     if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
-    if (message.after && !this.#ensureLatest(message.after))
-      return this.#refuse(link, "no-capacity");
     this.#producer.distribute();
     const agreed = agreedVersion(this.#admission.offered, message) ?? version; // otherwise it was refused
     const { group, window: windowBytes } = message;
     const bulk = settings.isLow ? new BulkWindow(windowBytes) : undefined;
     // Trace contexts travel outside the encoded item, so a zone does not encrypt them.
-    const traces =
-      settings.traces && message.traces === true && agreed === version && role.consumes;
+    const traces = settings.traces && message.traces === true && agreed === version;
     const isSame = agreed === version && traces === settings.traces;
-    const translate = (batch: EncodedBatch) =>
-      isSame ? batch : this.forms.translate(batch, agreed);
     const limits = settings.pace;
-    const unconfirmed =
-      role.keeps && this.#isKeeper(message, info)
-        ? this.#producer.confirmations?.unconfirmed
-        : undefined;
-    const first = unconfirmed?.sequence ?? this.#producer.sequence();
+    const sequence = this.#producer.sequence();
     // Earlier items of a known group went to its other members, or still wait for it.
     const isNewcomer = group === undefined || this.groups?.get(group.name) === undefined;
-    const sequence = first - run.start;
     const ageMs = Math.floor(environment.context.clock.monotonic() - startedAtMs);
     const stream = group
       ? this.#consumerGroups().join(group.name, {
@@ -180,41 +162,25 @@ export class Subscribers {
           windowBytes,
           bulk,
           limits,
-          versionFor: () => agreed,
           convert: ({ frames, from, to }) =>
-            isSame ? undefined : translate({ frames: frames.subarray(from, to), items: 1 }).frames,
+            isSame
+              ? undefined
+              : this.forms.translate({ frames: frames.subarray(from, to), items: 1 }, agreed)
+                  .frames,
         })
-      : this.#add(
-          link,
-          info,
-          { ...message, traces, keeps: unconfirmed !== undefined },
-          agreed,
-          bulk,
-          first,
-          choice,
-        );
-    this.#admission.admit(stream, message, role);
+      : this.#add(link, info, { ...message, traces }, agreed, bulk, sequence, choice);
     stats.accept(link.peer);
-    const keepers = group ? [] : this.#namedKeepers();
-    const isTrusted = this.#producer.confirmations?.matches(info) ?? true;
-    if (role.keeps && isTrusted && stream instanceof OutgoingStream) this.#storing.add(stream);
     link.send({
       kind: "accepted",
-      incarnation: run.incarnation,
+      incarnation: decodeHex(incarnation),
       sequence,
       ...(isNewcomer && sequence > 0 && { ageMs }),
       ...(agreed !== message.version && { version: agreed }),
       ...(stream.selection && { selection: stream.selection.state }),
       ...(stream.selection?.filter !== undefined && { filters: true }),
       ...(traces && { traces: true }),
-      ...(unconfirmed && { confirms: true }),
-      ...(this.#producer.confirmations && { kept: true }),
-      ...(keepers.length > 0 && { keepers }),
       ...(bulk && !group && { window: bulk.bytes }),
     });
-    if (unconfirmed !== undefined && stream instanceof OutgoingStream) {
-      this.#addKeeper(stream, unconfirmed.batches.map(translate), message.keptItemBytesMax);
-    }
     this.#producer.changed();
     this.groups?.share();
     return stream;
@@ -296,41 +262,6 @@ export class Subscribers {
     this.#producer.stats.refuse(link.peer, reason);
   }
 
-  /** Returns the keepers that are or have been subscribed. */
-  #namedKeepers(): NamedKeeper[] {
-    const now = this.#producer.environment.context.clock.monotonic();
-    for (const { info } of this.#storing) this.#knownKeepers.see(info.peer, now);
-    return this.#knownKeepers.named(now);
-  }
-
-  /** True if a keeper can confirm items: it gets all of them from this node, and is trusted to. */
-  #isKeeper({ group, filter, lag }: Subscribe, info: PeerInfo): boolean {
-    if (group || filter || lag) return false;
-    return this.#producer.confirmations?.matches(info) === true;
-  }
-
-  /** Counts the confirmations of a new subscription, and sends it the unconfirmed batches. */
-  #addKeeper(
-    stream: OutgoingStream,
-    batches: readonly EncodedBatch[],
-    itemBytesMax = Infinity,
-  ): void {
-    const { confirmations, run } = this.#producer;
-    if (confirmations === undefined || !this.active.has(stream)) return;
-    const keeper = confirmations.join(stream.info.peer, itemBytesMax);
-    const { start } = run;
-    this.#keepers.set(stream, keeper);
-    stream.onStored = (stored) => {
-      if (stored !== "failed")
-        return confirmations.report(keeper, start + stored.from, start + stored.to);
-      confirmations.fail(keeper);
-      this.#producer.changed();
-      return true;
-    };
-    for (const batch of batches) stream.queue.push(batch);
-    stream.flush();
-  }
-
   /** Adds a consumer that gets the items in a version, from a sequence on. */
   #add(
     link: StreamLink,
@@ -348,10 +279,7 @@ export class Subscribers {
     const isSameForm = message.traces === settings.traces;
     const selection =
       choice && isSameVersion && isSameForm ? this.selections.join(choice) : undefined;
-    const chosen = policyFor(message.lag, selection, settings);
-    // A slow keeper that is disconnected gets the unconfirmed items when it resubscribes. It would
-    // never get dropped items.
-    const policy = message.keeps && chosen === "drop-oldest" ? "disconnect" : chosen;
+    const policy = policyFor(message.lag, selection, settings);
     const isLatest = policy === "latest";
     const lag = isLatest
       ? environment.queueMemory.limit(settings.latestLag)
@@ -380,15 +308,6 @@ export class Subscribers {
   }
 
   #remove(stream: OutgoingStream, isLost: boolean): void {
-    if (this.#storing.delete(stream)) {
-      this.#knownKeepers.see(
-        stream.info.peer,
-        this.#producer.environment.context.clock.monotonic(),
-      );
-    }
-    const keeper = this.#keepers.get(stream);
-    this.#keepers.delete(stream);
-    if (keeper !== undefined) this.#producer.confirmations?.leave(keeper);
     if (!this.active.delete(stream) && !this.paused?.delete(stream)) return;
     if (stream.selection !== undefined)
       this.selections.leave(stream.selection, stream.info.peer, isLost);
@@ -396,11 +315,10 @@ export class Subscribers {
   }
 
   #consumerGroups(): LiveGroups {
-    const { definition, environment, run, settings, stats } = this.#producer;
+    const { definition, environment, settings, stats } = this.#producer;
     this.groups ??= new LiveGroups({
       context: environment.context,
       definition,
-      run,
       stats,
       lag: this.#lag,
       mayHoldUp: settings.allowsWait || definition.allow?.work !== undefined,
@@ -408,21 +326,5 @@ export class Subscribers {
       onLeave: () => this.#producer.changed(),
     });
     return this.groups;
-  }
-
-  /**
-   * Makes sure that the current run is not older than a run that a consumer knows. If it is older,
-   * a new run starts and the other consumers resubscribe. Returns false if that is not possible
-   * now.
-   */
-  #ensureLatest(known: Uint8Array): boolean {
-    const { run } = this.#producer;
-    if (!run.isBefore(known)) return true;
-    this.#producer.distribute();
-    if (!run.beginAfter(known, this.#producer.sequence())) return false;
-    for (const stream of this.all) stream.close("going-away");
-    // Keepers know the unconfirmed items by their offsets in the former run, so they cannot get them again.
-    this.#producer.confirmations?.giveUp("the producer had to begin a new run");
-    return true;
   }
 }

@@ -1,17 +1,7 @@
-import { invariant, type PeerId } from "@mosaik/primitives";
-
-/** The producer and the run that items of a consumer group come from. */
-export interface GroupItemOrigin {
-  readonly producer: PeerId;
-  /** Id of the producer's run. */
-  readonly incarnation: string;
-  /** Version of the stream in which the items are encoded. */
-  readonly version: number;
-}
+import { invariant } from "@mosaik/primitives";
 
 /** An encoded item: the bytes `from` up to `to` (exclusive) of `frames` are its frame. */
 export interface FramedItem {
-  readonly origin: GroupItemOrigin;
   readonly sequence: number;
   frames: Uint8Array;
   from: number;
@@ -87,11 +77,10 @@ export class WorkQueue {
   }
 
   /** Adds an item. Its frames must not change afterwards. */
-  push({ origin, sequence, frames, from, to }: FramedItem, key: number | undefined): void {
+  push({ sequence, frames, from, to }: FramedItem, key: number | undefined): void {
     const known = key === undefined ? undefined : this.#lanes.get(key);
     const lane = known ?? newLane(key);
     const item: GroupItem = {
-      origin,
       sequence,
       frames,
       from,

@@ -10,7 +10,6 @@ const actionsByKind = {
   lock: { hold: [] },
   election: { hold: [] },
   schedule: { hold: [] },
-  stream: { retain: [] },
   topic: { publish: [], subscribe: [] },
   presence: { publish: [], subscribe: [] },
 } as const;

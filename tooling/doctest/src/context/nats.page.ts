@@ -1,4 +1,4 @@
-import { blockFiles } from "@mosaik/store/history/node";
+import { blockFiles } from "@mosaik/store/views/node";
 import type { Node } from "mosaik";
 import type { Context } from "../context.ts";
 import { context as history } from "./history.ts";
