@@ -171,13 +171,16 @@ export {
 } from "@mosaik/store/views";
 export {
   type EgressOptions,
+  type InitialState,
   type ItemHandler,
   type ItemRun,
   type LagChoice,
   type LagOptions,
   type SendOutcome,
   type StreamFilter,
+  type StreamPosition,
   type StreamReason,
+  type StreamStart,
   type Streams,
   type StreamsOptions,
   type StreamsTuning,

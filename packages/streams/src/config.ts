@@ -2,6 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import type { BufferPool } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ConsumerCounts } from "./consumer/consumer-counts.ts";
+import type { BacklogBudget } from "./producer/backlog-budget.ts";
 import type { QueueLimits } from "./producer/outgoing-queue.ts";
 
 /** Options of {@link streams}. */
@@ -53,6 +54,8 @@ export interface StreamsEnvironment {
   readonly buffers: BufferPool;
   /** The memory of the queues of all producers. */
   readonly queueMemory: QueueLimits;
+  /** The limits on what all producers do for consumers that subscribe late. */
+  readonly backlogs: BacklogBudget;
   /** How many consumers the node has for each stream. */
   readonly consumerCounts: ConsumerCounts;
   /**
@@ -148,6 +151,19 @@ export const lagDefaults = {
   itemsMax: 65_536,
   bytesMax: 8 * 1024 * 1024,
 } as const;
+
+/** Defaults of the option `recent`, which are the size of one consumer's queue. */
+export const recentDefaults = { items: 65_536, bytes: 8 * 1024 * 1024 } as const;
+
+/**
+ * The maximum size of an initial state, counted as its encoded items plus 32 bytes for each. The
+ * producer encodes a state in one step, and the consumer holds it until it is complete. All nodes
+ * must agree on this limit.
+ */
+export const initialStateCostMax = 16 * 1024 * 1024;
+
+/** The shortest time between two logged errors of an `initialState`, in milliseconds. */
+export const stateErrorIntervalMs = 10_000;
 
 /**
  * The default of `lag.bytesMax` for consumers with `latestBy`. Their queue grows with the number of

@@ -14,8 +14,8 @@ export type {
   SubscriptionCount,
   SubscriptionInfo,
 } from "./connected-peers.ts";
-export type { Consumer } from "./consumer/consumer.ts";
-export type { Delivery } from "./consumer/inbox.ts";
+export type { Consumer, ConsumerConditions, ConsumerFrom } from "./consumer/consumer.ts";
+export type { Delivery, InitialState } from "./consumer/inbox.ts";
 export type { ConsumeOptions, ConsumerTotals } from "./consumer/raw-consumer.ts";
 export type { ItemHandler, ItemRun, StreamWorkOptions } from "./consumer/work-options.ts";
 export type { StreamWorker, WorkerTotals } from "./consumer/worker.ts";
@@ -41,5 +41,6 @@ export type { LagChoice } from "./lag-choice.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";
 export type { EgressOptions, LagOptions, ProduceOptions } from "./producer/produce-options.ts";
 export type { Producer, SendOptions } from "./producer/producer.ts";
+export type { ProducerPosition, StreamPosition, StreamStart } from "./start.ts";
 export { type Streams, streams } from "./streams.ts";
 export type { RefusalReason, StreamReason } from "./wire.ts";

@@ -18,7 +18,7 @@ import {
   type StreamsTuning,
 } from "./config.ts";
 import { withRoundTrip } from "./connected-peers.ts";
-import { Consumer } from "./consumer/consumer.ts";
+import { Consumer, type ConsumerFrom } from "./consumer/consumer.ts";
 import { ConsumerCounts } from "./consumer/consumer-counts.ts";
 import { ConsumerSpans } from "./consumer/consumer-spans.ts";
 import { HandlerPool } from "./consumer/handler-pool.ts";
@@ -37,10 +37,12 @@ import { PublishAction, StreamSampleSection, StreamsSection } from "./diagnostic
 import { compileFilter } from "./filter.ts";
 import { encodeLagChoice, isConflating, type LagChoice } from "./lag-choice.ts";
 import { SubscribeAcceptor } from "./producer/acceptor.ts";
+import { BacklogBudget } from "./producer/backlog-budget.ts";
 import { FanOut } from "./producer/fan-out.ts";
 import { checkProduceOptions, type ProduceOptions } from "./producer/produce-options.ts";
 import { Producer } from "./producer/producer.ts";
 import { createSendBuffers, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
+import { checkStart, type StreamStart } from "./start.ts";
 import { version } from "./version.ts";
 import { type StreamLink, StreamProtocol, type Subscribe } from "./wire.ts";
 
@@ -80,6 +82,7 @@ export function streams(
         discovery,
         buffers,
         queueMemory,
+        backlogs: new BacklogBudget(context.clock),
         consumerCounts,
         turnEnd,
         closeDeadlineMs,
@@ -105,7 +108,7 @@ export class Streams implements Service {
   /** Producers that are closing: they still send what is queued. */
   readonly #closingProducers = new Set<Promise<void>>();
   readonly #server: Disposable;
-  readonly #catalogListener: Disposable;
+  readonly #discoveryListeners: readonly Disposable[];
   /** Combines all catalog changes in one turn of the event loop into a single review. */
   readonly #nextReview: OncePerTurn;
   /** The peers of the catalog at the last review. */
@@ -123,7 +126,11 @@ export class Streams implements Service {
     this.#environment = environment;
     this.#server = context.serve(StreamProtocol, (link) => acceptor.accept(link));
     this.#addDiagnostics();
-    this.#catalogListener = discovery.catalog.subscribe(() => this.#nextReview.schedule());
+    const review = () => this.#nextReview.schedule();
+    this.#discoveryListeners = [
+      discovery.catalog.subscribe(review),
+      discovery.joined.subscribe(review),
+    ];
   }
 
   /**
@@ -146,7 +153,7 @@ export class Streams implements Service {
    */
   produce<Item, Input = Item>(
     definition: StreamDefinition<Item, Input>,
-    options: ProduceOptions = {},
+    options: ProduceOptions<NoInfer<Input>> = {},
   ): Producer<Item, Input> {
     this.#checkOpen();
     checkDefinition(definition, "defineStream");
@@ -155,7 +162,8 @@ export class Streams implements Service {
     const existing = this.#producers.get(id);
     if (existing !== undefined && this.#environment.context.lifecycle.hasHotReloads) {
       // Modules that were not reloaded still use this producer, so keep it and give it the new
-      // schema.
+      // schema and the new source of its state.
+      existing.fanOut.reload(definition, options);
       const producer = existing.producer as Producer<Item, Input>; // it gets this definition now
       return Object.assign(producer, { definition });
     }
@@ -182,7 +190,7 @@ export class Streams implements Service {
    * items, unless `own` is false.
    *
    * Every consumer gets its own copy of each item, at most once. To share the items among workers,
-   * use {@link work}.
+   * use {@link work}. To get what a producer has sent earlier, use the option `start`.
    *
    * @throws `CLOSED` if the node is closed.
    * @throws `TypeError` if an option is unknown, or `RangeError` if an option is out of range or
@@ -198,10 +206,10 @@ export class Streams implements Service {
    * }
    * ```
    */
-  consume<Item>(
+  consume<Item, Start extends StreamStart = "latest">(
     definition: StreamDefinition<Item, never>,
-    options: ConsumeOptions<NoInfer<Item>> = {},
-  ): Consumer<Item> {
+    options: ConsumeOptions<NoInfer<Item>, Start> = {},
+  ): ConsumerFrom<Item, Start> {
     checkDefinition(definition, "defineStream");
     if (typeof options === "object" && options !== null && "group" in options) {
       throw new TypeError(
@@ -209,6 +217,7 @@ export class Streams implements Service {
       );
     }
     checkOptions("consume()", options, consumeOptions);
+    checkStart(options.start);
     const { filter, lag, ...others } = options;
     const choices = { ...(filter && { filter }), ...(lag && { lag }) } as ConsumeOptions; // checked as data
     const { tracer } = this.#environment.context;
@@ -217,6 +226,7 @@ export class Streams implements Service {
       definition,
       {
         ...(filter && { matches: compileFilter(filter) }),
+        ...(typeof options.start === "object" && { position: options.start.position }),
         isConflating: lag !== undefined && isConflating(encodeLagChoice(lag as LagChoice)),
       },
       spans,
@@ -275,7 +285,7 @@ export class Streams implements Service {
 
   #addConsumer(
     definition: StreamDefinition<unknown, never>,
-    options: ConsumeOptions,
+    options: ConsumeOptions<unknown, StreamStart>,
     listener: RawListener,
     membership?: GroupSubscription,
   ): RawConsumer {
@@ -305,7 +315,7 @@ export class Streams implements Service {
   }
 
   async #close(): Promise<void> {
-    this.#catalogListener[Symbol.dispose]();
+    for (const listener of this.#discoveryListeners) listener[Symbol.dispose]();
     // Running handlers may still send, so the producers stay open for them.
     const { clock, lifecycle } = this.#environment.context;
     const finished = Promise.all([...this.#workers].map((worker) => worker.close()));

@@ -46,8 +46,12 @@ const Subscribe = v.object({
       concurrency: v.pipe(count(1), v.maxValue(concurrencyMax)),
     }),
   ),
-  /** True if the consumer reads items with trace contexts, see `item-trace.ts`. */
-  traces: v.optional(v.boolean()),
+  /** The next item that the consumer lacks, if it knows a run of the producer. */
+  resume: v.optional(v.object({ incarnation: bytes(8, 8), sequence: count(0) })),
+  /** Where the consumer starts in any other run. Default: with the next item. */
+  start: v.optional(v.picklist(["first", "initial-state"])),
+  /** How long the consumer has waited for this producer, in milliseconds. See `ageMs`. */
+  waitedMs: v.optional(count(0)),
   /** Filter of the items that the consumer wants, see `filter.ts`. */
   filter: v.optional(bytes(1, filterLimits.bytesMax)),
   /** The lag policy that the consumer has chosen. See `lag-choice.ts`. */
@@ -78,8 +82,13 @@ const Accepted = v.object({
   kind: v.literal("accepted"),
   /** Id of this run of the producer, see `newIncarnation`. */
   incarnation: bytes(8, 8),
-  /** Sequence of the next item. */
+  /** Sequence of the first item that the subscription gets. */
   sequence: count(0),
+  /**
+   * Set if `caught-up` follows. Until then, the consumer gets recent items, or the items of the
+   * initial state, which have no sequence numbers.
+   */
+  backlog: v.optional(v.picklist(["recent", "state"])),
   /**
    * Milliseconds since the producer started, if it has sent items already. A consumer that has waited for longer
    * reports these items as a gap. Left out for a member of a group that the producer knew before.
@@ -89,15 +98,15 @@ const Accepted = v.object({
   version: v.optional(version),
   /** A smaller window than `subscribe` asked for, if the stream has low priority. */
   window: v.optional(count(windowBytesMin)),
-  /** True if the items have trace contexts. */
+  /** True if the items have trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
   /**
    * The consumer's selection, if any: its number at the producer, and how many items it has
-   * selected so far.
+   * selected before `sequence`. That is negative if recent items are older than the selection.
    */
-  selection: v.optional(v.object({ number: count(0), selected: count(0) })),
+  selection: v.optional(v.object({ number: count(0), selected: count(Number.MIN_SAFE_INTEGER) })),
 });
 
 /**
@@ -152,6 +161,9 @@ const Missed = v.object({
 /** The member's answer to `missed`, with the same fields. Until then, the producer would tell another member. */
 const Noted = v.object({ ...Missed.entries, kind: v.literal("noted") });
 
+/** Ends the backlog that `accepted` has announced. */
+const CaughtUp = v.object({ kind: v.literal("caught-up") });
+
 /** Number of items that the producer dropped between the item before and the item after. */
 const Gap = v.object({ kind: v.literal("gap"), count: count(1) });
 
@@ -200,6 +212,7 @@ const StreamMessage = v.variant("kind", [
   Subscribe,
   Credit,
   Accepted,
+  CaughtUp,
   Assign,
   Settle,
   Missed,
@@ -240,7 +253,13 @@ export const StreamProtocol = defineProtocol("streams", {
     schema: StreamMessage,
   }),
   dataBytesMax: itemBytesMax + traceBytesMax + 2,
-  reasons: { "not-found": 200, "not-allowed": 201, "no-capacity": 202, "too-slow": 203 },
+  reasons: {
+    "not-found": 200,
+    "not-allowed": 201,
+    "no-capacity": 202,
+    "too-slow": 203,
+    "state-failed": 204,
+  },
 });
 
 /** A link of the streams protocol. */
@@ -252,8 +271,9 @@ export type StreamLink = Link<StreamMessage, (typeof StreamProtocol)["reasons"]>
  * - `"not-found"`: The peer does not produce the stream, or no longer does.
  * - `"not-allowed"`: The producer's rules reject this node.
  * - `"no-capacity"`: The producer has reached `maxConsumers`, or this node has reached its share of
- *   consumers, filters or groups.
+ *   consumers, filters, groups or backlogs.
  * - `"too-slow"`: The consumer fell further behind than the lag policy allows.
+ * - `"state-failed"`: The `initialState` of the producer has thrown, or is invalid or too large.
  * - `"incompatible"`: The codecs or the versions differ.
  */
 export type StreamReason =
@@ -261,6 +281,7 @@ export type StreamReason =
   | "not-allowed"
   | "no-capacity"
   | "too-slow"
+  | "state-failed"
   | "incompatible";
 
 /**

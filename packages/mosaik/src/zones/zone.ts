@@ -11,10 +11,11 @@ import type {
 import { type Codec, fail, isMosaikError, MosaikError } from "@mosaik/primitives";
 import type {
   ConsumeOptions,
-  Consumer,
+  ConsumerFrom,
   ProduceOptions,
   Producer,
   StreamDefinition,
+  StreamStart,
   Streams,
 } from "@mosaik/streams";
 import {
@@ -60,7 +61,7 @@ export class Zone implements Disposable {
    */
   produce<Item, Input = Item>(
     stream: StreamDefinition<Item, Input>,
-    options: ProduceOptions = {},
+    options: ProduceOptions<NoInfer<Input>> = {},
   ): Producer<Item, Input> {
     return this.#services.streams.produce(this.stream(stream), options);
   }
@@ -77,10 +78,10 @@ export class Zone implements Disposable {
    * }
    * ```
    */
-  consume<Item>(
+  consume<Item, Start extends StreamStart = "latest">(
     stream: StreamDefinition<Item, never>,
-    options: ConsumeOptions<Item> = {},
-  ): Consumer<Item> {
+    options: ConsumeOptions<Item, Start> = {},
+  ): ConsumerFrom<Item, Start> {
     return this.#services.streams.consume(this.stream(stream), options);
   }
 
@@ -136,7 +137,7 @@ export class Zone implements Disposable {
 
   /**
    * Returns a stream's definition with the zone's rules and this node's keys. Pass it to other
-   * services, as in `history.consume(zone.stream(Orders))`.
+   * services, as in `streams.work(zone.stream(Orders), handler, { group })`.
    */
   stream<Item, Input = Item>(
     definition: StreamDefinition<Item, Input>,

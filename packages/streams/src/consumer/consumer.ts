@@ -1,7 +1,9 @@
 import {
+  type Condition,
   checkInteger,
   checkOptions,
   checkType,
+  condition,
   inSpan,
   type PeerId,
   waitOptions,
@@ -9,11 +11,38 @@ import {
 import { batchItemsDefault } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import type { StreamDefinition } from "../define-stream.ts";
+import type { StreamPosition, StreamStart } from "../start.ts";
 import { readableOf } from "../web-streams.ts";
 import type { RefusalReason } from "../wire.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
-import { type Delivery, emptyInbox, type Inbox } from "./inbox.ts";
+import { type Delivery, emptyInbox, type Inbox, type InitialState } from "./inbox.ts";
 import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
+
+/** The conditions of a {@link Consumer}. */
+export interface ConsumerConditions extends StreamConditions {
+  /**
+   * Met while you have read everything that the producers had sent before the consumer subscribed
+   * to them, or a gap for it. It needs at least one producer, and waits for all known producers
+   * except those that are `not-wanted`, `not-allowed` or `incompatible`. It is met only when your
+   * loop asks for the next item, so start reading before you await it.
+   *
+   * @example
+   * ```ts
+   * node.streams.produce(Orders, { recent: { items: 1_000 } }); // usually in another process
+   * const orders = node.streams.consume(Orders, { start: "first" });
+   *
+   * void orders.readable().pipeTo(new WritableStream({ write: (order) => ship(order) }));
+   * await orders.when.caughtUp({ signal: AbortSignal.timeout(5_000) });
+   * ```
+   */
+  caughtUp(options?: { readonly signal?: AbortSignal }): Condition;
+}
+
+/** The consumer for a value of the option `start`. Only `"initial-state"` adds a kind of delivery. */
+export type ConsumerFrom<Item, Start extends StreamStart> = Consumer<
+  Item,
+  "initial-state" extends Start ? InitialState<Item> : never
+>;
 
 /**
  * The receiving side of a stream, created by {@link Streams.consume}. Iterate over the consumer to
@@ -24,9 +53,11 @@ import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
  * for await (const order of consumer) await ship(order);
  * ```
  */
-export class Consumer<Item> implements AsyncIterable<Item> {
+export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   /** The stream that this consumer reads. */
   readonly definition: StreamDefinition<Item, never>;
+  /** Conditions that you can await, such as `await consumer.when.subscribed({ atLeast: 2 })`. */
+  readonly when: ConsumerConditions;
   readonly #inbox: Inbox<Item>;
   readonly #raw: RawConsumer;
   readonly #spans: ConsumerSpans | undefined;
@@ -41,6 +72,27 @@ export class Consumer<Item> implements AsyncIterable<Item> {
     this.#inbox = inbox;
     this.#raw = raw;
     this.#spans = spans;
+    this.when = {
+      ...raw.when,
+      caughtUp: (options) => {
+        checkOptions("when.caughtUp()", options, waitOptions);
+        return condition(raw.caughtUp, (isCaughtUp) => isCaughtUp, options);
+      },
+    };
+  }
+
+  /**
+   * How far you have read the items and gaps of each producer. A later consumer can continue from
+   * there, as far as the producers still have the items among their `recent` items.
+   *
+   * @example
+   * ```ts
+   * await consumer.close();
+   * const next = node.streams.consume(Orders, { start: { position: consumer.position } });
+   * ```
+   */
+  get position(): StreamPosition {
+    return this.#inbox.position;
   }
 
   /**
@@ -75,11 +127,6 @@ export class Consumer<Item> implements AsyncIterable<Item> {
    */
   get refusals(): ReadonlyMap<PeerId, RefusalReason> {
     return this.#raw.refusals;
-  }
-
-  /** Conditions that you can await, such as `await consumer.when.subscribed({ atLeast: 2 })`. */
-  get when(): StreamConditions {
-    return this.#raw.when;
   }
 
   /**
@@ -127,7 +174,8 @@ export class Consumer<Item> implements AsyncIterable<Item> {
 
   /**
    * Iterates over items and gaps in order of arrival. Each item comes with its producer and its
-   * sequence number. A gap stands for items that this consumer missed.
+   * sequence number. A gap stands for items that this consumer missed. With
+   * `start: "initial-state"`, each state of a producer is one {@link InitialState}.
    *
    * @example
    * ```ts
@@ -137,8 +185,10 @@ export class Consumer<Item> implements AsyncIterable<Item> {
    * }
    * ```
    */
-  deliveries(): AsyncIterable<Delivery<Item>> {
-    return { [Symbol.asyncIterator]: () => this.#inbox.reader.deliveries() };
+  deliveries(): AsyncIterable<Delivery<Item> | State> {
+    // Only a consumer that has asked for states accepts them from its producers.
+    const iterate = () => this.#inbox.reader.deliveries() as AsyncIterator<Delivery<Item> | State>;
+    return { [Symbol.asyncIterator]: iterate };
   }
 
   /**

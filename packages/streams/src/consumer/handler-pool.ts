@@ -135,10 +135,6 @@ export class HandlerPool<Item> implements MemberListener {
     this.#nextStart.schedule();
   }
 
-  onBatch(): void {
-    // A member gets assignments instead.
-  }
-
   onGap({ peer: producer }: RawSource, count: number | undefined): void {
     const { onGap } = this.#options;
     if (onGap !== undefined) {

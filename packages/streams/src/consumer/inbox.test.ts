@@ -9,6 +9,7 @@ import type { RawSource } from "./raw-source.ts";
 /** A source that notes what it is told. */
 class NotedSource implements RawSource {
   readonly incarnation = "1";
+  readonly position = 0;
   readonly version = 1;
   filters = false;
   readonly traces = false;
@@ -22,6 +23,7 @@ class NotedSource implements RawSource {
   acknowledge(cost: number): void {
     this.cost += cost;
   }
+  markCaughtUp(): void {}
   countUnreadable(): void {
     this.lost++;
   }

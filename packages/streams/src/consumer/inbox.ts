@@ -1,8 +1,10 @@
 import { microtasks, OncePerTurn, type PeerId, type TraceContext } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/advanced";
+import { rememberedMax } from "../config.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
+import type { ProducerPosition, StreamPosition } from "../start.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
 import type { RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
@@ -19,12 +21,14 @@ export const emptyInbox: unique symbol = Symbol("emptyInbox");
  */
 const acknowledgedBytesMin = 16 * 1024;
 
-/** The part of a consumer's `filter` and `lag` options that its inbox must implement. */
+/** The part of a consumer's options that its inbox must implement. */
 export interface InboxSelection {
   /** The filter, for producers that do not apply it. */
   readonly matches?: (item: unknown) => boolean;
   /** True if items are acknowledged only when the application asks for more, so that it gets the newest. */
   readonly isConflating?: boolean;
+  /** Where an earlier consumer has stopped. */
+  readonly position?: StreamPosition;
 }
 
 /**
@@ -58,18 +62,38 @@ export type Delivery<Item> =
       readonly reason?: unknown;
     };
 
-/** The items of one batch that have not been taken yet, or a gap. */
+/**
+ * What {@link Consumer.deliveries} yields for the `initialState` of a producer. It replaces
+ * everything that this producer has sent before. A producer sends its state again if it has
+ * restarted, or if its `recent` items do not cover a lost connection.
+ */
+export interface InitialState<Item> {
+  readonly kind: "initial-state";
+  /** All items of the state that match the consumer's filter. */
+  readonly items: readonly Item[];
+  /** The node whose state it is. */
+  readonly producer: PeerId;
+  /** The number of the first item that was sent after the state was taken. */
+  readonly sequence: number;
+}
+
+/** The items of one batch or state that have not been taken yet, or a gap. */
 interface Entry {
-  readonly source: RawSource;
+  source: RawSource;
   /** `undefined` if the entry is a gap. */
   readonly frames: Uint8Array | undefined;
   /** True if the items have trace contexts. */
   readonly traces: boolean;
-  /** Remaining items, or the length of the gap. */
+  /** Remaining items, or the length of the gap. A gap of no items only marks a position. */
   items: number | undefined;
-  /** The offset of the next item in the frames, and its sequence number. */
+  /** The offset of the next item in the frames. */
   offset: number;
+  /** The sequence number of that item, or of the item that follows the gap or the state. */
   sequence: number;
+  /** True if the items are an initial state. */
+  readonly isState?: true;
+  /** Set on a gap after which the application has caught up with this source. */
+  caughtUpWith?: RawSource;
   /** The reason of a gap, if it has one. */
   reason?: unknown;
 }
@@ -93,6 +117,8 @@ export class Inbox<Item> implements RawListener {
   readonly #spans: ConsumerSpans | undefined;
   /** Cost of the taken items that were not acknowledged. */
   readonly #unacknowledged = new Map<RawSource, number>();
+  /** The position after the entries that have been removed. */
+  readonly #position: Map<PeerId, ProducerPosition>;
   #entries: (Entry | undefined)[] = [];
   #head = 0;
 
@@ -105,6 +131,7 @@ export class Inbox<Item> implements RawListener {
     this.#definition = definition;
     this.#matches = selection.matches;
     this.#isConflating = selection.isConflating ?? false;
+    this.#position = new Map(selection.position);
     this.reader = new InboxReader(this);
   }
 
@@ -113,7 +140,13 @@ export class Inbox<Item> implements RawListener {
     return this.#head === this.#entries.length;
   }
 
-  onSubscribed(): void {}
+  /** The position after the items and gaps that have been taken. */
+  get position(): StreamPosition {
+    const head = this.#entries[this.#head];
+    // Half of a state has no position.
+    if (head !== undefined && head.offset > 0 && !head.isState) this.#moveTo(head);
+    return new Map(this.#position);
+  }
 
   onBatch(source: RawSource, frames: Uint8Array, items: number, sequence: number): void {
     const { traces } = source;
@@ -121,20 +154,36 @@ export class Inbox<Item> implements RawListener {
     this.reader.wake();
   }
 
-  /** Adds a gap. Adjacent gaps from the same producer are merged. */
-  onGap(source: RawSource, count: number | undefined, reason?: unknown): void {
-    const last = this.#entries[this.#entries.length - 1];
-    if (last !== undefined && last.frames === undefined && last.source.peer === source.peer) {
-      last.items = sum(last.items, count);
-      last.reason ??= reason;
-    } else {
-      const gap = { frames: undefined, traces: false, items: count, offset: 0, sequence: 0 };
-      this.#entries.push({ source, ...gap, reason });
-    }
+  onState(source: RawSource, frames: Uint8Array, items: number): void {
+    const { traces, position: sequence } = source;
+    this.#entries.push({ source, frames, traces, items, offset: 0, sequence, isState: true });
     this.reader.wake();
   }
 
-  onUnsubscribed(): void {}
+  onGap(source: RawSource, count: number | undefined, reason?: unknown): void {
+    const gap = this.#addGap(source, count);
+    gap.reason ??= reason;
+    this.reader.wake();
+  }
+
+  /** Adds a gap. Adjacent gaps from the same producer are merged. */
+  #addGap(source: RawSource, count: number | undefined): Entry {
+    let gap = this.#entries[this.#entries.length - 1];
+    if (gap === undefined || gap.frames !== undefined || gap.source.peer !== source.peer) {
+      gap = { source, frames: undefined, traces: false, items: 0, offset: 0, sequence: 0 };
+      this.#entries.push(gap);
+    }
+    gap.source = source;
+    gap.sequence = source.position;
+    gap.items = sum(gap.items, count);
+    return gap;
+  }
+
+  onCaughtUp(source: RawSource): void {
+    const wasEmpty = this.empty;
+    this.#addGap(source, 0).caughtUpWith = source;
+    if (wasEmpty) this.#removeHead();
+  }
 
   onClose(): void {
     this.reader.end();
@@ -144,7 +193,7 @@ export class Inbox<Item> implements RawListener {
   take(): Item | typeof emptyInbox {
     let entry = this.#entries[this.#head];
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
-      if (entry.frames === undefined) this.#removeHead();
+      if (entry.frames === undefined || entry.items === 0) this.#removeHead();
       else {
         const item = this.#takeFrom(entry, entry.frames);
         if (!(item instanceof LeftOut)) return item;
@@ -159,6 +208,8 @@ export class Inbox<Item> implements RawListener {
     const batch: Item[] = [];
     while (batch.length < max) {
       const entry = this.#entries[this.#head];
+      // The application has caught up only when it has dealt with this batch.
+      if (entry?.caughtUpWith !== undefined && batch.length > 0) break;
       if (entry?.frames !== undefined && this.#isPlain(entry)) {
         this.#takeMany(entry, entry.frames, max, batch);
         continue;
@@ -171,9 +222,9 @@ export class Inbox<Item> implements RawListener {
   }
 
   /** True if the entry's items only need to be decoded. */
-  #isPlain({ source, traces }: Entry): boolean {
+  #isPlain({ source, traces, isState }: Entry): boolean {
     const isFiltered = this.#matches === undefined || source.filters;
-    return isFiltered && !traces && !this.#isConflating;
+    return isFiltered && !traces && !isState && !this.#isConflating;
   }
 
   /** Takes items from one entry, and acknowledges small items together. */
@@ -207,20 +258,23 @@ export class Inbox<Item> implements RawListener {
   }
 
   /** Takes the next item or gap with its origin. */
-  takeDelivery(): Delivery<Item> | undefined {
+  takeDelivery(): Delivery<Item> | InitialState<Item> | undefined {
     let entry = this.#entries[this.#head];
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
       const producer = entry.source.peer;
       if (entry.frames === undefined) {
-        this.#removeHead();
-        const { reason } = entry;
-        return {
-          kind: "gap",
-          count: entry.items,
-          producer,
-          ...(reason !== undefined && { reason }),
-        };
+        const { items: count, reason } = entry;
+        if (count === 0 || entry.caughtUpWith === undefined) this.#removeHead();
+        else {
+          // The application has caught up only when it has dealt with this gap.
+          this.#moveTo(entry);
+          entry.items = 0;
+          entry.reason = undefined;
+        }
+        if (count === 0) continue;
+        return { kind: "gap", count, producer, ...(reason !== undefined && { reason }) };
       }
+      if (entry.isState) return this.#takeState(entry, entry.frames);
       const { sequence } = entry;
       const trace = entry.traces && this.#spans ? traceAt(entry.frames, entry.offset) : undefined;
       const item = this.#takeFrom(entry, entry.frames);
@@ -233,6 +287,24 @@ export class Inbox<Item> implements RawListener {
     }
     if (this.#unacknowledged.size > 0) this.#acknowledgeAll();
     return undefined;
+  }
+
+  /** Takes a whole state. Its items that cannot be decoded become a gap behind it. */
+  #takeState(entry: Entry, frames: Uint8Array): InitialState<Item> {
+    const { source, sequence } = entry;
+    const items: Item[] = [];
+    const errors: unknown[] = [];
+    if (entry.items === 0) this.#removeHead();
+    while (entry.items !== 0) {
+      const item = this.#takeFrom(entry, frames);
+      if (!(item instanceof LeftOut)) items.push(item);
+      else if (item !== filtered) errors.push(item.error);
+    }
+    if (errors.length > 0) {
+      const gap = { frames: undefined, traces: false, items: errors.length, offset: 0, sequence };
+      this.#entries.splice(this.#head, 0, { source, ...gap, reason: errors[0] });
+    }
+    return { kind: "initial-state", items, producer: source.peer, sequence };
   }
 
   #takeFrom(entry: Entry, frames: Uint8Array): Item | LeftOut {
@@ -255,7 +327,7 @@ export class Inbox<Item> implements RawListener {
       item = new LeftOut(error);
     }
     entry.offset = start + length;
-    entry.sequence++;
+    if (!entry.isState) entry.sequence++;
     entry.items = (entry.items ?? 0) - 1;
     if (entry.items === 0) this.#removeHead();
     if (this.#isConflating) this.#acknowledgeLater(source, itemCost(length));
@@ -273,7 +345,16 @@ export class Inbox<Item> implements RawListener {
     for (const [source, cost] of all) source.acknowledge(cost);
   }
 
+  #moveTo({ source: { peer, incarnation }, sequence }: Entry): void {
+    this.#position.set(peer, { incarnation, sequence });
+    if (this.#position.size <= rememberedMax) return;
+    const [oldest = peer] = this.#position.keys();
+    this.#position.delete(oldest);
+  }
+
   #removeHead(): void {
+    const entry = this.#entries[this.#head];
+    if (entry !== undefined) this.#moveTo(entry);
     this.#entries[this.#head++] = undefined;
     if (this.#head === this.#entries.length) {
       this.#entries.length = 0;
@@ -282,6 +363,7 @@ export class Inbox<Item> implements RawListener {
       this.#entries = this.#entries.slice(this.#head);
       this.#head = 0;
     }
+    entry?.caughtUpWith?.markCaughtUp();
   }
 }
 
@@ -364,7 +446,7 @@ class InboxReader<Item> {
   }
 
   /** Iterates over items and gaps with their origin. */
-  deliveries(): AsyncIterator<Delivery<Item>> {
+  deliveries(): AsyncIterator<Delivery<Item> | InitialState<Item>> {
     return this.#iterate(() => this.#inbox.takeDelivery() ?? emptyInbox);
   }
 

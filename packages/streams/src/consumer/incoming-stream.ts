@@ -1,5 +1,6 @@
 import {
   type Counter,
+  decodeHex,
   encodeHex,
   isMosaikError,
   type Logger,
@@ -16,8 +17,9 @@ import {
   payloadBytes,
   ReceiveCredit,
 } from "@mosaik/transport/advanced";
-import { type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
+import { initialStateCostMax, type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
 import { streamsMetrics } from "../diagnostics.ts";
+import { joinBytes } from "../join-bytes.ts";
 import { isConflating } from "../lag-choice.ts";
 import type { Sampler } from "../sampler.ts";
 import {
@@ -39,18 +41,22 @@ import type { RawSource } from "./raw-source.ts";
  */
 export interface RawListener {
   /** Called when a subscription is established. */
-  onSubscribed(source: RawSource): void;
+  onSubscribed?(source: RawSource): void;
   /**
    * Called with a batch of framed items, their number, and the sequence number of the first item.
    */
-  onBatch(source: RawSource, frames: Uint8Array, items: number, sequence: number): void;
+  onBatch?(source: RawSource, frames: Uint8Array, items: number, sequence: number): void;
+  /** Called with the framed items of a complete initial state, and their number. */
+  onState?(source: RawSource, frames: Uint8Array, items: number): void;
+  /** Called once in a subscription, when only live items follow. */
+  onCaughtUp?(source: RawSource): void;
   /**
    * Called when items are lost. `items` is `undefined` if their number is unknown because the
    * producer restarted. `reason` is the same as in the gap of a `Delivery`.
    */
   onGap(source: RawSource, items: number | undefined, reason?: unknown): void;
   /** Called when a subscription has ended. */
-  onUnsubscribed(source: RawSource): void;
+  onUnsubscribed?(source: RawSource): void;
   /** Called when the consumer has been closed. No further calls follow. */
   onClose?(): void;
 }
@@ -197,15 +203,29 @@ export interface IncomingStreamEvents {
   onOpen(): boolean;
   /** Called when the producer accepted the subscription. */
   onSubscribed(stream: IncomingStream): void;
+  /** Called when {@link IncomingStream.isCaughtUp} has become true. */
+  onCaughtUp(): void;
   /** Called when the application took items after the stream had ended. */
   onLateAcknowledge(): void;
   /** Called once, when the attempt failed or the subscription ended. */
   onEnd(stream: IncomingStream, reason: RefusalReason): void;
 }
 
+type Accepted = StreamMessage & { readonly kind: "accepted" };
+
+/** The part of an initial state that has arrived. */
+interface PartialState {
+  readonly accepted: Accepted;
+  readonly parts: Uint8Array[];
+  items: number;
+  cost: number;
+}
+
 /** The consumer's end of a subscription: one attempt to subscribe, and the items if it succeeds. */
 export class IncomingStream implements GroupSource, RunListener, LinkListener<StreamMessage> {
   readonly peer: PeerId;
+  /** True once the application has read what the producer had sent before the subscription. */
+  isCaughtUp = false;
   readonly #consumer: ConsumerContext;
   readonly #tracker: SequenceTracker;
   readonly #events: IncomingStreamEvents;
@@ -223,6 +243,12 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   #hasRequested = false;
   /** Reads the runs of selected items, if the consumer asked for a selection. */
   readonly #runs: ItemRuns | undefined;
+  /** True from an `accepted` that announces a backlog until `caught-up`. */
+  #hasBacklog = false;
+  /** The listener gets a state only when it is complete, so a lost connection cannot leave half of one. */
+  #state: PartialState | undefined;
+  /** The cost of the state's items that the application has not taken. */
+  #unreadState = 0;
   #filters = false;
   #traces = false;
   #filtered = 0;
@@ -251,12 +277,14 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     const entry = discovery.signedEntry;
     this.#assignments = consumer.member && new AssignmentReader();
     const consumers = consumer.environment.consumerCounts.of(consumer.streamId).all;
+    const { incarnation, position: sequence } = tracker;
     this.#request = {
       kind: "subscribe",
       ...consumer.request,
       window,
       entry,
       ...(consumers > 1 && { consumers }),
+      ...(incarnation && { resume: { incarnation: decodeHex(incarnation), sequence } }),
     };
     const { filter, lag } = consumer.request;
     this.#runs = filter === undefined && lag === undefined ? undefined : new ItemRuns(this);
@@ -274,6 +302,10 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
 
   get incarnation(): string {
     return this.#incarnation;
+  }
+
+  get position(): number {
+    return this.#tracker.position;
   }
 
   get version(): number {
@@ -295,7 +327,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
 
   /** Cost of the received items that the application has not taken. */
   get waiting(): number {
-    return this.#credit.waiting;
+    return this.#credit.waiting + this.#unreadState;
   }
 
   /** The statistics of the subscription so far. */
@@ -316,6 +348,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   close(reason: RefusalReason): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#state = undefined;
     this.#timer.cancel();
     if (this.#assignments !== undefined) this.#credit.release(this.waiting); // a member drops what it has
     this.#abort.abort();
@@ -344,6 +377,11 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     if (!this.#isOver) this.#link?.send(message);
   }
 
+  markCaughtUp(): void {
+    this.isCaughtUp = true;
+    this.#events.onCaughtUp();
+  }
+
   countUnreadable(error: unknown): void {
     this.#consumer.stats.countLost(1);
     if (this.#hasUnreadable) return; // warn once per subscription, because all items may be unreadable
@@ -367,6 +405,10 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
       if (message.window !== undefined) this.#credit.narrow(message.window);
       this.#version = message.version ?? this.#version;
       this.#start(message);
+    } else if (message.kind === "caught-up" && this.#hasBacklog) {
+      this.#catchUp();
+    } else if (this.#state !== undefined) {
+      this.#closeAsViolation();
     } else if (message.kind === "gap" && this.subscribed) {
       this.omitted(0, message.count);
     } else if (message.kind === "lost-keys" && this.subscribed) {
@@ -393,8 +435,52 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#bytes += bytes;
     this.#consumer.stats.countReceived(count, bytes);
     if (this.#assignments !== undefined) this.#assign(this.#assignments.receive(frames, count));
+    else if (this.#state !== undefined) this.#addToState(this.#state, frames, count);
     else if (this.#runs === undefined) this.items(frames, count);
     else this.#runs.receive(frames, count);
+  }
+
+  #addToState(state: PartialState, frames: Uint8Array, items: number): void {
+    const cost = framesCost(frames, items);
+    state.parts.push(frames);
+    state.items += items;
+    state.cost += cost;
+    // The application cannot read yet, and the state may be larger than the window.
+    if (state.cost <= initialStateCostMax) this.acknowledge(cost);
+    else this.#closeAsViolation();
+  }
+
+  #catchUp(): void {
+    const { listener } = this.#consumer;
+    const state = this.#state;
+    this.#hasBacklog = false;
+    this.#state = undefined;
+    if (state !== undefined) {
+      if (!this.#continueAt(state.accepted)) return;
+      this.#unreadState = state.cost;
+      listener.onState?.(this.#stateSource(), joinBytes(state.parts), state.items);
+    }
+    listener.onCaughtUp?.(this);
+  }
+
+  /** The source of a state's items, whose credit the producer has got back already. */
+  #stateSource(): RawSource {
+    const { peer, incarnation, position, version, traces, filters } = this;
+    return {
+      peer,
+      incarnation,
+      position,
+      version,
+      traces,
+      filters,
+      acknowledge: (cost) => {
+        this.#unreadState -= cost;
+        if (this.#isOver) this.#events.onLateAcknowledge();
+      },
+      markCaughtUp: () => this.markCaughtUp(),
+      countUnreadable: (error) => this.countUnreadable(error),
+      countFiltered: () => this.countFiltered(),
+    };
   }
 
   #assign(assignment: ReturnType<AssignmentReader["receive"]>): void {
@@ -424,7 +510,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     if (this.#runs !== undefined) this.#tracker.countSelected(items);
     const sequence = this.#tracker.advance(items);
     if (sampler.active) sampler.take(this.peer, { frames, items }, sequence, this.#traces);
-    listener.onBatch(this, frames, items, sequence);
+    listener.onBatch?.(this, frames, items, sequence);
   }
 
   closed(reason: CloseReason): void {
@@ -442,47 +528,67 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
 
   #sendRequest(): void {
     this.#hasRequested = true;
-    if (this.#events.onOpen()) this.#link?.send(this.#request);
+    const waitedMs = Math.ceil(this.#waitedMs);
+    if (this.#events.onOpen()) this.#link?.send({ ...this.#request, waitedMs });
     else this.close("not-wanted");
   }
 
-  #start({ sequence, selection, ...accepted }: StreamMessage & { kind: "accepted" }): void {
-    const incarnation = encodeHex(accepted.incarnation);
-    const missed = this.#missedBefore(incarnation, sequence, accepted.ageMs);
-    if (missed === "impossible") return this.#closeAsViolation();
+  /** How long the consumer has been waiting for this producer, in milliseconds. */
+  get #waitedMs(): number {
+    return this.#consumer.environment.context.clock.monotonic() - this.#events.waitingSinceMs;
+  }
+
+  #start(accepted: Accepted): void {
+    this.#incarnation = encodeHex(accepted.incarnation);
+    this.#hasBacklog = accepted.backlog !== undefined;
+    if (accepted.backlog === "state") {
+      if (this.#request.start !== "initial-state") return this.#closeAsViolation();
+      this.#state = { accepted, parts: [], items: 0, cost: 0 };
+      PLANTED: if (globalThis.plantedBug === "state-given-up") this.#continueAt(accepted);
+    } else if (!this.#continueAt(accepted)) return;
     this.#timer.cancel();
-    this.#incarnation = incarnation;
     this.#since = this.#consumer.environment.context.clock.monotonic();
+    this.#events.onSubscribed(this);
+    if (!this.#hasBacklog) this.#consumer.listener.onCaughtUp?.(this);
+  }
+
+  /**
+   * Moves to the first item of this subscription, and reports the items before it that were missed.
+   * Returns false if the producer has broken the protocol.
+   */
+  #continueAt({ sequence, selection, ageMs, backlog }: Accepted): boolean {
+    let missed = this.#missedBefore(sequence, ageMs);
+    if (missed === "impossible") {
+      this.#closeAsViolation();
+      return false;
+    }
+    if (backlog === "state" && missed !== "unknown") missed = 0; // the state stands for these items
     const filtered = this.#tracker.select(selection, missed === "unknown" ? 0 : missed);
     this.#filtered += filtered;
     this.#consumer.stats.filtered += filtered;
     if (missed === "unknown") this.#reportGap(undefined);
     else if (missed > filtered) this.#reportGap(missed - filtered);
-    this.#events.onSubscribed(this);
+    return true;
   }
 
   /**
    * Returns how many items were missed before this subscription. For `ageMs`, see the message
    * `accepted`.
    */
-  #missedBefore(
-    incarnation: string,
-    sequence: number,
-    ageMs: number | undefined,
-  ): number | "unknown" | "impossible" {
+  #missedBefore(sequence: number, ageMs: number | undefined): number | "unknown" | "impossible" {
     const isFirst = this.#tracker.incarnation === undefined;
     const { isRunFinished } = this.#tracker;
-    const missed = this.#tracker.resume(incarnation, sequence);
+    const missed = this.#tracker.resume(this.#incarnation, sequence);
+    PLANTED: if (globalThis.plantedBug === "short-window-no-gap" && isFirst) return 0;
+    if (isFirst && this.#request.start !== undefined) return sequence;
     // The group lacks only what the new run has sent before it knew of the group.
     if (isRunFinished && missed === "unknown") return ageMs === undefined ? 0 : sequence;
     if (isFirst && ageMs !== undefined) {
       // Compare durations, because the clocks of two machines may differ. The answer took some time
       // to get here, so if in doubt, the consumer counts as older than the producer and reports the
       // gap.
-      const waitedMs =
-        this.#consumer.environment.context.clock.monotonic() - this.#events.waitingSinceMs;
       PLANTED: if (globalThis.plantedBug === "first-items-no-gap") return 0;
-      return waitedMs >= ageMs ? sequence : 0;
+      return this.#waitedMs >= ageMs ? sequence : 0;
     }
     // Whatever a group member missed since its last subscription went to the other members.
     return this.#assignments === undefined || missed === "unknown" ? missed : 0;
@@ -523,6 +629,7 @@ function reasonOfClose(reason: CloseReason): RefusalReason {
     case "not-allowed":
     case "no-capacity":
     case "too-slow":
+    case "state-failed":
     case "incompatible":
       return reason.name;
     case "overloaded":

@@ -13,6 +13,7 @@ import {
   type OptionNames,
   type PeerId,
   type Timer,
+  WatchSource,
 } from "@mosaik/primitives";
 import {
   attemptsMax,
@@ -38,6 +39,7 @@ import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
 import { isRestricted, type PeerRight, StreamRights } from "../rights.ts";
 import { Sampler } from "../sampler.ts";
+import type { StreamStart } from "../start.ts";
 import type { RefusalReason, Subscribe } from "../wire.ts";
 import { BestProducers, type ProducerCandidate } from "./best-producers.ts";
 import {
@@ -49,7 +51,13 @@ import {
 import { type SubscribingConsumer, Subscription } from "./subscription.ts";
 
 /** Options of {@link Streams.consume}. */
-export interface ConsumeOptions<Item = unknown> {
+export interface ConsumeOptions<Item = unknown, Start extends StreamStart = "latest"> {
+  /**
+   * Where to start with each producer: `"latest"`, `"first"`, `"initial-state"` or `{ position }`.
+   * Earlier items come from the producer's options `recent` and `initialState`. See
+   * {@link StreamStart}. Default: `"latest"`.
+   */
+  readonly start?: Start;
   /**
    * Decides which producers to subscribe to, among those that match `allow.produce` of the
    * definition. Default: all producers.
@@ -98,6 +106,7 @@ export interface ConsumeOptions<Item = unknown> {
 }
 
 export const consumeOptions: OptionNames<ConsumeOptions> = {
+  start: true,
   peers: true,
   own: "boolean",
   onlineWhen: true,
@@ -134,6 +143,8 @@ export interface ConsumerTotals {
 export class RawConsumer {
   /** The stream that this consumer reads. */
   readonly definition: StreamIdentity;
+  /** True while the application has read what the producers had sent before they were subscribed to. */
+  readonly caughtUp = new WatchSource(false);
   readonly #consumer: SubscribingConsumer;
   readonly #connected: ConnectedPeers;
   /**
@@ -159,8 +170,11 @@ export class RawConsumer {
   /** True if a subscription needed a slot when none was free. */
   #isSlotNeeded = false;
   #isClosed = false;
+  /** True once the application has caught up with any producer. */
+  #hasCaughtUp = false;
   #wasTooSlow = false;
   #hasLackedRoom = false;
+  #hasLackedState = false;
   /** Timer of the next measurement of the producers' load. */
   #measuring: Timer | undefined;
 
@@ -168,7 +182,7 @@ export class RawConsumer {
   constructor(
     environment: StreamsEnvironment,
     definition: StreamDefinition<unknown, never>,
-    options: ConsumeOptions,
+    options: ConsumeOptions<unknown, StreamStart>,
     listener: RawListener,
     onClose: () => void,
     membership?: GroupSubscription,
@@ -176,13 +190,18 @@ export class RawConsumer {
     checkOptions("tuning", options.tuning, { windowBytes: true });
     checkCountOptions("onlineWhen", options.onlineWhen);
     checkRule("peers", options.peers);
-    const { onlineWhen = { atLeast: 0 }, own = true } = options;
+    const { onlineWhen = { atLeast: 0 }, own = true, start = "latest" } = options;
     const alsoReads = versionsRead(definition);
     const { windowBytes = windowBytesDefault } = options.tuning ?? {};
     checkInteger("tuning.windowBytes", windowBytes, windowBytesMin, windowBytesMax);
     if (options.prefer !== undefined && options.best === undefined) {
       throw new TypeError(
         "`prefer` needs `best`, the number of producers: best: 1 for one of them",
+      );
+    }
+    if (start === "initial-state" && typeof options.lag === "object" && "sample" in options.lag) {
+      throw new TypeError(
+        '`lag.sample` would send a state one item per interval: use `lag.latestBy`, or start: "first"',
       );
     }
     this.#best =
@@ -212,7 +231,7 @@ export class RawConsumer {
         version: definition.version,
         ...(alsoReads.length > 0 && { alsoReads }),
         window: windowBytes,
-        traces: true,
+        ...(start !== "latest" && { start: start === "initial-state" ? start : "first" }),
         ...(membership && { group: membership.group }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
@@ -220,6 +239,11 @@ export class RawConsumer {
       matchesPeers: (producer) => this.#matches(producer),
       isUndecided: (producer) => this.#needs.some((right) => gate.pending(producer, right)),
       startedAtMs: context.clock.monotonic(),
+      position: typeof start === "object" ? new Map(start.position) : undefined,
+      onCaughtUp: () => {
+        this.#hasCaughtUp = true;
+        this.#updateCaughtUp();
+      },
       asksLoad: this.#best?.needsLoads === true,
       onLoad: (producer, consumers, isSubscribed) => {
         this.#best?.setLoad(producer, consumers, isSubscribed);
@@ -377,7 +401,7 @@ export class RawConsumer {
   #subscribed({ info: { peer } }: Subscription, stream: IncomingStream): void {
     this.#attempts--;
     const { listener, log } = this.#consumer;
-    listener.onSubscribed(stream);
+    listener.onSubscribed?.(stream);
     log.debug("subscribed", { producer: peer });
     this.#settled(peer);
     this.#emit("stream.connected", { producer: peer });
@@ -387,7 +411,7 @@ export class RawConsumer {
   #ended({ info: { peer }, refusal }: Subscription, stream: IncomingStream): void {
     this.#links--;
     const { listener, log } = this.#consumer;
-    if (stream.subscribed) listener.onUnsubscribed(stream);
+    if (stream.subscribed) listener.onUnsubscribed?.(stream);
     else this.#attempts--;
     if (refusal === "incompatible" && !stream.subscribed) {
       const message = "a producer has another codec or version of this stream";
@@ -401,6 +425,11 @@ export class RawConsumer {
       this.#wasTooSlow = true; // one warning: it may happen again and again
       const text =
         "the consumer was too slow, and items are lost: read faster, or use another lag policy";
+      log.warn(text, { producer: peer });
+    } else if (refusal === "state-failed" && !this.#hasLackedState) {
+      this.#hasLackedState = true; // one warning: the consumer tries again and again
+      const text =
+        "a producer cannot provide its initial state, so the consumer gets no items from it yet: see the producer's log";
       log.warn(text, { producer: peer });
     } else if (refusal === "no-capacity" && !this.#hasLackedRoom) {
       this.#hasLackedRoom = true; // one warning: the consumer tries again and again
@@ -467,5 +496,13 @@ export class RawConsumer {
     const { meter } = this.#consumer.environment.context;
     meter.gauge(streamsMetrics.producers, this.definition.name).set(established.length);
     this.#connected.set(established.map(({ info }) => info));
+    this.#updateCaughtUp();
+  }
+
+  #updateCaughtUp(): void {
+    // A node that is still joining does not know all producers yet.
+    const { joined } = this.#consumer.environment.discovery;
+    const isBehind = [...this.#subscriptions.values()].some((each) => each.isBehind);
+    if (!this.#isClosed) this.caughtUp.set(this.#hasCaughtUp && joined.value && !isBehind);
   }
 }

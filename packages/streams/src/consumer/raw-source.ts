@@ -6,6 +6,8 @@ export interface RawSource {
   readonly peer: PeerId;
   /** The id of the producer's run. */
   readonly incarnation: string;
+  /** The sequence of the next item that will arrive from the producer. */
+  readonly position: number;
   /** The version of the stream in which the items are encoded. */
   readonly version: number;
   /** True if the items carry trace contexts. */
@@ -17,6 +19,8 @@ export interface RawSource {
    * {@link framesCost}.
    */
   acknowledge(cost: number): void;
+  /** Records that the application has read what the producer had sent before the subscription. */
+  markCaughtUp(): void;
   /** Counts an item that could not be decoded or validated. */
   countUnreadable(error: unknown): void;
   /** Counts an item that the listener dropped because it did not match the filter. */

@@ -2,6 +2,7 @@ import type { PeerEntry, PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import type { PeerId, Timer } from "@mosaik/primitives";
 import { retryTimings } from "../config.ts";
 import { hasSameContent, withRoundTrip } from "../connected-peers.ts";
+import type { StreamPosition } from "../start.ts";
 import type { RefusalReason } from "../wire.ts";
 import {
   type ConsumerContext,
@@ -20,6 +21,8 @@ export interface SubscribingConsumer extends ConsumerContext {
   isUndecided(producer: PeerInfo): boolean;
   /** When the consumer started, in milliseconds of the monotonic clock. */
   readonly startedAtMs: number;
+  /** Where an earlier consumer has stopped, if this consumer continues from there. */
+  readonly position: StreamPosition | undefined;
   /**
    * True if a matching producer is among the `best`, or if the consumer does not use that option.
    */
@@ -35,6 +38,8 @@ export interface SubscribingConsumer extends ConsumerContext {
   acquireSlot(): boolean;
   /** Called when an attempt succeeded. */
   onSubscribed(subscription: Subscription, stream: IncomingStream): void;
+  /** Called when the application has caught up with a producer. */
+  onCaughtUp(): void;
   /** Called when an attempt failed or the subscription ended. */
   onEnd(subscription: Subscription, stream: IncomingStream): void;
 }
@@ -63,6 +68,8 @@ export class Subscription implements IncomingStreamEvents {
     this.#entry = entry;
     this.#waitingSinceMs = consumer.startedAtMs;
     this.#retry = new SubscribeRetry(retryTimings, context.random);
+    const position = consumer.position?.get(entry.peer);
+    if (position !== undefined) this.#tracker.resume(position.incarnation, position.sequence);
   }
 
   /** The stream of items, if the subscription is established. */
@@ -85,6 +92,15 @@ export class Subscription implements IncomingStreamEvents {
     if (!this.#isOffered || state.state === "subscribed") return undefined;
     if (!this.#isWanted) return "not-wanted";
     return state.state === "waiting" ? state.reason : undefined;
+  }
+
+  /** True if this producer has earlier items that the application will get but has not read yet. */
+  get isBehind(): boolean {
+    if (this.#former.some(({ waiting, isCaughtUp }) => waiting > 0 && !isCaughtUp)) return true;
+    if (this.stream !== undefined) return !this.stream.isCaughtUp;
+    const { refusal } = this;
+    if (refusal === "not-wanted") return this.#consumer.isUndecided(this.info);
+    return this.#isOffered && refusal !== "not-allowed" && refusal !== "incompatible";
   }
 
   /** True if the last attempt failed, and the next attempt is not due yet. */
@@ -163,7 +179,13 @@ export class Subscription implements IncomingStreamEvents {
     this.#consumer.onSubscribed(this, stream);
   }
 
+  onCaughtUp(): void {
+    this.#consumer.onCaughtUp();
+  }
+
   onLateAcknowledge(): void {
+    // A producer that is gone will not send the rest of its backlog.
+    if (this.isOver && this.#former.every(({ waiting }) => waiting === 0)) this.onCaughtUp();
     if (this.#stream === undefined && this.#isOffered && this.#isWanted) this.#subscribe(false);
   }
 

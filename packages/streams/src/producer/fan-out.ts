@@ -13,14 +13,16 @@ import {
   turnItemsMax,
 } from "../config.ts";
 import { ConnectedPeers, type SubscriptionInfo } from "../connected-peers.ts";
-import type { StreamIdentity, Translation } from "../define-stream.ts";
+import type { StreamDefinition, StreamIdentity, Translation } from "../define-stream.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
+import type { ProducerPosition } from "../start.ts";
 import type { StreamLink, Subscribe } from "../wire.ts";
 import { BatchWriter } from "./batch-writer.ts";
 import { FirstConsumers } from "./first-consumers.ts";
 import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
+import { LateJoiners } from "./late-joiners.ts";
 import type { EncodedBatch, Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 import { type ProduceOptions, type ProducerSettings, producerSettings } from "./produce-options.ts";
@@ -61,8 +63,10 @@ export class FanOut {
   #subscribers: Subscribers | undefined;
   /** The consumers that a new producer waits for. Undefined once that wait is over, or if it needs no consumer. */
   #firstConsumers: FirstConsumers | undefined;
+  /** Set if the producer has `recent` or `initialState`. */
+  readonly #lateJoiners: LateJoiners | undefined;
   readonly #startedAtMs: number;
-  /** True if an item must be kept for a consumer or a group. */
+  /** True if an item must be kept for a consumer or a group, or as a recent item. */
   #hasReceivers = false;
   #hasGroups = false;
   /** True if there are consumers that get all items. */
@@ -114,12 +118,11 @@ export class FanOut {
    */
   constructor(
     environment: StreamsEnvironment,
-    definition: StreamIdentity,
-    options: ProduceOptions,
+    definition: StreamDefinition<unknown, never>,
+    options: ProduceOptions<unknown>,
     onClose: (closing: Promise<void>) => void,
     translation: Translation,
   ) {
-    const { onlineWhen = {} } = options;
     this.definition = definition;
     this.#environment = environment;
     const { clock, tracer } = environment.context;
@@ -128,6 +131,15 @@ export class FanOut {
     this.isPlain = !this.traces;
     const bytesLeft = this.#settings.isLow ? lowPriority.turnBytesMax : turnBytesMax;
     this.#budget = new SendBudget({ itemsLeft: turnItemsMax, bytesLeft });
+    const { initialState } = options;
+    const { recent, traces } = this.#settings;
+    if (recent !== undefined || initialState !== undefined) {
+      const init = { environment, definition, translation, initialState, recent, traces };
+      this.#lateJoiners = new LateJoiners(init);
+    }
+    this.#hasReceivers = recent !== undefined;
+    // A producer that serves late consumers has no reason to wait for them.
+    const { onlineWhen = { atLeast: this.#lateJoiners === undefined ? 1 : 0 } } = options;
     this.connected = new ConnectedPeers(onlineWhen, () =>
       environment.context.log.child(definition.name),
     );
@@ -164,7 +176,7 @@ export class FanOut {
   }
 
   /** Id of this run of the producer, and sequence of its next item. */
-  get position(): { readonly incarnation: string; readonly sequence: number } {
+  get position(): ProducerPosition {
     return { incarnation: this.#incarnation, sequence: this.#sequence };
   }
 
@@ -173,6 +185,16 @@ export class FanOut {
     const stream = this.definition.id;
     const all = this.#subscribers?.all ?? [];
     return all.map((each) => ({ stream, peer: each.info.peer, ...figuresOf(each) }));
+  }
+
+  /** Serves late consumers with the definition and the `initialState` of a reloaded module. */
+  reload(
+    definition: StreamDefinition<unknown, never>,
+    { initialState }: ProduceOptions<unknown>,
+  ): void {
+    if (this.#lateJoiners === undefined) return;
+    this.#lateJoiners.definition = definition;
+    this.#lateJoiners.initialState = initialState;
   }
 
   /** The state of the producer for diagnostics. */
@@ -262,6 +284,7 @@ export class FanOut {
     link: StreamLink,
     message: Subscribe,
     info: PeerInfo | undefined,
+    isOwnTurn = false,
   ): Subscribed | Promise<Subscribed> {
     if (!this.#isOpen) {
       link.close("not-found");
@@ -275,6 +298,7 @@ export class FanOut {
       translation: this.#translation,
       incarnation: this.#incarnation,
       stats: this.#stats,
+      lateJoiners: this.#lateJoiners,
       startedAtMs: this.#startedAtMs,
       sequence: () => this.#sequence,
       subscribe: (...asking) => this.subscribe(...asking),
@@ -282,8 +306,8 @@ export class FanOut {
       progressed: () => this.#progressed(),
       changed: () => this.#changed(),
     });
-    const subscribed = this.#subscribers.subscribe(link, message, info);
-    // With a promise, this method is called again when `allow` has decided.
+    const subscribed = this.#subscribers.subscribe(link, message, info, isOwnTurn);
+    // With a promise, this method is called again later.
     if (this.#firstConsumers !== undefined && !(subscribed instanceof Promise)) {
       this.#firstConsumers.arrive(link.peer, message.consumers ?? 1);
       this.#changed();
@@ -355,9 +379,10 @@ export class FanOut {
     if (needsNoOthers !== this.#needsNoOthers) this.#stopWaiting();
     this.#needsNoOthers = needsNoOthers;
     this.#hasGroups = groups !== undefined && groups.size > 0;
-    this.#hasReceivers = all.length > 0 || this.#hasGroups;
+    const keepsAll = this.#hasGroups || this.#settings.recent !== undefined;
+    this.#hasReceivers = all.length > 0 || keepsAll;
     this.isPlain = selections?.empty !== false && !this.#hasGroups && !this.traces;
-    this.#isAllWanted = this.#hasGroups || all.some(({ selection }) => selection === undefined);
+    this.#isAllWanted = keepsAll || all.some(({ selection }) => selection === undefined);
     this.#updateOutcome();
     this.#resolveFlushes();
     if (all.length === 0) this.#onEmpty?.();
@@ -381,7 +406,8 @@ export class FanOut {
   #distribute(): void {
     const batch = this.#writer.takeBatch();
     const subscribers = this.#subscribers;
-    if (subscribers === undefined) return; // then nothing was written
+    if (batch !== undefined) this.#lateJoiners?.push(batch);
+    if (subscribers === undefined) return batch?.buffer?.release();
     const { active, groups, paused, selections } = subscribers;
     const selected = selections.empty ? undefined : selections.takeBatches(batch);
     if (batch === undefined) return this.#distributeSelected(active, selected);
@@ -495,7 +521,7 @@ export class FanOut {
   #resolveFlushes(): void {
     if (!this.#flushes?.size) return;
     const { direct = [], groups } = this.#subscribers ?? {};
-    const positions = direct.map(({ queue }) => queue.position);
+    const positions = direct.map(({ position }) => position);
     const sent = Math.min(...positions, groups?.position ?? Number.POSITIVE_INFINITY);
     for (const flush of this.#flushes) if (sent >= flush.call) flush.resolve();
   }

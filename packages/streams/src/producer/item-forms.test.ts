@@ -12,7 +12,6 @@ const Orders = defineStream<{ readonly id: number }>("orders", {
 });
 const trace = new Uint8Array(25).fill(0xab);
 const forms = new ItemForms(
-  2,
   translationOf(Orders, () => silentLogger),
   true,
 );
@@ -22,14 +21,10 @@ const framed = (items: readonly Uint8Array[]) => ({
   items: items.length,
 });
 
-it("items lose their trace contexts for consumers that do not read them, and get an earlier version", () => {
+it("items lose their trace contexts when they get an earlier version", () => {
   const batch = framed([
     withTrace(encoded({ id: 1 }), trace),
     withTrace(encoded({ id: 2 }), trace),
-  ]);
-  expect(splitFrames(forms.translate(batch, 2).frames)).toEqual([
-    encoded({ id: 1 }),
-    encoded({ id: 2 }),
   ]);
   const earlier = forms.translate(batch, 1);
   expect(splitFrames(earlier.frames)).toEqual([encoded({ number: 1 }), encoded({ number: 2 })]);

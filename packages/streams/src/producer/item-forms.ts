@@ -2,9 +2,8 @@ import { type Translation, translateFrames } from "../define-stream.ts";
 import { itemOfTraced } from "../item-trace.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
 
-/** Converts a producer's batches for consumers that get its items in another form. */
+/** Converts a producer's batches for consumers that get its items in an earlier version. */
 export class ItemForms {
-  readonly #version: number;
   readonly #translation: Translation;
   readonly #hasTraces: boolean;
   /**
@@ -14,11 +13,9 @@ export class ItemForms {
   readonly #translated = new Map<number, EncodedBatch>();
 
   /**
-   * @param version - The producer's version of the stream.
    * @param hasTraces - True if the producer's items have trace contexts. See `item-trace.ts`.
    */
-  constructor(version: number, translation: Translation, hasTraces: boolean) {
-    this.#version = version;
+  constructor(translation: Translation, hasTraces: boolean) {
     this.#translation = translation;
     this.#hasTraces = hasTraces;
   }
@@ -31,7 +28,7 @@ export class ItemForms {
     if (known !== undefined) return known;
     const translate = (item: Uint8Array): Uint8Array => {
       const plain = this.#hasTraces ? itemOfTraced(item) : item;
-      return version === this.#version ? plain : this.#translation.translate(plain, version);
+      return this.#translation.translate(plain, version);
     };
     const frames = translateFrames({ translate }, batch.frames, version);
     const translated = { frames, items: batch.items };

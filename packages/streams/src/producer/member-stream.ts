@@ -3,6 +3,7 @@ import type { Clock } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
 import { frameHeaderBytes, itemCost } from "@mosaik/transport/advanced";
 import { assignedItemsMax } from "../config.ts";
+import { joinBytes } from "../join-bytes.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../wire.ts";
 import type { BulkWindow } from "./bulk-window.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
@@ -65,6 +66,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** A group gets all items. */
   readonly selection = undefined;
   readonly lag = undefined;
+  readonly backlog = undefined;
   /** A counter value that says how recently the group gave this member items. */
   servedAt = 0;
   readonly #member: JoiningMember;
@@ -325,13 +327,6 @@ class OutgoingParcels {
   /** The frames in order. Small ranges are copied into one, which costs less than a write for each. */
   parts(): Uint8Array[] {
     const parts = this.#ranges.map(({ frames, from, to }) => frames.subarray(from, to));
-    if (parts.length === 1 || this.bytes >= parts.length * uncopiedBytesMin) return parts;
-    const joined = new Uint8Array(this.bytes);
-    let at = 0;
-    for (const part of parts) {
-      joined.set(part, at);
-      at += part.byteLength;
-    }
-    return [joined];
+    return this.bytes >= parts.length * uncopiedBytesMin ? parts : [joinBytes(parts)];
   }
 }

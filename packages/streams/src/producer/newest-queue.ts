@@ -1,4 +1,5 @@
 import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/transport/advanced";
+import { joinBytes } from "../join-bytes.ts";
 import type {
   EncodedBatch,
   Lag,
@@ -49,9 +50,11 @@ export class NewestQueue implements OutgoingQueue {
     readonly lag: Lag;
     readonly windowBytes: number;
     readonly sequence: number;
+    /** The credit for that window, if the queue shares it with a backlog. */
+    readonly credit?: SendCredit;
   }) {
     this.#lag = init.lag;
-    this.#credit = new SendCredit(init.windowBytes);
+    this.#credit = init.credit ?? new SendCredit(init.windowBytes);
     this.#start = init.sequence;
   }
 
@@ -133,7 +136,7 @@ export class NewestQueue implements OutgoingQueue {
     }
     this.#waitingBytes -= bytes;
     this.#items += frames.length;
-    const joined = join(frames, bytes);
+    const joined = joinBytes(frames);
     this.#bytes += payloadBytes(joined, frames.length);
     return { gap: 0, frames: joined, runs };
   }
@@ -192,16 +195,4 @@ export class NewestQueue implements OutgoingQueue {
     this.#told = before + 1;
     this.#toldSkipped = skipped;
   }
-}
-
-function join(frames: readonly Uint8Array[], bytes: number): Uint8Array {
-  const [first] = frames;
-  if (first !== undefined && frames.length === 1) return first;
-  const joined = new Uint8Array(bytes);
-  let at = 0;
-  for (const frame of frames) {
-    joined.set(frame, at);
-    at += frame.byteLength;
-  }
-  return joined;
 }

@@ -10,9 +10,19 @@ import { NewestQueue } from "./newest-queue.ts";
 import type { OutgoingQueue, TakenFrames } from "./outgoing-queue.ts";
 import type { Selection } from "./selection.ts";
 
+/** What a subscription sends before the message `caught-up`. */
+export interface QueuedBacklog {
+  readonly kind: "recent" | "state";
+  /** It shares its credit with the queue of live items, but no lag limit applies to it. */
+  readonly queue: OutgoingQueue;
+  /** The sequence of the first live item. */
+  readonly end: number;
+}
+
 /** The producer's end of a subscription: sends the items of its queue over its link. */
 export class OutgoingStream implements LinkListener<StreamMessage> {
   queue: OutgoingQueue;
+  readonly backlog: QueuedBacklog | undefined;
   /** How many times there was something to send since the consumer ran out of credit. */
   flushesWithoutCredit = 0;
   /** True if the consumer has ever returned credit. */
@@ -48,11 +58,14 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #stuckAtMs: number | undefined;
   /** The number of dropped items that the consumer has been told about. */
   #toldDropped = 0;
+  /** The backlog, until the consumer has been told that it has caught up. */
+  #unsent: QueuedBacklog | undefined;
   #state: "open" | "finishing" | "finished" = "open";
 
   constructor(init: {
     readonly link: StreamLink;
     readonly queue: OutgoingQueue;
+    readonly backlog: QueuedBacklog | undefined;
     readonly selection: Selection | undefined;
     readonly lag: Subscribe["lag"];
     readonly isPlain: boolean;
@@ -69,6 +82,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   }) {
     this.#link = init.link;
     this.queue = init.queue;
+    this.backlog = init.backlog;
+    this.#unsent = init.backlog;
     this.version = init.version;
     this.info = init.info;
     this.#clock = init.clock;
@@ -89,6 +104,11 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
 
   get uptimeMs(): number {
     return this.#clock.monotonic() - this.#since;
+  }
+
+  /** The sequence of the oldest item that has not been sent. It is -1 while a backlog is waiting. */
+  get position(): number {
+    return this.#unsent?.queue.empty === false ? -1 : this.queue.position;
   }
 
   /** True if the next item waits for a limit of the producer, not for the consumer. */
@@ -113,18 +133,19 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
       this.flushesWithoutCredit++;
       return;
     }
-    while (!this.queue.empty && !this.#link.full) {
-      const bytesMax = this.#pace && this.queue.ready ? this.#pace.allowance() : undefined;
+    for (let queue = this.#nextQueue(); !queue.empty; queue = this.#nextQueue()) {
+      if (this.#link.full) return;
+      const bytesMax = this.#pace && queue.ready ? this.#pace.allowance() : undefined;
       this.#isPaced = bytesMax !== undefined && bytesMax <= 0;
       if (this.#isPaced) return;
-      const next = this.queue.take(bytesMax);
+      const next = queue.take(bytesMax);
       if (next === undefined) {
         this.#needsCredit = true;
         this.#bulk?.onFull(this.queue.outstanding, this.#clock.monotonic());
         return;
       }
       this.#pace?.spend(next.frames.byteLength);
-      this.#sendLostKeys(0);
+      if (queue === this.queue) this.#sendLostKeys(0);
       if (next.runs !== undefined) this.#sendRuns(next.runs, next);
       else {
         this.#toldDropped += next.gap;
@@ -132,11 +153,30 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
         this.#link.sendData(next.frames, next.sent);
       }
     }
-    if (this.#state !== "finishing" || !this.queue.empty) return;
-    const skipped = this.queue.takeSkipped();
-    if (skipped > 0) this.#link.send({ kind: "runs", runs: [skipped, 0, 0] });
+    if (this.#state !== "finishing") return;
+    this.#sendSkipped(this.queue);
     this.#state = "finished";
     this.#link.send({ kind: "end" });
+  }
+
+  /** Returns the queue to send from, and tells the consumer when it has caught up. */
+  #nextQueue(): OutgoingQueue {
+    const backlog = this.#unsent;
+    if (backlog === undefined) return this.queue;
+    if (!backlog.queue.empty) return backlog.queue;
+    // A queue of the newest items holds the recent items itself.
+    if (this.queue.position >= backlog.end) {
+      this.#unsent = undefined;
+      this.#sendSkipped(backlog.queue);
+      this.#link.send({ kind: "caught-up" });
+    }
+    return this.queue;
+  }
+
+  /** Tells the consumer how many items its filter left out after the last item of an empty queue. */
+  #sendSkipped(queue: OutgoingQueue): void {
+    const skipped = queue.takeSkipped();
+    if (skipped > 0) this.#link.send({ kind: "runs", runs: [skipped, 0, 0] });
   }
 
   /**
@@ -158,7 +198,9 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
 
   /** Tells the consumer how many items it will not get, before the subscription is closed for good. */
   sendLastGap(): void {
-    const count = this.queue.waiting.items + this.queue.dropped - this.#toldDropped;
+    if (this.#unsent?.kind === "state") return; // the consumer has no position to count from
+    const recent = this.#unsent?.queue.waiting.items ?? 0;
+    const count = recent + this.queue.waiting.items + this.queue.dropped - this.#toldDropped;
     this.#sendLostKeys(this.queue.waiting.items);
     if (count > 0) this.#link.send({ kind: "gap", count });
   }

@@ -1,10 +1,17 @@
 import { checkRule, type PeerRule } from "@mosaik/discovery";
-import { type Clock, checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives";
+import {
+  type Clock,
+  checkInteger,
+  checkOptions,
+  checkType,
+  type OptionNames,
+} from "@mosaik/primitives";
 import {
   consumersMaxDefault,
   consumersPerPeerMaxDefault,
   lagDefaults,
   latestBytesMaxDefault,
+  recentDefaults,
 } from "../config.ts";
 import { checkCountOptions, type SubscriptionCount } from "../connected-peers.ts";
 import type { ProducedStream } from "../diagnostics.ts";
@@ -61,7 +68,7 @@ export interface LagOptions {
 }
 
 /** Options of {@link Streams.produce}. */
-export interface ProduceOptions {
+export interface ProduceOptions<Input = never> {
   /**
    * Decides which consumers may subscribe, in addition to `allow.consume` of the definition.
    * Default: all consumers.
@@ -83,13 +90,44 @@ export interface ProduceOptions {
   readonly maxConsumersPerPeer?: number;
   /**
    * The consumers that the producer needs to be online. `send()` waits for them. Default: one
-   * consumer.
+   * consumer, or none if the producer has `recent` or `initialState`.
    *
    * A new producer also waits up to a second for the other consumers that it knows of, so that they
    * get its first items. With `{ atLeast: 0 }`, it never waits, and consumers that were already
    * running get a gap for the items that they missed.
    */
   readonly onlineWhen?: SubscriptionCount;
+  /**
+   * Keeps the newest items in memory, for consumers that `start` in the past or have lost their
+   * connection. They are gone when the producer closes. Default: no items are kept.
+   */
+  readonly recent?: {
+    /** The maximum number of items. Default: 65,536. */
+    readonly items?: number;
+    /** The maximum size of the encoded items, plus 4 bytes for each. Default: 8 MiB. */
+    readonly bytes?: number;
+  };
+  /**
+   * Returns items that describe the current state, for each consumer that starts with
+   * `"initial-state"`. They stand for all items that have been sent. A `send()` that is still
+   * waiting follows the state, so change the state after `send()` has resolved.
+   *
+   * The function must be synchronous. If it throws, or returns an invalid item or more than 16 MiB,
+   * the error is logged, and the consumer is refused with `state-failed` and tries again. Default:
+   * such consumers start with the `recent` items.
+   *
+   * @example
+   * ```ts
+   * const prices = new Map<string, number>();
+   * const producer = node.streams.produce(Quotes, {
+   *   initialState: () => [...prices].map(([symbol, price]) => ({ symbol, price })),
+   * });
+   *
+   * await producer.send({ symbol: "EURUSD", price: 1.1 });
+   * prices.set("EURUSD", 1.1);
+   * ```
+   */
+  readonly initialState?: () => Iterable<Input>;
   /**
    * How far a consumer may fall behind, and what happens then. Default: a consumer is disconnected
    * at 65,536 items or 8 MiB.
@@ -110,6 +148,8 @@ const produceOptions: OptionNames<ProduceOptions> = {
   maxConsumers: true,
   maxConsumersPerPeer: true,
   onlineWhen: true,
+  recent: true,
+  initialState: true,
   lag: true,
   egress: true,
   priority: true,
@@ -128,12 +168,15 @@ const egressOptions: OptionNames<EgressOptions> = {
 };
 
 /** Throws a `TypeError` for an unknown option of a producer, or a rule that is not a function. */
-export function checkProduceOptions(options: ProduceOptions): void {
+export function checkProduceOptions(options: ProduceOptions<unknown>): void {
   checkOptions("produce()", options, produceOptions);
   checkOptions("lag", options.lag, lagOptions);
   checkOptions("egress", options.egress, egressOptions);
   checkCountOptions("onlineWhen", options.onlineWhen);
   checkRule("allow", options.allow);
+  checkOptions("recent", options.recent, { items: true, bytes: true });
+  const { initialState = () => [] } = options;
+  checkType("initialState", "a function", initialState, typeof initialState === "function");
 }
 
 /** The validated options of a producer, with the defaults filled in. */
@@ -142,6 +185,8 @@ export interface ProducerSettings {
   readonly consumersMax: number;
   readonly consumersPerPeerMax: number;
   readonly lag: Lag;
+  /** The limits of the recent items, if the producer keeps any. */
+  readonly recent: Lag | undefined;
   /** The limits for consumers that get only the newest items. */
   readonly latestLag: Lag;
   /** True if consumers may choose that the producer waits for them. */
@@ -165,7 +210,7 @@ export interface ProducerSettings {
  * @throws `RangeError` if an option is out of range.
  */
 export function producerSettings(
-  options: ProduceOptions,
+  options: ProduceOptions<unknown>,
   clock: Clock,
   traces: boolean,
 ): ProducerSettings {
@@ -181,6 +226,7 @@ export function producerSettings(
     consumersMax: maxConsumers,
     consumersPerPeerMax: maxConsumersPerPeer,
     lag: checked,
+    recent: options.recent && recentLimits(options.recent),
     latestLag: { ...checked, policy: "latest", bytesMax: lag.bytesMax ?? latestBytesMaxDefault },
     allowsWait: lag.allowWait ?? checked.policy === "wait",
     pace: egressLimits(egress, clock),
@@ -204,6 +250,13 @@ function checkedLag(options: LagOptions): Lag {
     throw new RangeError(`unknown lag policy "${policy}": expected ${allowed}`);
   }
   return { policy, itemsMax, bytesMax };
+}
+
+function recentLimits(options: NonNullable<ProduceOptions["recent"]>): Lag {
+  const { items = recentDefaults.items, bytes = recentDefaults.bytes } = options;
+  checkInteger("recent.items", items, 1);
+  checkInteger("recent.bytes", bytes, 1);
+  return { policy: "drop-oldest", itemsMax: items, bytesMax: bytes };
 }
 
 function egressLimits(options: EgressOptions, clock: Clock): PaceLimits {

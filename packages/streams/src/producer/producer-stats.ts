@@ -1,6 +1,6 @@
 import { type Counter, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { refusedMax } from "../config.ts";
+import { refusedMax, stateErrorIntervalMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
 import { type ProducedStream, streamsMetrics } from "../diagnostics.ts";
 import { formatLagChoice } from "../lag-choice.ts";
@@ -19,6 +19,7 @@ export class ProducerStats {
   #measurement: OncePerTurn | undefined;
   #hasWarned = false;
   #hasWarnedOfKeys = false;
+  #stateFailedAtMs = Number.NEGATIVE_INFINITY;
   #hasWarnedOfOverrun = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
@@ -108,6 +109,16 @@ export class ProducerStats {
     this.#context.log.child(this.#stream).warn(message, { consumer });
   }
 
+  /** Logs why a consumer did not get an initial state, unless such an error was logged recently. */
+  reportFailedState(consumer: PeerId, error: unknown): void {
+    const now = this.#context.clock.monotonic();
+    if (now < this.#stateFailedAtMs + stateErrorIntervalMs) return;
+    this.#stateFailedAtMs = now;
+    const message =
+      "`initialState` threw an error, or returned an invalid item or too many items, so a consumer gets nothing until it succeeds";
+    this.#context.log.child(this.#stream).error(message, { consumer, error });
+  }
+
   /** Counts the items that a member of a consumer group left to the others. */
   countReturned({ info, group }: MemberStream, items: number): void {
     if (items === 0) return;
@@ -155,10 +166,17 @@ export class ProducerStats {
 /** Returns the statistics of one subscription of a producer. */
 export function figuresOf({
   queue,
+  backlog,
   uptimeMs,
 }: OutgoingStream | MemberStream): Omit<SubscriptionInfo, "stream" | "peer"> {
-  const { items, bytes, dropped, filtered } = queue;
-  return { items, bytes, dropped, filtered, uptimeMs };
+  const { items = 0, bytes = 0, filtered = 0 } = backlog?.queue ?? {};
+  return {
+    items: items + queue.items,
+    bytes: bytes + queue.bytes,
+    dropped: queue.dropped,
+    filtered: filtered + queue.filtered,
+    uptimeMs,
+  };
 }
 
 /** The subscriptions of a producer for diagnostics, with what the consumers chose. */

@@ -16,6 +16,7 @@ import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import { encodeValidItem, type StreamDefinition, validateItem } from "../define-stream.ts";
 import { withTrace } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
+import type { ProducerPosition } from "../start.ts";
 import { writableOf } from "../web-streams.ts";
 import type { FanOut, SendOutcome } from "./fan-out.ts";
 
@@ -60,7 +61,7 @@ export class Producer<Item, Input = Item> {
 
   /**
    * True while the `onlineWhen` condition is met. By default, a producer is online while it has a
-   * consumer.
+   * consumer, and always if it has `recent` or `initialState`.
    */
   get online(): boolean {
     return this.#fanOut.connected.online;
@@ -70,7 +71,7 @@ export class Producer<Item, Input = Item> {
    * The position of the next item. `incarnation` identifies this run of the producer, and changes
    * each time the node starts to produce the stream. `sequence` counts the items of the run from 0.
    */
-  get position(): { readonly incarnation: string; readonly sequence: number } {
+  get position(): ProducerPosition {
     return this.#fanOut.position;
   }
 
@@ -88,7 +89,7 @@ export class Producer<Item, Input = Item> {
    * Sends an item to all current consumers. Waits until the producer is online and its queues have
    * room, and resolves when the item is queued, not when it has arrived. Items keep their order and
    * reach each consumer at most once. An item that no consumer's filter matches is not even
-   * encoded.
+   * encoded, unless the producer keeps `recent` items.
    *
    * The item was not sent if the call rejects.
    *

@@ -51,9 +51,11 @@ export class SendQueue implements OutgoingQueue {
     readonly lag: Lag;
     readonly windowBytes: number;
     readonly sequence: number;
+    /** The credit for that window, if the queue shares it with a backlog. */
+    readonly credit?: SendCredit;
   }) {
     this.#lag = init.lag;
-    this.#credit = new SendCredit(init.windowBytes);
+    this.#credit = init.credit ?? new SendCredit(init.windowBytes);
     this.#position = init.sequence;
   }
 
@@ -79,6 +81,14 @@ export class SendQueue implements OutgoingQueue {
 
   get waiting(): { readonly items: number; readonly bytes: number } {
     return { items: this.#waitingItems, bytes: this.#waitingBytes };
+  }
+
+  /** The waiting items of a queue that no filter applies to. */
+  get batches(): EncodedBatch[] {
+    const [first, ...others] = this.#batches.slice(this.#head).filter((each) => each !== undefined);
+    if (first === undefined) return [];
+    const frames = first.frames.subarray(this.#goneBytes);
+    return [{ frames, items: first.items - this.#goneItems }, ...others];
   }
 
   get position(): number {

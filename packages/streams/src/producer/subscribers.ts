@@ -1,6 +1,7 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { decodeHex, invariant, type PeerId } from "@mosaik/primitives";
+import { decodeHex, encodeHex, invariant, type PeerId } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
+import { SendCredit } from "@mosaik/transport/advanced";
 import type { StreamsEnvironment } from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";
@@ -9,6 +10,7 @@ import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
 import { ItemForms } from "./item-forms.ts";
+import type { Backlog, LateJoiner, LateJoiners } from "./late-joiners.ts";
 import { LiveGroups } from "./live-groups.ts";
 import type { MemberStream } from "./member-stream.ts";
 import { NewestQueue } from "./newest-queue.ts";
@@ -39,15 +41,17 @@ export interface SubscribedProducer {
   /** The id of the producer's run. */
   readonly incarnation: string;
   readonly stats: ProducerStats;
+  readonly lateJoiners: LateJoiners | undefined;
   /** When the producer started, in milliseconds of the monotonic clock. */
   readonly startedAtMs: number;
   /** Sequence of the next item. */
   sequence(): number;
-  /** Accepts or refuses a consumer that a rule has decided about. */
+  /** Accepts or refuses a consumer that had to wait. See {@link Subscribers.subscribe}. */
   subscribe(
     link: StreamLink,
     message: Subscribe,
     info: PeerInfo | undefined,
+    isOwnTurn: boolean,
   ): Subscribed | Promise<Subscribed>;
   /** Distributes the items so far, before a change takes effect for later items. */
   distribute(): void;
@@ -93,7 +97,7 @@ export class Subscribers {
       review: () => this.review(),
     });
     this.selections = new Selections(clock, () => producer.changed());
-    this.forms = new ItemForms(version, translation, settings.traces);
+    this.forms = new ItemForms(translation, settings.traces);
   }
 
   /** All subscriptions, including the members of consumer groups. */
@@ -123,37 +127,41 @@ export class Subscribers {
 
   /**
    * Accepts or refuses a consumer, once `allow` has decided about it. Returns the listener of its link, if it is
-   * accepted.
+   * accepted. `isOwnTurn` is true if nothing else has happened in this turn of the event loop.
    */
   subscribe(
     link: StreamLink,
     message: Subscribe,
     info: PeerInfo | undefined,
+    isOwnTurn: boolean,
   ): Subscribed | Promise<Subscribed> {
-    const { definition, environment, incarnation, settings, startedAtMs, stats } = this.#producer;
-    const { version } = definition;
+    const { definition, environment, incarnation, lateJoiners, settings, stats } = this.#producer;
+    const again = (ownTurn: boolean) =>
+      link.closed ? undefined : this.#producer.subscribe(link, message, info, ownTurn);
     const refusal = this.#admission.decide(message, info, this.all.length);
-    if (refusal instanceof Promise) {
-      return refusal.then(() =>
-        link.closed ? undefined : this.#producer.subscribe(link, message, info),
-      );
-    }
+    if (refusal instanceof Promise) return refusal.then(() => again(false));
     if (refusal !== undefined) return this.#refuse(link, refusal);
     invariant(info !== undefined, "a consumer without a catalog entry is refused");
-    const choice = message.group ? undefined : readSelectionRequest(message);
-    if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
-    this.#producer.distribute();
-    const agreed = agreedVersion(this.#admission.offered, message) ?? version; // otherwise it was refused
     const { group, window: windowBytes } = message;
+    if (message.start === "initial-state" && lateJoiners?.initialState && !isOwnTurn) {
+      // The application may not have seen yet that a `send()` has resolved, and its state would
+      // lack that item. By the next turn, it has.
+      return new Promise((resolve) => environment.context.clock.soon(() => resolve(again(true))));
+    }
+    const choice = group ? undefined : readSelectionRequest(message);
+    if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
+    const version = agreedVersion(this.#admission.offered, message) ?? definition.version; // otherwise it was refused
+    const isSame = version === definition.version;
+    // The filter and the key are about items of the consumer's version.
+    const isSelected = isSame && version === message.version;
+    const joiner = { peer: link.peer, version, choice: isSelected ? choice : undefined };
+    this.#producer.distribute();
+    const backlog = group ? undefined : this.#backlogFor(joiner, message, link.rttMs);
+    if (typeof backlog === "string") return this.#refuse(link, backlog);
     const bulk = settings.isLow ? new BulkWindow(windowBytes) : undefined;
-    // Trace contexts travel outside the encoded item, so a zone does not encrypt them.
-    const traces = settings.traces && message.traces === true && agreed === version;
-    const isSame = agreed === version && traces === settings.traces;
-    const limits = settings.pace;
-    const sequence = this.#producer.sequence();
+    const sequence = this.#producer.sequence() - (backlog?.items ?? 0);
     // Earlier items of a known group went to its other members, or still wait for it.
     const isNewcomer = group === undefined || this.groups?.get(group.name) === undefined;
-    const ageMs = Math.floor(environment.context.clock.monotonic() - startedAtMs);
     const stream = group
       ? this.#consumerGroups().join(group.name, {
           link,
@@ -161,26 +169,31 @@ export class Subscribers {
           concurrency: group.concurrency,
           windowBytes,
           bulk,
-          limits,
+          limits: settings.pace,
           convert: ({ frames, from, to }) =>
             isSame
               ? undefined
-              : this.forms.translate({ frames: frames.subarray(from, to), items: 1 }, agreed)
+              : this.forms.translate({ frames: frames.subarray(from, to), items: 1 }, version)
                   .frames,
         })
-      : this.#add(link, info, { ...message, traces }, agreed, bulk, sequence, choice);
+      : this.#add(link, info, message, joiner, bulk, backlog);
     stats.accept(link.peer);
+    const selection = stream.selection?.state;
     link.send({
       kind: "accepted",
       incarnation: decodeHex(incarnation),
       sequence,
-      ...(isNewcomer && sequence > 0 && { ageMs }),
-      ...(agreed !== message.version && { version: agreed }),
-      ...(stream.selection && { selection: stream.selection.state }),
+      ...(backlog && { backlog: backlog.kind }),
+      ...(isNewcomer && sequence > 0 && { ageMs: this.#ageMs }),
+      ...(version !== message.version && { version }),
+      ...(selection && {
+        selection: { ...selection, selected: selection.selected - (backlog?.selected ?? 0) },
+      }),
       ...(stream.selection?.filter !== undefined && { filters: true }),
-      ...(traces && { traces: true }),
+      ...(settings.traces && isSame && { traces: true }),
       ...(bulk && !group && { window: bulk.bytes }),
     });
+    if (backlog !== undefined && stream instanceof OutgoingStream) stream.flush();
     this.#producer.changed();
     this.groups?.share();
     return stream;
@@ -262,43 +275,91 @@ export class Subscribers {
     this.#producer.stats.refuse(link.peer, reason);
   }
 
-  /** Adds a consumer that gets the items in a version, from a sequence on. */
+  /** The time since the producer started, in milliseconds. */
+  get #ageMs(): number {
+    const { environment, startedAtMs } = this.#producer;
+    return Math.floor(environment.context.clock.monotonic() - startedAtMs);
+  }
+
+  /** Returns what a consumer gets before the live items, if anything, or the reason to refuse it. */
+  #backlogFor(
+    joiner: LateJoiner,
+    { resume, start, waitedMs = Number.NEGATIVE_INFINITY }: Subscribe,
+    rttMs: number,
+  ): Backlog | StreamReason | undefined {
+    const { environment, incarnation, lateJoiners, stats } = this.#producer;
+    if (lateJoiners === undefined) return undefined;
+    const next = this.#producer.sequence();
+    const isResuming = resume !== undefined && encodeHex(resume.incarnation) === incarnation;
+    // A consumer that was there before the producer wants its first items, whatever its start is.
+    const wantsAll = start !== undefined || waitedMs + rttMs >= this.#ageMs;
+    const wanted = isResuming ? resume.sequence : wantsAll ? 0 : next;
+    const first = Math.min(next, Math.max(wanted, lateJoiners.oldest));
+    const hasState = start === "initial-state" && lateJoiners.initialState !== undefined;
+    const needsState = hasState && (!isResuming || first > wanted);
+    if (!needsState && first === next) return undefined;
+    // A consumer that has not asked for the past is better served by a gap than by a delay.
+    if (!environment.backlogs.hasRoomFor(joiner.peer)) return start && "no-capacity";
+    if (!needsState) return lateJoiners.recentFrom(first, joiner);
+    try {
+      return lateJoiners.takeState(joiner);
+    } catch (error) {
+      stats.reportFailedState(joiner.peer, error);
+      return "state-failed";
+    } finally {
+      this.#producer.distribute(); // the function may have sent items, which its state includes
+    }
+  }
+
+  /** Adds a consumer that gets its backlog, and then the items from now on. */
   #add(
     link: StreamLink,
     info: PeerInfo,
     message: Subscribe,
-    agreed: number,
+    { version, choice }: LateJoiner,
     bulk: BulkWindow | undefined,
-    sequence: number,
-    choice: SelectionRequest | undefined,
+    backlog: Backlog | undefined,
   ): OutgoingStream {
     const { definition, environment, settings, stats } = this.#producer;
-    const { version } = definition;
-    // The filter and the key are about items of the consumer's version.
-    const isSameVersion = agreed === version && agreed === message.version;
-    const isSameForm = message.traces === settings.traces;
-    const selection =
-      choice && isSameVersion && isSameForm ? this.selections.join(choice) : undefined;
+    const selection = choice && this.selections.join(choice);
     const policy = policyFor(message.lag, selection, settings);
     const isLatest = policy === "latest";
     const lag = isLatest
       ? environment.queueMemory.limit(settings.latestLag)
       : withPolicy(this.#lag, policy);
-    const queueInit = { lag, windowBytes: message.window, sequence };
+    const end = this.#producer.sequence();
+    const start = end - (backlog?.items ?? 0);
+    const init = { lag, windowBytes: message.window, credit: new SendCredit(message.window) };
+    const queue = isLatest
+      ? new NewestQueue({ ...init, sequence: start })
+      : new SendQueue({ ...init, sequence: end });
+    const queued = backlog && {
+      kind: backlog.kind,
+      queue: new SendQueue({ ...init, sequence: start }),
+      end,
+    };
+    if (queued !== undefined) {
+      // Live items replace recent items with the same key, so both wait in one queue.
+      const target = isLatest && queued.kind === "recent" ? queue : queued.queue;
+      for (const batch of backlog?.batches ?? []) target.push(batch);
+      environment.backlogs.hold(queued.queue, link.peer);
+    }
     const stream = new OutgoingStream({
       link,
-      version: agreed,
+      version,
       info,
-      queue: isLatest ? new NewestQueue(queueInit) : new SendQueue(queueInit),
+      queue,
+      backlog: queued,
       selection,
       lag: message.lag,
-      isPlain: selection === undefined && agreed === version && isSameForm,
+      isPlain: selection === undefined && version === definition.version,
       bulk,
       // With any other policy, the consumer's interval would become the pace of the producer and of all its consumers.
       limits: { ...settings.pace, everyMs: isLatest ? message.lag?.everyMs : undefined },
       clock: environment.context.clock,
       onProgress: () => this.#producer.progressed(),
       onEnd: (ended, reason) => {
+        if (queued !== undefined) environment.backlogs.release(queued.queue);
         if (reason.name === "incompatible") stats.refuse(link.peer, reason.name);
         this.#remove(ended, reason.by === "transport" || reason.name === "too-slow");
       },

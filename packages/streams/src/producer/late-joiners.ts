@@ -1,0 +1,191 @@
+import { detached, MosaikError, type PeerId } from "@mosaik/primitives";
+import {
+  frame,
+  frameHeaderBytes,
+  frameKinds,
+  framesCost,
+  itemCost,
+} from "@mosaik/transport/advanced";
+import { batchBytes, initialStateCostMax, type StreamsEnvironment } from "../config.ts";
+import {
+  decodeItem,
+  encodeValidItem,
+  type StreamDefinition,
+  splitFrames,
+  type Translation,
+  translateFrames,
+  validateItem,
+} from "../define-stream.ts";
+import { itemOfTraced, withTrace } from "../item-trace.ts";
+import { joinBytes } from "../join-bytes.ts";
+import type { EncodedBatch, Lag } from "./outgoing-queue.ts";
+import type { ProduceOptions } from "./produce-options.ts";
+import { Selection, type SelectionRequest } from "./selection.ts";
+import { SendQueue } from "./send-queue.ts";
+
+/** What a new subscription gets before the live items, in the form that its consumer reads. */
+export interface Backlog {
+  readonly kind: "recent" | "state";
+  readonly batches: readonly EncodedBatch[];
+  /** The number of recent items that it covers, including those that a filter leaves out. */
+  readonly items: number;
+  /** How many of these items the consumer's selection has selected. */
+  readonly selected: number;
+}
+
+/** The consumer that a {@link Backlog} is for. */
+export interface LateJoiner {
+  readonly peer: PeerId;
+  /** The version in which it gets the items. */
+  readonly version: number;
+  /** What the producer evaluates for it, if it does not get all items. */
+  readonly choice: SelectionRequest | undefined;
+}
+
+/** Stands for a recent item that its own producer cannot decode. */
+const undecodable = Symbol("undecodable");
+
+/** Serves a producer's recent items and its initial state to consumers that subscribe late. */
+export class LateJoiners {
+  /** A hot reload replaces these two. */
+  definition: StreamDefinition<unknown, never>;
+  initialState: ProduceOptions<unknown>["initialState"];
+  readonly #environment: StreamsEnvironment;
+  readonly #translation: Translation;
+  readonly #traces: boolean;
+  /** The recent items are a queue that nobody reads, and that drops its oldest items. */
+  readonly #recent: { readonly queue: SendQueue; readonly lag: Lag } | undefined;
+
+  constructor(init: {
+    readonly environment: StreamsEnvironment;
+    readonly definition: StreamDefinition<unknown, never>;
+    readonly translation: Translation;
+    readonly initialState: ProduceOptions<unknown>["initialState"];
+    /** The limits of the recent items, if the producer keeps any. */
+    readonly recent: Lag | undefined;
+    /** True if the producer's items have trace contexts. */
+    readonly traces: boolean;
+  }) {
+    this.definition = init.definition;
+    this.initialState = init.initialState;
+    this.#environment = init.environment;
+    this.#translation = init.translation;
+    this.#traces = init.traces;
+    const lag = init.recent;
+    this.#recent = lag && { lag, queue: new SendQueue({ lag, windowBytes: 0, sequence: 0 }) };
+  }
+
+  /** The sequence of the oldest recent item. It is infinite if the producer keeps none. */
+  get oldest(): number {
+    return this.#recent?.queue.position ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Adds the producer's next batch to the recent items. */
+  push({ frames, items }: EncodedBatch): void {
+    // A copy, because a small batch would otherwise keep a whole send buffer in memory.
+    this.#recent?.queue.push({ frames: new Uint8Array(frames), items });
+    this.#recent?.queue.trim();
+  }
+
+  /** Returns the recent items from a sequence on, which must not be before {@link oldest}. */
+  recentFrom(sequence: number, { peer, version, choice }: LateJoiner): Backlog | undefined {
+    if (this.#recent === undefined) return undefined;
+    const rest = new SendQueue({ lag: this.#recent.lag, windowBytes: 0, sequence });
+    rest.copy(this.#recent.queue);
+    const { items } = rest.waiting;
+    const { batches: waiting } = rest;
+    PLANTED: if (globalThis.plantedBug === "recent-out-of-order") waiting.reverse();
+    const all = { kind: "recent", batches: waiting, items, selected: items } as const;
+    if (choice === undefined && version === this.definition.version) return all;
+    let cost = 0;
+    for (const batch of all.batches) cost += framesCost(batch.frames, batch.items);
+    this.#environment.backlogs.charge(peer, cost);
+    if (choice !== undefined) return { ...all, ...this.#select(all.batches, choice) };
+    const translate = (item: Uint8Array) => this.#translation.translate(this.#bare(item), version);
+    const batches = all.batches.map((batch) => ({
+      frames: translateFrames({ translate }, batch.frames, version),
+      items: batch.items,
+    }));
+    return { ...all, batches };
+  }
+
+  /**
+   * Calls `initialState` and encodes its items in one step, so that no item is sent in between.
+   *
+   * @throws Whatever the function throws, `INVALID_VALUE` or `TOO_LARGE`.
+   */
+  takeState({ peer, version, choice }: LateJoiner): Backlog {
+    const batches: EncodedBatch[] = [];
+    let frames: Uint8Array[] = [];
+    let [cost, bytes] = [0, 0];
+    const endBatch = (): void => {
+      if (frames.length > 0) batches.push({ frames: joinBytes(frames), items: frames.length });
+      [frames, bytes] = [[], 0];
+    };
+    const add = (item: unknown): void => {
+      const valid = validateItem(this.definition, item);
+      // Items that the filter leaves out count too, or an endless state would never be stopped.
+      const encoded = this.#convert(encodeValidItem(this.definition, valid), version);
+      cost += itemCost(encoded.byteLength);
+      if (cost > initialStateCostMax) {
+        throw new MosaikError("TOO_LARGE", `the state has more than ${initialStateCostMax} bytes`);
+      }
+      if (choice?.matches?.(valid.value) === false) return;
+      frames.push(frame(frameKinds.data, encoded));
+      bytes += itemCost(encoded.byteLength);
+      if (bytes >= batchBytes) endBatch();
+    };
+    try {
+      detached(() => {
+        for (const item of this.initialState === undefined ? [] : this.initialState()) add(item);
+      });
+    } finally {
+      // Even a function that fails at once has done work that is not visible here.
+      this.#environment.backlogs.charge(peer, Math.max(cost, batchBytes));
+    }
+    endBatch();
+    return { kind: "state", batches, items: 0, selected: 0 };
+  }
+
+  /** Evaluates a consumer's filter and key on recent items, as its selection does on live items. */
+  #select(
+    all: readonly EncodedBatch[],
+    choice: SelectionRequest,
+  ): Pick<Backlog, "batches" | "selected"> {
+    // An item that cannot be decoded is sent, so that the consumer reports it as a gap.
+    const matches = (item: unknown) => item === undecodable || (choice.matches?.(item) ?? true);
+    const selection = new Selection({ ...choice, matches, number: 0 });
+    selection.users = 1;
+    const batches = all.flatMap((batch) => {
+      let offset = 0;
+      for (const bytes of splitFrames(batch.frames)) {
+        const item = this.#decode(bytes);
+        const length = frameHeaderBytes + bytes.byteLength;
+        selection.matches(item);
+        selection.add(item, offset, length);
+        offset += length;
+      }
+      return selection.takeBatch(batch) ?? [];
+    });
+    return { batches, selected: selection.state.selected };
+  }
+
+  #decode(item: Uint8Array): unknown {
+    try {
+      return decodeItem(this.definition, this.#bare(item));
+    } catch {
+      return undecodable;
+    }
+  }
+
+  /** Removes the trace context from a recent item. */
+  #bare(item: Uint8Array): Uint8Array {
+    return this.#traces ? itemOfTraced(item) : item;
+  }
+
+  /** Gives an item of the state the form that live items have for a consumer of this version. */
+  #convert(item: Uint8Array, version: number): Uint8Array {
+    if (version !== this.definition.version) return this.#translation.translate(item, version);
+    return this.#traces ? withTrace(item, undefined) : item;
+  }
+}
