@@ -46,8 +46,8 @@ jobs:
             run: pnpm sim data --planted && pnpm sim quota --planted && pnpm sim greedy --planted && pnpm sim budgets --planted
           - name: a restarted first node
             run: pnpm sim first-node --seeds 500 --from "$FROM" && pnpm sim first-node --planted
-          - name: streams in processes
-            run: pnpm soak streams --minutes 30 --seed "$FROM"
+          - name: planted bugs in streams
+            run: pnpm sim streams --planted
           - name: shared data in processes
             run: go -C tooling/porcupine test && pnpm soak data --minutes 10 --seed "$FROM"
           - name: operations in processes

@@ -30,7 +30,7 @@ export interface PeerRule {
 
 /**
  * A {@link PeerRule} that returns `true` or `false` synchronously. Conditions and the `peers`
- * option of histories and views need this form, because they cannot wait. It is evaluated again
+ * option of views need this form, because they cannot wait. It is evaluated again
  * when the peer's catalog entry changes.
  */
 export type PeerPredicate = (peer: PeerInfo) => boolean;

@@ -79,10 +79,9 @@ test("a node with a folder saves a ban that it learns while it joins", async () 
   expect(after.revocations.value).toEqual([ban]);
 });
 
-test("a node with a folder is the same one after a restart, with its collections, history and views", async () => {
+test("a node with a folder is the same one after a restart, with its collections and views", async () => {
   const before = await start();
   await (await before.open(Prices)).set("nail", 3);
-  await before.history.retain(Price);
   const view = before.views.fold(Latest);
   const producer = before.streams.produce(Price);
   await producer.send(4);
@@ -92,8 +91,6 @@ test("a node with a folder is the same one after a restart, with its collections
   const after = await start();
   expect(after.peer).toBe(before.peer);
   expect(await (await after.open(Prices)).get("nail")).toBe(3);
-  const history = await after.history.retain(Price);
-  expect(history.status.value).toMatchObject({ items: 1, durability: "fsync" });
   const again = after.views.fold(Latest);
   await expect.poll(() => again.get("price")).toBe(4);
   await after.close();

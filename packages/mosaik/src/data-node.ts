@@ -29,7 +29,7 @@ export interface DataOptions {
    * node is a **client**, which stores nothing and sends its requests to the data nodes.
    *
    * - `"memory"` makes the node a data node that keeps the data in memory. **The data is lost if a
-   *   majority of the data nodes stops at once.** With `dir`, the node's identity, history and
+   *   majority of the data nodes stops at once.** With `dir`, the node's identity and
    *   groups are still on disk. A network cannot mix data nodes in memory and on disk.
    * - `false` makes a node with `dir` a client.
    */

@@ -63,7 +63,7 @@ export interface NodeOptions
    * A folder that belongs to this node alone (Node.js only). Unless `data` says otherwise, it makes
    * the node a **data node**, which stores the network's collections, queues, locks and schedules.
    * The folder also holds the node's identity, the addresses of its peers, the logs of its groups,
-   * the history of streams and the checkpoints of views. Default: none, so the node stores nothing
+   * and the checkpoints of views. Default: none, so the node stores nothing
    * on disk, and is a client unless `data` is `"memory"`.
    *
    * **Never start a node on a copy of the folder**: two nodes with the same identity can cause data
@@ -117,7 +117,7 @@ export interface NodeTuning extends ComposeNodeTuning, StandardServicesTuning {
  * |---|---|
  * | Shared data and job queues | `open`, `transaction`, `data` |
  * | Coordination | `lock`, `elect`, `schedule` |
- * | Messaging | `topics`, `presence`, `streams`, `history`, `views`, `functions` |
+ * | Messaging | `topics`, `presence`, `streams`, `views`, `functions` |
  * | The network | `peer`, `invite`, `connect`, `discovery`, `status` |
  * | Shutdown | `close`, `beforeClose`, `closing` |
  */

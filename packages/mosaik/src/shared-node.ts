@@ -27,10 +27,10 @@ const nodesKey = Symbol.for("mosaik.shared-nodes");
  *
  * On a shared node, a module that runs again replaces what it started before:
  *
- * - `functions.serve()`, `queue.work()`, `streams.work()`, `history.work()`, `elect()`,
+ * - `functions.serve()`, `queue.work()`, `streams.work()`, `elect()`,
  *   `schedule()` and `views.fold()` gracefully close their predecessor of the same name, so **a
  *   shared node has one worker per queue**.
- * - `streams.produce()`, `history.retain()` and `groups.join()` reuse what already exists.
+ * - `streams.produce()` and `groups.join()` reuse what already exists.
  * - A `beforeClose()` hook is replaced if you give it a `name`.
  * - Consumers and watches have no name, and are not replaced.
  *

@@ -73,7 +73,6 @@ test("no callback runs in the context of a request, and each request keeps its o
     mails.work(() => void note("job handler"), { concurrency: 3 });
     const tally = await node.groups.join({ key: createGroupKey(), machine: Tally, founders: 1 });
     await tally.when.online();
-    await node.history.retain(Sales, { items: 100 });
     const [sales, count] = [node.streams.produce(Sales), node.views.fold(Count)];
     const [elected, scheduled] = [Promise.withResolvers<true>(), Promise.withResolvers<true>()];
     void node.elect("leader", ({ signal }) => {

@@ -7,7 +7,6 @@ import {
   discovery,
   functions,
   groups,
-  history,
   keyspaceClient,
   streams,
   views,
@@ -25,7 +24,6 @@ import {
   defineSet,
   defineStream,
   defineView,
-  type PeerInfo,
 } from "../src/index.ts";
 import { defineZone, zones } from "../src/zones/index.ts";
 
@@ -48,7 +46,6 @@ const services = () => ({
   functions: functions(),
   groups: groups(),
   ...keyspaceClient(),
-  history: history(),
   views: views(),
   zones: zones(),
 });
@@ -70,8 +67,6 @@ async function openEverything(network: SimulatedNetwork) {
     key,
     producer: node.streams.produce(Numbers),
     consumer: node.streams.consume(Numbers),
-    retained: await node.history.retain(Numbers),
-    replay: node.history.consume(Numbers),
     view: node.views.fold(Sum),
     zone: await node.zones.join(Everyone),
     map: await node.open(Counts),
@@ -110,7 +105,7 @@ const plus = <Options>(options: Options, wrong: object): Options => ({ ...option
 it("every function refuses an option that it does not have", () =>
   simulate(async (network) => {
     const everything = await openEverything(network);
-    const { node, producer, consumer, retained, replay, view, zone } = everything;
+    const { node, producer, consumer, view, zone } = everything;
     const { map, set, list, cell, once, ranking, queue } = everything;
     const throwing: Calls = [
       (wrong) => defineStream("a", wrong),
@@ -139,7 +134,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => streams({ tuning: wrong }),
       (wrong) => functions(wrong),
       (wrong) => functions({ tuning: wrong }),
-      (wrong) => history(wrong),
       (wrong) => views(wrong),
       (wrong) => zones(wrong),
 
@@ -152,7 +146,7 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => node.streams.consume(Other, { lag: { sample: wrong } }),
       (wrong) => node.streams.consume(Other, { onlineWhen: wrong }),
       (wrong) => node.streams.consume(Other, { tuning: wrong }),
-      (wrong) => node.streams.consumeRaw(Other, wrong),
+      (wrong) => node.streams.produce(Other, { recent: wrong }),
       (wrong) => producer.when.online(wrong),
       (wrong) => producer.when.offline(wrong),
       (wrong) => consumer.when.subscribed(wrong),
@@ -162,13 +156,8 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => node.functions.serve(Double, (n) => 2 * n, wrong),
       (wrong) => node.functions.when.available(Double, wrong),
 
-      (wrong) => node.history.consume(Other, wrong),
-      (wrong) => node.history.consume(Other, { start: wrong }),
-      (wrong) => node.history.consume(Other, { peers: wrong }),
-      (wrong) => node.history.consume(Other, { tuning: wrong }),
-      (wrong) => retained.when.reaches(new Map(), wrong),
-      (wrong) => replay.when.live(wrong),
-      (wrong) => replay.batches(wrong),
+      (wrong) => node.streams.consume(Other, { start: wrong }),
+      (wrong) => consumer.when.caughtUp(wrong),
       (wrong) => node.views.fold(OtherSum, wrong),
       (wrong) => node.views.fold(OtherSum, { peers: wrong }),
       (wrong) => view.when.ready(wrong),
@@ -195,9 +184,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => consumer.receive(wrong),
       (wrong) => node.functions.call(Double, 1, wrong),
       (wrong) => node.functions.callAll(Double, 1, wrong),
-      (wrong) => node.history.retain(Other, wrong),
-      (wrong) => node.history.retain(Other, { peers: wrong }),
-      (wrong) => replay.receive(wrong),
       (wrong) => node.zones.join(Everyone, wrong),
       (wrong) => zone.call(Double, 1, wrong),
 
@@ -224,7 +210,6 @@ it("every function refuses an option that it does not have", () =>
     node.streams.produce(Other);
     node.functions.serve(Double, (n) => 2 * n);
     node.views.fold(OtherSum);
-    await node.history.retain(Other);
     expect([await map.size(), (await queue.counts()).waiting]).toEqual([0, 0]);
   }));
 
@@ -240,12 +225,6 @@ it("an option under the name that it has elsewhere is refused with the right nam
     );
     expect(() => node.streams.consume(Numbers, { from: nobody } as never)).toThrow(
       'consume() has no option "from": did you mean "peers"?',
-    );
-    expect(() => node.history.consume(Numbers, { from: "first" } as never)).toThrow(
-      'history.consume() has no option "from": did you mean "start"?',
-    );
-    expect(() => node.history.consume(Numbers, { start: "start" as never })).toThrow(
-      'unknown start "start": expected "first"',
     );
     expect(() => defineFunction("a", { allow: { cal: nobody } as never })).toThrow(
       'allow has no option "cal": did you mean "call"?',
@@ -288,8 +267,6 @@ describe("a rule of the wrong shape never means everyone", () => {
         (allow) => node.functions.serve(Double, (n) => n, { allow }),
         (peers) => node.functions.when.available(Double, { peers }),
         (peers) => node.discovery.when.discovered({ peers }),
-        (peers) => node.history.consume(Other, { peers }),
-        (serve) => node.history.consume(Other, { peers: { serve } }),
         (peers) => node.views.fold(OtherSum, { peers }),
         (consume) => defineStream("a", { allow: { consume } }),
         (call) => defineFunction("a", { allow: { call } }),
@@ -298,8 +275,6 @@ describe("a rule of the wrong shape never means everyone", () => {
       const rejecting: Calls = [
         (peers) => node.functions.call(Double, 1, { peers }),
         (peers) => node.functions.callAll(Double, 1, { peers }),
-        (allow) => node.history.retain(Other, { allow }),
-        (peers) => node.history.retain(Other, { peers }),
         (allow) => node.groups.join({ key, machine: defineMachine("a", machine), allow }),
       ];
       for (const shape of shapes) {
@@ -322,50 +297,21 @@ describe("a rule of the wrong shape never means everyone", () => {
   it("where a predicate must answer at once, but returns a promise", () =>
     simulate(async (network) => {
       const [source, reader] = [await network.start(services()), await network.start(services())];
-      await source.history.retain(Numbers);
       source.functions.serve(Double, (n) => 2 * n);
-      await source.streams.produce(Numbers).send(1);
+      await source.streams.produce(Numbers, { recent: {} }).send(1);
 
       const peers = (async () => false) as never;
-      const replay = reader.history.consume(Numbers, { peers });
       const view = reader.views.fold(Sum, { peers });
       const consumer = reader.streams.consume(Numbers);
       await network.within(10_000, consumer.when.subscribed());
       await network.sleep(10_000);
 
-      expect([replay.tryReceive(), view.get()]).toEqual([undefined, undefined]);
+      expect(view.get()).toBeUndefined();
       expect(consumer.when.subscribed({ peers }).met).toBe(false);
       expect(reader.functions.when.available(Double, { peers }).met).toBe(false);
       expect(reader.discovery.when.discovered({ peers }).met).toBe(false);
     }));
 });
-
-it("`peers` of a history applies to producers and to retaining nodes, unless it has a predicate for each", () =>
-  simulate(async (network) => {
-    const source = await network.start(services());
-    const archive = await network.start(services());
-    const reader = await network.start(services());
-    await archive.history.retain(Numbers);
-    await source.streams.produce(Numbers).send(1);
-    await network.sleep(5_000);
-
-    const isSource = ({ peer }: PeerInfo): boolean => peer === source.peer;
-    const isArchive = ({ peer }: PeerInfo): boolean => peer === archive.peer;
-    const choices = [
-      isSource,
-      isArchive,
-      { serve: isSource },
-      { produce: isSource, serve: isArchive },
-    ];
-    const replays = choices.map((peers) => reader.history.consume(Numbers, { peers }));
-    await network.sleep(10_000);
-    expect(replays.map((replay) => replay.tryReceive())).toEqual([
-      undefined,
-      undefined,
-      undefined,
-      1,
-    ]);
-  }));
 
 it("a collection refuses a rule, which nobody would enforce", () => {
   const allow = { write: () => false };

@@ -6,7 +6,6 @@ import {
   discovery,
   functions,
   groups,
-  history,
   keyspaceClient,
   streams,
 } from "../src/advanced.ts";
@@ -21,7 +20,6 @@ const services = (catalog: "full" | "partial") => ({
   streams: streams(),
   functions: functions(),
   groups: groups(),
-  history: history(),
   ...keyspaceClient(),
 });
 
@@ -63,27 +61,6 @@ it("the first call to all handlers waits for the source to name them, until its 
     await expect(cutOff.functions.callAll(Double, 1, { timeoutMs: 500 })).rejects.toMatchObject({
       code: "UNAVAILABLE",
     });
-  });
-});
-
-it("a replay waits for the source to name the nodes that retain the stream", async () => {
-  const network = new SimulatedNetwork();
-  await network.run(async () => {
-    const hub = await network.start(services("full"));
-    const start = () => network.start(services("partial"));
-    const [sensor, archive, reader] = [await start(), await start(), await start()];
-    await archive.history.retain(Ticks);
-    const producer = sensor.streams.produce(Ticks);
-    await producer.when.subscribed();
-    await producer.send(1);
-    await reader.streams.consume(Ticks).when.subscribed();
-
-    const cut = network.memory.partitionOneWay([reader.peer], [hub.peer]);
-    const history = reader.history.consume(Ticks, { start: "first" });
-    await network.sleep(3_000);
-    cut[Symbol.dispose]();
-    await producer.send(2);
-    expect([await history.receive(), await history.receive()]).toEqual([1, 2]);
   });
 });
 

@@ -7,7 +7,6 @@ import {
   discovery,
   functions,
   groups,
-  history,
   keyspaceClient,
   streams,
   views,
@@ -37,7 +36,6 @@ const start = (network: SimulatedNetwork, founders: "this-node" | "another-node"
     discovery: discovery(),
     streams: streams(),
     functions: functions(),
-    history: history(),
     views: views(),
     groups: groups(),
     dataNode: dataNode({ founders }),
@@ -61,7 +59,7 @@ async function take<Item>(items: AsyncIterable<Item>, count: number): Promise<It
   return taken;
 }
 
-it("consumers, filters, keys, histories and views of a stream see items converted once", () =>
+it("consumers, filters, keys, late consumers and views of a stream see items converted once", () =>
   withTwoNodes(async (shop, bank, network) => {
     const keys = new Set<number>();
     const partitionBy = ({ price }: { price: number }): number => keys.add(price).size;
@@ -72,14 +70,14 @@ it("consumers, filters, keys, histories and views of a stream see items converte
       initial: () => 0,
       reduce: (total, { price }) => total + price,
     });
-    await shop.history.retain(Prices);
     const all = bank.streams.consume(Prices);
     const dear = bank.streams.consume(Prices, { filter: { price: { $gte: 600 } } });
-    const [live, kept]: [unknown[], unknown[]] = [[], []];
+    const live: unknown[] = [];
     bank.streams.work(Prices, (item) => live.push(item), { group: "tills" });
-    bank.history.work(Prices, (item) => kept.push(item), { group: "tills" });
-    const producer = shop.streams.produce(Prices);
-    shop.history.provideInitialState(producer, () => [{ price: "9" }]);
+    const producer = shop.streams.produce(Prices, {
+      recent: {},
+      initialState: () => [{ price: "9" }],
+    });
     await network.sleep(2_000);
     await producer.send({ price: "5" });
     expect(producer.trySend({ price: "6" })).toBe("sent");
@@ -90,10 +88,12 @@ it("consumers, filters, keys, histories and views of a stream see items converte
     expect(await take<{ price: number }>(all, 2)).toEqual(both);
     expect(await take(dear, 1)).toEqual([{ price: 600 }]);
     await network.sleep(1_000);
-    expect([live, kept]).toEqual([both, both]);
+    expect(live).toEqual(both);
     expect([...keys]).toEqual([500, 600]);
-    expect(await take(bank.history.consume(Prices, { start: "first" }), 2)).toEqual(both);
-    const initial = bank.history.consume(Prices, { start: "initial-state" });
+    expect(await take(bank.streams.consume(Prices, { start: "first" }), 2)).toEqual(both);
+    const late = bank.streams.consume(Prices, { start: "first", filter: { price: { $gte: 600 } } });
+    expect(await take(late, 1)).toEqual([{ price: 600 }]);
+    const initial = bank.streams.consume(Prices, { start: "initial-state" });
     expect(await take(initial, 1)).toEqual([{ price: 900 }]);
     const total = bank.views.fold(Total);
     await network.sleep(10_000);

@@ -95,7 +95,7 @@ export type ErrorCode =
   /** The thing that was named does not exist, or no longer does. Check the name or the id. */
   | "NOT_FOUND"
   /**
-   * This node already produces, serves, retains or has opened the thing. Use the existing one, or
+   * This node already produces, serves or has opened the thing. Use the existing one, or
    * close it first.
    */
   | "ALREADY_EXISTS"

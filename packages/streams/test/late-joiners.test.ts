@@ -1,4 +1,4 @@
-import { encodeId } from "@mosaik/primitives";
+import { encodeId, type Logger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { warnings } from "../../discovery/test/cluster.ts";
 import { NamingTracer } from "../../discovery/test/naming-tracer.ts";
@@ -249,12 +249,22 @@ describe("an initial state", () => {
   it.each([
     ["throws", () => expect.fail("not loaded yet")],
     ["is asynchronous", (async () => []) as never],
-    ["has an invalid item", () => [{ n: Symbol() as never }]],
+    [
+      "has an invalid item",
+      () => [
+        {
+          get n(): number {
+            return expect.fail("no number");
+          },
+        },
+      ],
+    ],
     ["never ends", endless],
   ])("that %s holds up only its own consumer, until it is mended", (_, broken) =>
     inCluster(async (cluster) => {
       const { log, lines } = warnings();
-      const [a, b] = [await cluster.nodeWith({ log }), await cluster.node()];
+      const errors: Logger = { ...log, error: log.warn, child: () => errors };
+      const [a, b] = [await cluster.nodeWith({ log: errors }), await cluster.node()];
       let state: () => Iterable<Tick> = broken;
       const producer = a.streams.produce(Ticks, { initialState: () => state() });
       const consumer = b.streams.consume(Ticks, { start: "initial-state" });
@@ -313,7 +323,7 @@ it("a peer that reads none of its backlogs gets no further backlog, but other pe
 
 it("filters and versions apply to recent items and to a state, also with trace contexts", () =>
   inCluster(async (cluster) => {
-    const a = await cluster.nodeWith({ telemetry: () => ({ tracer: new NamingTracer() }) });
+    const a = await cluster.nodeWith({ tracer: new NamingTracer() });
     const b = await cluster.node();
     const Next = defineStream<Tick>("ticks", {
       version: 2,

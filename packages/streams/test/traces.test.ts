@@ -16,7 +16,7 @@ it("an item arrives with its trace context, also through a filter and at a node 
     const all = n1.streams.consume(Orders);
     const some = n1.streams.consume(Orders, { filter: { id: { $gt: 1 } } });
     const untraced = (await cluster.node()).streams.consume(Orders);
-    await cluster.until(() => producer.consumers.length === 2);
+    await cluster.until(() => producer.consumers.length === 3);
     await producer.send({ id: 1 });
     await tracer.within("request", () => producer.send({ id: 2 }));
     for (const consumer of [all, untraced]) {
@@ -47,7 +47,7 @@ it("members of consumer groups get trace contexts, also with low priority", () =
     ]);
   }));
 
-it("consumers of encoded items and of another version get them without trace contexts", () =>
+it("consumers of another version get items without trace contexts", () =>
   inCluster(async (cluster) => {
     const tracer = new NamingTracer();
     const [n0, n1] = await Promise.all([cluster.nodeWith({ tracer }), cluster.node()]);
@@ -59,7 +59,7 @@ it("consumers of encoded items and of another version get them without trace con
     const earlier = n1.streams.consume(Orders);
     const handled: unknown[] = [];
     n1.streams.work(Orders, (item) => handled.push(item), { group: "workers" });
-    await cluster.until(() => producer.consumers.length === 3);
+    await cluster.until(() => producer.consumers.length === 2);
     await tracer.within("request", () => producer.send({ number: 7 }));
     await producer.flush();
     expect(handled).toEqual([{ id: 7 }]);

@@ -150,7 +150,6 @@ export class Cluster {
     return [...expected].flatMap(([to, writers]) => {
       const items = new Set(contents[to]);
       const missing = [...writers].flatMap(([writer, numbers]): (number | string)[] => {
-        if (to === "stream" && writer === name) return []; // they consume with `own: false`
         if (!hasLatestOnly(to)) return [...numbers].filter((one) => !items.has(`${writer}:${one}`));
         const last = [...items].find((item) => item.startsWith(`${writer}:`))?.split(":")[1] ?? 0;
         return Math.max(...numbers) > Number(last) ? [writer] : [];
@@ -191,7 +190,7 @@ export class Cluster {
         this.#add(notice.to, name, notice.number);
         return this.#note("writesMs", notice.to, notice.at);
       case "received":
-        for (const to of ["stream", "view"]) this.#add(to, notice.from, notice.number);
+        this.#add("view", notice.from, notice.number);
         return this.#note("itemsMs", `${notice.from} to ${name}`, notice.at);
       case "contents":
         return member.contents?.(notice.collections);

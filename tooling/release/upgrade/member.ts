@@ -92,9 +92,6 @@ const node = await createNode({
 });
 const ticks = node.streams.produce(Tick);
 const heard = node.streams.consume(Tick, { own: false });
-await node.history.retain(Tick, { items: 100_000 });
-const history = node.history.consume(Tick, { start: "first", own: false });
-const replayed = new Set<string>();
 const view = node.views.fold(Ticks);
 const written = await node.groups.join({ key, founders: 3, timings: lanTimings, machine: Written });
 await node.dataNode?.group.when.online();
@@ -127,7 +124,6 @@ const write: Record<string, (item: string, number: number) => Promise<unknown>> 
 };
 const writing = [...Object.keys(write).map(writeTo), tick()];
 void receive();
-void replay();
 
 process.on("message", async () => {
   say({ kind: "contents", collections: await contents().catch(String) });
@@ -164,10 +160,6 @@ async function receive(): Promise<void> {
   for await (const { from, number } of heard) say({ kind: "received", from, number, at: now() });
 }
 
-async function replay(): Promise<void> {
-  for await (const { from, number } of history) replayed.add(`${from}:${number}`);
-}
-
 async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const found: Item[] = [];
   for await (const item of items) found.push(item);
@@ -182,7 +174,6 @@ async function contents(): Promise<Record<string, string[]>> {
     queue: (await all(queue.entries())).map(({ key: item }) => item),
     cell: Object.entries((await cell.get()) ?? {}).map(([writer, last]) => `${writer}:${last}`),
     machine: (await written.query("all", { consistency: "strong" })).value,
-    stream: [...replayed],
     view: [...view.entries()].map(([from, last]) => `${from}:${last}`),
   };
 }

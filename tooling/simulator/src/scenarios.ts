@@ -6,11 +6,12 @@ import { queue } from "../../../packages/store/src/jobs/queue/simulation/workloa
 import { shop } from "../../../packages/store/src/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/src/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/src/simulation/workload.ts";
+import { streams } from "../../../packages/streams/src/simulation/workload.ts";
 import { topics } from "../../../packages/streams/src/topics/simulation/workload.ts";
 import type { Workload } from "./workload.ts";
 
 /** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */
-const sociable: readonly Workload[] = [data, queue, workflows, topics];
+const sociable: readonly Workload[] = [data, queue, workflows, streams, topics];
 
 /** The workloads that need a cluster to themselves. */
 const solitary: readonly Workload[] = [

@@ -59,7 +59,7 @@ export const tasks: readonly Task[] = [
   task("topics", "Topics", "guides/topics", /^streams\/src\/topics\//),
   task("presence", "Presence", "guides/presence", /^streams\/src\/presence\//),
   task("streams", "Streams", "guides/streams", /^streams\//),
-  task("history", "History and views", "guides/history", /^store\/src\/(history|view)\//),
+  task("views", "Views", "guides/views", /^store\/src\/view\//),
   task("functions", "Functions (RPC)", "guides/functions", /^functions\//),
   task("adapters", "Adapters", "guides/replace-redis", /^adapters\//),
   task("gateway", "HTTP gateway", "guides/http-gateway", /^adapters\/src\/gateway\//),

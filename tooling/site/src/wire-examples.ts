@@ -22,7 +22,6 @@ import {
   streamId,
 } from "../../../packages/primitives/src/index.ts";
 import { ed25519 } from "../../../packages/primitives/src/system/node.ts";
-import { HistoryProtocol } from "../../../packages/store/src/history/wire.ts";
 import { StreamProtocol } from "../../../packages/streams/src/wire.ts";
 import {
   type ControlMessage,
@@ -230,13 +229,6 @@ async function wireExamples(): Promise<Map<string, string>> {
     ]),
   );
 
-  await message("fetch", HistoryProtocol, {
-    kind: "fetch",
-    producer: encodeId(server.peer),
-    incarnation: filled(0x0a, 8),
-    from: 0,
-    to: 100,
-  });
   await message("read", DiagnosticsProtocol, { kind: "read", id: 1, name: "node", version: 1 });
   return examples;
 }

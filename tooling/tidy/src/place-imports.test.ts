@@ -33,7 +33,7 @@ describe("place-imports", () => {
     }
     expect(
       broken(
-        "packages/store/src/history/frames.ts",
+        "packages/streams/src/producer/send-queue.ts",
         'import { frame } from "@mosaik/transport/advanced";',
       ),
     ).toEqual([]);
@@ -52,7 +52,7 @@ describe("place-imports", () => {
       expect(`${text} ${broken(`${raft}/b.ts`, `\n${text}`)}`).toBe(`${text} ${raft}/b.ts:2`);
       expect(broken(`${raft}/b.test.ts`, text)).toEqual([]);
     }
-    const path = "packages/store/src/history/frames.ts";
+    const path = "packages/streams/src/producer/send-queue.ts";
     expect(broken(path, 'import { createNode } from "@mosaik/transport/advanced";')).toHaveLength(
       1,
     );

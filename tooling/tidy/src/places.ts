@@ -47,16 +47,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
     "packages/primitives/src/codec/cbor.ts",
     "packages/primitives/src/codec/codec.ts",
   ],
-  "packages/store/src/history/frames.ts": ["@mosaik/transport/advanced"],
-  "packages/store/src/history/retention/retained-blocks.ts": ["@mosaik/primitives"],
-  "packages/store/src/history/position.ts": [],
-  "packages/store/src/history/replay/holdings.ts": [],
-  "packages/store/src/history/replay/producer-cursor.ts": ["@mosaik/primitives"],
-  "packages/store/src/history/replay/replay-inbox.ts": [
-    "@mosaik/streams/advanced",
-    "@mosaik/transport/advanced",
-  ],
-  "packages/store/src/history/replay/start-position.ts": [],
+  "packages/store/src/view/position.ts": [],
   "packages/store/src/view/fold.ts": ["@mosaik/primitives"],
   "packages/store/src/view/view-state.ts": [
     "@mosaik/primitives",
@@ -110,7 +101,6 @@ export const adapters: readonly string[] = [
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/mosaik/src/operations/serve/",
   "packages/primitives/src/system/",
-  "packages/store/src/history/retention/block-files.ts",
   "packages/store/src/view/checkpoint-files.ts",
   "packages/primitives/src/storage/memory/",
   "packages/primitives/src/storage/node/",

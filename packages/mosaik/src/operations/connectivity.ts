@@ -37,6 +37,7 @@ export const connectivityCauseKinds = [
   "incompatible-stream",
   "no-capacity",
   "too-slow",
+  "state-failed",
   "behind-nat",
   "unreachable",
   "no-address",
@@ -178,6 +179,12 @@ const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
       certainty: "certain",
       text: "the consumer fell further behind than the producer's lag policy allows",
       remedy: "read faster, increase tuning.windowBytes, or use another lag policy",
+    },
+    "state-failed": {
+      kind: "state-failed",
+      certainty: "certain",
+      text: "the consumer asks for an initial state that the producer cannot provide",
+      remedy: "look for the error of `initialState` in the producer's log",
     },
     incompatible: {
       kind: "incompatible-stream",

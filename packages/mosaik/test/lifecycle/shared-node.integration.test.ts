@@ -56,9 +56,7 @@ const application = (edition: number): string => `
   node.functions.serve(Greet, () => note("call"));
   const mails = await node.open(defineQueue("mails", { schema: z.string() }));
   mails.work(() => note("job"), { concurrency: 5 });
-  const orders = node.streams.produce(Orders);
-  await node.history.retain(Orders);
-  node.history.provideInitialState(orders, () => []);
+  const orders = node.streams.produce(Orders, { initialState: () => [${edition}] });
   node.views.fold(defineView("none", { from: defineStream("none", {}), initial: () => 0, reduce: () => 0 }));
   const worker = node.streams.work(Orders, () => note("item"), { group: "shipping" });
   node.schedule("tick", "@yearly", () => {});
@@ -68,6 +66,9 @@ const application = (edition: number): string => `
     signal.onabort = () => resolve(note("abdication"));
   }));
   export async function use() {
+    const late = node.streams.consume(Orders, { start: "initial-state" });
+    if ((await late.receive()) !== ${edition}) throw new Error("the state is from another edition");
+    await late.close();
     await Promise.all([elected.promise, worker.when.subscribed()]);
     for (let count = 0; count < 4; count++) {
       await node.functions.call(Greet, null);

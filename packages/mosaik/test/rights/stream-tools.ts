@@ -1,4 +1,4 @@
-// What the rows and tests of streams, histories and zones share.
+// What the rows and tests of streams and zones share.
 import type { PeerId } from "@mosaik/primitives";
 import type { StreamPolicy } from "@mosaik/streams";
 import type { Link } from "@mosaik/transport";

@@ -61,6 +61,7 @@ function frames(...items: number[]): Uint8Array {
 function drain(box: Inbox<number>): string[] {
   const seen: string[] = [];
   for (let next = box.takeDelivery(); next !== undefined; next = box.takeDelivery()) {
+    if (next.kind === "initial-state") throw new Error("no source has sent a state");
     const what = next.kind === "item" ? `${next.sequence}=${next.item}` : `gap ${next.count}`;
     seen.push(`${next.producer} ${what}`);
   }

@@ -12,7 +12,7 @@ it.each([
   ["add:queue:*", "work:queue:emails", false],
   ["manage:queue:*", "work:queue:emails", true],
   ["keep:data", "hold:lock:x", true],
-  ["keep:data", "retain:stream:x", false],
+  ["keep:data", "publish:topic:x", false],
   ["publish:topic:chat", "publish:topic:chat/room.1", true],
   ["publish:topic:chat", "publish:topic:chatter/room.1", false],
   ["publish:topic:chat", "subscribe:topic:chat/room.1", false],

@@ -1,1 +1,1 @@
-export { context } from "./history.ts";
+export { context } from "./view.ts";

@@ -368,30 +368,14 @@ test("twice as many nodes take twice as many steps, also if many are silent or c
   expect(steps(200)).toBeLessThanOrEqual(2 * steps(100));
 });
 
-test("a disk that fails under a history, or damages files, is a problem of its node", () => {
-  const history = {
-    stream: "orders",
-    state: "retaining",
-    durability: "fsync",
-    items: 0,
-    bytes: 0,
-    durableItems: 0,
-    damagedBlocks: 0,
-    producers: 0,
-    runs: {},
-  } as const;
-  const recorder = (of: object) => node("recorder-1", { histories: { s: { ...history, ...of } } });
-  expect(assess([recorder({})]).state).toBe("healthy");
-  const failed = assess([recorder({ state: "failed" })]);
-  expect(failed.state).toBe("failing");
-  expect(titles(failed)).toEqual(["recorder-1 no longer keeps the history of orders"]);
+test("a disk that damages files is a problem of its node", () => {
   const damaged = { at: now - 60_000, peer: "recorder-1", name: "group.log-damaged", facts: {} };
-  const { problems } = assess([recorder({ damagedBlocks: 2 })], [damaged]);
+  const { problems } = assess([node("recorder-1")], [damaged]);
   expect(problems).toMatchObject([
     {
       title: "The disk of recorder-1 damaged files",
-      evidence: expect.stringMatching(/^1 log and 2 blocks of the history of orders could not/),
+      evidence: expect.stringMatching(/^1 log could not/),
     },
   ]);
-  expect(assess([recorder({})], [{ ...damaged, at: now - 130_000 }]).state).toBe("healthy");
+  expect(assess([node("recorder-1")], [{ ...damaged, at: now - 130_000 }]).state).toBe("healthy");
 });

@@ -1,6 +1,6 @@
 import { discovery, type PeerInfo } from "@mosaik/discovery";
 import { defineFunction, functions } from "@mosaik/functions";
-import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives";
+import { decodeUtf8, encodeUtf8, rawCodec } from "@mosaik/primitives";
 import { defineStream, streams } from "@mosaik/streams";
 import { describe, expect, it } from "vitest";
 import {
@@ -9,6 +9,7 @@ import {
   SimulatedNetwork,
   type SimulatedNode,
 } from "../../../../discovery/test/simulated-network.ts";
+import { encryptedCodecId } from "../define-zone.ts";
 import { defineZone, type Zone, type ZoneRules, zones } from "../index.ts";
 
 const services = {
@@ -68,15 +69,9 @@ describe("members of a zone", () => {
       const producer = shop?.zone.produce(Orders);
       const consumer = bank?.zone.consume(Orders);
       const outsider = other.streams.consume(Orders);
-      const spy = other.streams.consumeRaw(Trading.encrypted(Orders), {
-        listener: {
-          onSubscribed: () => {},
-          onBatch: () => expect.fail("a node outside the zone got items"),
-          onGap: () => {},
-          onUnsubscribed: () => {},
-          onClose: () => {},
-        },
-      });
+      // The spy names the zone's codec, so only the zone's rules keep it out.
+      const id = encryptedCodecId(Orders.codec, Trading.id);
+      const spy = other.streams.consume(defineStream("orders", { codec: { ...rawCodec, id } }));
       await producer?.send("a book");
       expect(await consumer?.receive()).toBe("a book");
       await cluster.until(() => outsider.refusals.size > 0 && spy.refusals.size > 0);
@@ -243,26 +238,23 @@ describe("a node that the zone does not admit", () => {
     }));
 });
 
-it("a node outside that may retain streams gets them encrypted", () =>
+it("a new member reads recent items and an initial state, which are encrypted like live items", () =>
   inCluster(async (cluster) => {
-    const Kept = defineZone("kept", { join: has("trading"), retain: has("archive") });
-    const [shop, bank] = await cluster.members(2, Kept);
-    const archive = await cluster.node({ tags: ["archive"] });
-    const kept: Uint8Array[] = [];
-    archive.streams.consumeRaw(Kept.encrypted(Orders), {
-      listener: {
-        onSubscribed: () => {},
-        onBatch: (_source, frames) => void kept.push(frames.slice()),
-        onGap: () => {},
-        onUnsubscribed: () => {},
-        onClose: () => {},
-      },
-    });
-    const producer = shop?.zone.produce(Orders, { onlineWhen: { atLeast: 1 } });
+    const [shop, leaver] = await cluster.members(2);
+    const producer = shop?.zone.produce(Orders, { recent: {}, initialState: () => ["a secret"] });
     await producer?.send("a very secret book");
-    await cluster.until(() => kept.length > 0);
-    const [frames = new Uint8Array()] = kept;
-    expect(new TextDecoder().decode(frames)).not.toContain("secret");
-    const item = bank?.zone.stream(Orders).codec.decode(frames.slice(4));
-    expect(item).toEqual({ ok: true, value: "a very secret book" });
+    await leaver?.node.close();
+    await cluster.sleep(10_000); // the zone has a new key by now
+    const [bank] = await cluster.members(1);
+    const codec = { ...rawCodec, id: encryptedCodecId(Orders.codec, Trading.id) };
+    for (const [start, item] of [
+      ["first", "a very secret book"],
+      ["initial-state", "a secret"],
+    ] as const) {
+      expect(await bank?.zone.consume(Orders, { start }).receive()).toBe(item);
+      const raw = bank?.node.streams.consume(defineStream("orders", { codec }), { start });
+      const bytes = await raw?.receive();
+      expect(bytes?.byteLength).toBe(Orders.codec.encode(item).byteLength + 48);
+      expect(new TextDecoder().decode(bytes)).not.toContain("secret");
+    }
   }));

@@ -1,7 +1,6 @@
-import { Deadline } from "@mosaik/primitives";
-import type { StreamPolicy } from "@mosaik/streams";
-import { insiders } from "../scene.ts";
-import { alwaysOnline, collect, freshNumber, guarded, Unguarded } from "../stream-tools.ts";
+import type { Consumer, StreamPolicy } from "@mosaik/streams";
+import { insiders, type Scene } from "../scene.ts";
+import { alwaysOnline, collect, freshNumber, guarded, only, Unguarded } from "../stream-tools.ts";
 import type { Row } from "../table.ts";
 
 function joinsGroup(way: string, allow: StreamPolicy): Row {
@@ -19,6 +18,15 @@ function joinsGroup(way: string, allow: StreamPolicy): Row {
       };
     },
   };
+}
+
+/** The options of a producer that serves late consumers in both ways. */
+const late = { recent: {}, initialState: () => [1] };
+
+/** Says whether a new consumer gets an item that was sent earlier, and closes it. */
+async function readsPast(scene: Scene, consumer: Consumer<number, unknown>): Promise<boolean> {
+  await using reader = consumer;
+  return await scene.comesTrue(() => reader.stats.items > 0);
 }
 
 export const rows: readonly Row[] = [
@@ -52,30 +60,28 @@ export const rows: readonly Row[] = [
   },
   joinsGroup("to consume joins a consumer group", { consume: insiders }),
   joinsGroup("to work joins a consumer group", { work: insiders }),
-  {
-    way: "confirms that it has stored an item",
-    protocols: ["streams"],
-    needs: ["retain:stream:orders"],
-    async setUp(scene) {
-      const producer = (await scene.start()).streams.produce(Unguarded, { confirm: true });
-      return ({ streams }) => {
-        streams.consumeRaw(Unguarded, {
-          keeps: true,
-          listener: {
-            onSubscribed: () => {},
-            onBatch: (source, _, items, from) => source.confirm?.({ from, to: from + items }),
-            onGap: () => {},
-            onUnsubscribed: () => {},
-          },
-        });
-        return async () => {
-          using deadline = new Deadline(scene.clock, 3_000);
-          return await producer.send(1, { signal: deadline.signal }).then(
-            () => true,
-            () => false,
-          );
-        };
-      };
+  ...(["first", "initial-state"] as const).flatMap((start): Row[] => [
+    {
+      way: `consumes a stream from "${start}"`,
+      protocols: ["streams"],
+      needs: "insiders",
+      async setUp(scene) {
+        await (await scene.start()).streams.produce(guarded({ consume: insiders }), late).send(1);
+        return (visitor) => () => readsPast(scene, visitor.streams.consume(Unguarded, { start }));
+      },
     },
-  },
+    {
+      way: `serves a stream from "${start}"`,
+      protocols: ["streams"],
+      needs: "insiders",
+      async setUp(scene) {
+        const { streams } = await scene.start();
+        return async (visitor) => {
+          await visitor.streams.produce(Unguarded, late).send(1);
+          const options = { start, peers: only(visitor) };
+          return () => readsPast(scene, streams.consume(guarded({ produce: insiders }), options));
+        };
+      },
+    },
+  ]),
 ];

@@ -1,9 +1,8 @@
 import { encodeId } from "@mosaik/primitives";
-import { defineStream } from "../../../src/index.ts";
 import { defineZone } from "../../../src/zones/define-zone.ts";
 import { type ZoneMessage, ZoneProtocol } from "../../../src/zones/wire.ts";
 import { insiders } from "../scene.ts";
-import { alwaysOnline, listenTo, only } from "../stream-tools.ts";
+import { listenTo } from "../stream-tools.ts";
 import type { Row } from "../table.ts";
 
 export const rows: readonly Row[] = [
@@ -27,27 +26,6 @@ export const rows: readonly Row[] = [
           if (wasAllowed) return !link.closed;
           wasAllowed = await scene.comesTrue(() => heard.messages.length > 0);
           return wasAllowed;
-        };
-      };
-    },
-  },
-  {
-    way: "gets the encrypted items of a zone, as a keeper",
-    protocols: ["streams"],
-    needs: "insiders",
-    async setUp(scene) {
-      const Orders = defineStream<number>("orders");
-      const shop = await scene.start({ grants: { "*": ["retain:stream:orders"] } });
-      const Trading = defineZone("trading", { join: only(shop), retain: insiders });
-      const producer = (await shop.zones.join(Trading)).produce(Orders, alwaysOnline);
-      const Encrypted = defineZone("trading", { join: () => true }).encrypted(Orders);
-      return async ({ history }) => {
-        const { status } = await history.retain(Encrypted);
-        await scene.world.sleep(500);
-        return async () => {
-          const before = status.value.items;
-          await producer.send(1);
-          return scene.comesTrue(() => status.value.items > before);
         };
       };
     },

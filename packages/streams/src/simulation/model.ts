@@ -1,0 +1,179 @@
+import type { Delivery, InitialState } from "@mosaik/streams";
+import { ample, type ConsumerPlan, type ProducerPlan } from "./plan.ts";
+
+/** Item `n` of a run. Item -1 begins each state, so that even an empty state names its run. */
+export interface Order {
+  readonly run: number;
+  readonly n: number;
+  readonly key: number;
+  readonly isEven: boolean;
+  readonly padding: string;
+}
+
+/** So many keys make a state larger than the smaller windows. */
+export const keys = 23;
+
+export function orderOf(run: number, n: number): Order {
+  return { run, n, key: n % keys, isEven: n < 0 || n % 2 === 0, padding: "x".repeat(200) };
+}
+
+/** The numbers in the state after `sent` items: the newest item of each key. */
+export function stateAfter(sent: number): number[] {
+  return [-1, ...range(Math.max(0, sent - keys), sent)];
+}
+
+/** One run of a producer, as it really was. */
+export interface Run {
+  /** Later runs have greater ids. */
+  readonly id: number;
+  readonly peer: string;
+  readonly plan: ProducerPlan;
+  readonly openedAt: number;
+  sent: number;
+  isOpen: boolean;
+}
+
+/** Where a consumer is in the items of one producer. */
+interface Place {
+  run: Run | undefined;
+  next: number;
+  /** The number of items in the gaps since then. */
+  missed: number;
+  /** True after a gap of unknown size, which includes the first items of the next run. */
+  hasRestarted: boolean;
+}
+
+/**
+ * A consumer gets each item that it selects once and in order, or within a state, or in an exact
+ * gap. It gets no gap for an item that its producer still had.
+ */
+export class ConsumerModel {
+  /** When the consumer was created, in the time of the simulation. */
+  startedAt = 0;
+  readonly #runs: readonly Run[];
+  readonly #plan: ConsumerPlan;
+  readonly #places = new Map<string, Place>();
+
+  constructor(runs: readonly Run[], plan: ConsumerPlan) {
+    this.#runs = runs;
+    this.#plan = plan;
+  }
+
+  /** Follows a delivery, and describes the promise that it breaks, if any. */
+  take(delivery: Delivery<Order> | InitialState<Order>): string | undefined {
+    const fresh = { run: undefined, next: 0, missed: 0, hasRestarted: false };
+    const place: Place = this.#places.get(delivery.producer) ?? fresh;
+    if (delivery.kind === "gap") {
+      const missed = place.missed + (delivery.count ?? 0);
+      const hasRestarted = place.hasRestarted || delivery.count === undefined;
+      return void this.#places.set(delivery.producer, { ...place, missed, hasRestarted });
+    }
+    const first = delivery.kind === "item" ? delivery.item : delivery.items[0];
+    const run = this.#runs[first?.run ?? -1];
+    if (run === undefined) return "got a state without its first item";
+    const next = delivery.kind === "item" ? delivery.item.n + 1 : delivery.sequence;
+    this.#places.set(delivery.producer, { ...fresh, run, next });
+    if (place.run !== undefined && run.id < place.run.id) return `went back to run ${run.id}`;
+    if (place.run !== undefined && place.hasRestarted === (run === place.run)) {
+      return `went from run ${place.run.id} to ${run.id}, which its gaps do not say`;
+    }
+    if (delivery.kind === "item") return this.#checkItem(place, run, delivery);
+    if (run === place.run && next < place.next) return `got an old state of run ${run.id}`;
+    const got = delivery.items.map(({ n }) => n).join();
+    const wanted = stateAfter(next).filter((n) => this.#wants(n));
+    return got === wanted.join() ? undefined : `got [${got}] as the state before ${run.id}#${next}`;
+  }
+
+  /** True if the consumer has arrived at the end of a run. */
+  hasFinished(run: Run): boolean {
+    const place = this.#places.get(run.peer);
+    return place?.run === run && place.next === run.sent;
+  }
+
+  #checkItem(
+    place: Place,
+    run: Run,
+    { item: { n }, sequence }: Delivery<Order> & { kind: "item" },
+  ): string | undefined {
+    const { start, selects } = this.#plan;
+    const name = `${run.id}#${n}`;
+    if (sequence !== n) return `got ${name} with the sequence ${sequence}`;
+    if (!this.#wants(n)) return `got ${name}, which does not match its filter`;
+    const isNew = run !== place.run;
+    if (isNew && start === "initial-state" && run.plan.hasState)
+      return `got ${name} before a state`;
+    const from = isNew ? 0 : place.next;
+    if (n < from) return `got ${name} after #${from - 1}`;
+    if (isNew && start === "latest" && run.openedAt <= this.startedAt) return undefined;
+    const lacking = range(from, n).filter((each) => this.#wants(each)).length;
+    const { recent, lag } = run.plan;
+    const mayDrop =
+      selects === "latest-by" || (lag.policy === "drop-oldest" && lag.itemsMax < ample);
+    if (lacking > 0 && recent === ample && !mayDrop && !(isNew && start === "latest")) {
+      return `lacks ${lacking} items before ${name}, which its producer still had`;
+    }
+    if (place.hasRestarted || (place.missed >= lacking && place.missed <= n - from))
+      return undefined;
+    return `got ${name} after #${from - 1} and gaps of ${place.missed} items`;
+  }
+
+  #wants(n: number): boolean {
+    return this.#plan.selects !== "filter" || orderOf(0, n).isEven;
+  }
+}
+
+/**
+ * A consumer group handles each item at least once, and begins an item only when the earlier items
+ * of its key are done. All members share one model.
+ */
+export class GroupModel {
+  /** False once a member may have been cut off without knowing it. */
+  isUndisturbed = true;
+  readonly #done = new Set<string>();
+  readonly #running = new Set<string>();
+  /** The first item of each run that was begun. A group is not owed what was sent before it existed. */
+  readonly #first = new Map<Run, number>();
+  /** The latest item of each key that was begun. */
+  readonly #latest = new Map<string, number>();
+  /** The number of items in the gaps of each producer. */
+  readonly #gaps = new Map<string, number>();
+
+  begin(run: Run, { n, key }: Order): string | undefined {
+    const lane = `${run.id}/${key}`;
+    const isTaken = this.#running.has(lane);
+    this.#running.add(lane);
+    this.#first.set(run, Math.min(n, this.#first.get(run) ?? n));
+    this.#latest.set(lane, Math.max(n, this.#latest.get(lane) ?? n));
+    if (!this.isUndisturbed) return undefined;
+    if (isTaken) return `began ${run.id}#${n} while another item of its key was running`;
+    return this.#done.has(`${run.id}#${n}`)
+      ? `got ${run.id}#${n} again without a failure`
+      : undefined;
+  }
+
+  end(run: Run, { n, key }: Order, outcome: "done" | "failed"): string | undefined {
+    const [name, lane] = [`${run.id}#${n}`, `${run.id}/${key}`];
+    this.#running.delete(lane);
+    if (outcome === "failed" || this.#done.has(name)) return undefined;
+    this.#done.add(name);
+    // A member that was cut off may still finish an item that a short queue has dropped since.
+    const mayBeLate = !this.isUndisturbed && run.plan.lag.itemsMax < ample;
+    const latest = this.#latest.get(lane) ?? n;
+    return latest === n || mayBeLate ? undefined : `finished ${name} after #${latest} had begun`;
+  }
+
+  countGap(peer: string, count: number): void {
+    this.#gaps.set(peer, (this.#gaps.get(peer) ?? 0) + count);
+  }
+
+  /** True if each item that a run owes the group is done or may be in a gap. */
+  hasFinished(run: Run): boolean {
+    const owed = range(this.#first.get(run) ?? run.sent - 1, run.sent);
+    const open = owed.filter((n) => !this.#done.has(`${run.id}#${n}`));
+    return open.length <= (run.plan.lag.itemsMax < ample ? (this.#gaps.get(run.peer) ?? 0) : 0);
+  }
+}
+
+function range(from: number, to: number): number[] {
+  return Array.from({ length: Math.max(0, to - from) }, (_, index) => from + index);
+}

@@ -1,0 +1,37 @@
+import type { PlantedBug } from "@mosaik/simulator";
+import type { ConsumerPlan, Plan } from "./plan.ts";
+
+/** Chooses the seeds with such a consumer. */
+function seedsWith(isWanted: (consumer: ConsumerPlan) => boolean) {
+  return ({ processes }: Plan): boolean =>
+    processes.some(({ consumers }) => consumers.some(isWanted));
+}
+
+/** Bugs that the model must find. Each trips another check. */
+export const plantedBugs: readonly PlantedBug<Plan>[] = [
+  {
+    name: "first-items-no-gap",
+    bug: "a waiting consumer misses the first items without a gap",
+    needs: seedsWith(({ start, afterMs }) => start === "latest" && afterMs === 0),
+  },
+  {
+    name: "short-window-no-gap",
+    bug: "a late consumer is not told of the items that are no longer recent",
+    needs: seedsWith(({ start }) => start === "first"),
+  },
+  {
+    name: "recent-out-of-order",
+    bug: "recent items are sent in the wrong order",
+    needs: seedsWith(({ start }) => start === "first"),
+  },
+  {
+    name: "state-given-up",
+    bug: "a consumer that loses its connection during a state continues without the state",
+    needs: seedsWith(({ start, windowBytes }) => start === "initial-state" && windowBytes < 2_000),
+  },
+  {
+    name: "throw-acknowledges",
+    bug: "a handler that throws acknowledges its item",
+    needs: ({ processes }) => processes.some(({ concurrency }) => concurrency > 0),
+  },
+];

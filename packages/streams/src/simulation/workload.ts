@@ -1,0 +1,220 @@
+import { isMosaikError, sleep } from "@mosaik/primitives";
+import type { Dice, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import { type Consumer, type ConsumerFrom, defineStream, type StreamStart } from "@mosaik/streams";
+import { ConsumerModel, GroupModel, type Order, orderOf, type Run, stateAfter } from "./model.ts";
+import {
+  type ConsumerPlan,
+  type Plan,
+  type ProcessPlan,
+  type ProducerPlan,
+  planOf,
+} from "./plan.ts";
+import { plantedBugs } from "./planted-bugs.ts";
+
+const Orders = defineStream<Order>("simulated orders", { partitionBy: ({ key }) => key });
+
+/** For this long, the producers send and faults begin. */
+const activeMs = 8_000;
+/** The time in which the processes must find each other again, and then read everything. */
+const settleMs = 60_000;
+
+/** Live streams with their late consumers and a consumer group, through the public API. */
+export const streams: Workload<Plan> = {
+  name: "streams",
+  plan: planOf,
+  conditions: ({ faults }) => ({
+    dataNodes: 0,
+    isDurable: false,
+    latencyMsMax: 30,
+    faults,
+    faultEveryMs: 1_200,
+    stormMs: activeMs,
+  }),
+  plantedBugs,
+  create: (sim, plan, dice) => new Story(sim, plan, dice),
+};
+
+/** A consumer of a running process. */
+interface Reader {
+  readonly name: string;
+  readonly model: ConsumerModel;
+  consumer: Consumer<Order, unknown> | undefined;
+}
+
+class Story implements WorkloadRun {
+  readonly #sim: Simulation;
+  readonly #plan: Plan;
+  readonly #dice: Dice;
+  readonly #runs: Run[] = [];
+  readonly #group = new GroupModel();
+  readonly #readers = new Map<Reader, Process>();
+  /** Producers send bursts, then rest until all consumers are back, and then send their last items. */
+  #phase: "active" | "resting" | "ending" = "active";
+  readonly #ended = new Set<Run>();
+
+  constructor(sim: Simulation, plan: Plan, dice: Dice) {
+    this.#sim = sim;
+    this.#plan = plan;
+    this.#dice = dice;
+    sim.onFault(({ name }) => {
+      if (name !== "restart-client") this.#group.isUndisturbed = false;
+    });
+  }
+
+  async start(): Promise<void> {
+    for (const [index, plan] of this.#plan.processes.entries()) {
+      const name = `streams client ${index}`;
+      const keepsIdentity = this.#dice.chance(0.7);
+      const program = (process: Process) => this.#run(process, plan);
+      await this.#sim.addMachine({ name, keepsIdentity, program }).start();
+    }
+  }
+
+  async act(): Promise<void> {
+    await this.#sim.sleep(activeMs);
+    this.#phase = "resting";
+  }
+
+  async settle(): Promise<void> {
+    const sim = this.#sim;
+    const open = () => this.#runs.filter(({ isOpen }) => isOpen);
+    const readers = () =>
+      [...this.#readers].flatMap(([each, { isAlive }]) => (isAlive ? each : []));
+    const absent = () =>
+      readers().filter(({ consumer }) => {
+        const peers: string[] = consumer?.producers.map(({ peer }) => peer) ?? [];
+        return !consumer?.when.caughtUp().met || open().some(({ peer }) => !peers.includes(peer));
+      });
+    await sim.until(() => absent().length === 0, settleMs);
+    for (const { name } of absent()) sim.violation(`${name} has not caught up`);
+
+    this.#phase = "ending";
+    const hasGroup = this.#plan.processes.some(({ concurrency }) => concurrency > 0);
+    const unfinished = () =>
+      open().flatMap((run) => {
+        if (!this.#ended.has(run)) return `run ${run.id} cannot send its last items`;
+        const names = readers().flatMap(({ name, model }) => (model.hasFinished(run) ? [] : name));
+        if (hasGroup && !this.#group.hasFinished(run)) names.push("the group");
+        return names.map((name) => `${name} lacks items of run ${run.id}`);
+      });
+    await sim.until(() => unfinished().length === 0, settleMs);
+    for (const problem of unfinished()) sim.violation(problem);
+  }
+
+  check(): string[] {
+    return []; // the models judge each delivery at once
+  }
+
+  #run(process: Process, { producer, consumers, concurrency }: ProcessPlan) {
+    const runs: Run[] = [];
+    const life = { isClosing: false };
+    if (producer !== undefined) void this.#produce(process, producer, runs, life);
+    for (const [index, plan] of consumers.entries()) {
+      void this.#consume(process, plan, `consumer ${index} of ${process.machine.name}`, life);
+    }
+    if (concurrency > 0) this.#work(process, concurrency);
+    return {
+      close: async () => {
+        life.isClosing = true;
+      },
+      ended: () => {
+        for (const run of runs) run.isOpen = false;
+      },
+    };
+  }
+
+  async #produce(process: Process, plan: ProducerPlan, runs: Run[], life: Life): Promise<void> {
+    const { node, dice } = process;
+    while (!life.isClosing) {
+      const id = this.#runs.length;
+      const run = { id, peer: node.peer, plan, openedAt: this.#sim.now, sent: 0, isOpen: true };
+      this.#runs.push(run);
+      runs.push(run);
+      const initialState = () => stateAfter(run.sent).map((n) => orderOf(id, n));
+      const producer = node.streams.produce(Orders, {
+        lag: plan.lag,
+        onlineWhen: { atLeast: plan.waits ? 1 : 0 },
+        ...(plan.recent > 0 && { recent: { items: plan.recent } }),
+        ...(plan.hasState && { initialState }),
+      });
+      const send = async (count: number): Promise<void> => {
+        for (const end = run.sent + count; run.sent < end; run.sent++) {
+          await producer.send(orderOf(id, run.sent));
+        }
+      };
+      try {
+        do {
+          await send(dice.between(1, 12));
+          await sleep(process.clock, dice.between(0, 400));
+        } while (this.#phase === "active" && !dice.chance(plan.reopens));
+        if (this.#phase !== "active") {
+          while (this.#phase === "resting") await sleep(process.clock, 100);
+          await send(run.sent % 2 === 0 ? 1 : 2); // the last item matches the filter
+          return void this.#ended.add(run);
+        }
+      } catch (error) {
+        if (!isMosaikError(error, "CLOSED")) throw error;
+      }
+      run.isOpen = false;
+      await producer.close();
+    }
+  }
+
+  async #consume(process: Process, plan: ConsumerPlan, name: string, life: Life): Promise<void> {
+    const { node, dice, clock } = process;
+    const sim = this.#sim;
+    const model = new ConsumerModel(this.#runs, plan);
+    const reader: Reader = { name, model, consumer: undefined };
+    this.#readers.set(reader, process);
+    if (plan.afterMs > 0) await sleep(clock, plan.afterMs);
+    let start: StreamStart = plan.start === "position" ? "first" : plan.start;
+    while (!life.isClosing) {
+      model.startedAt = sim.now;
+      const consumer: ConsumerFrom<Order, StreamStart> = node.streams.consume(Orders, {
+        start,
+        tuning: { windowBytes: plan.windowBytes },
+        ...(plan.selects === "filter" && { filter: { isEven: true } }),
+        ...(plan.selects === "latest-by" && { lag: { latestBy: "key" } }),
+      });
+      reader.consumer = consumer;
+      for await (const delivery of consumer.deliveries()) {
+        if (!process.isAlive) return; // the promises of a dead process still settle
+        const problem = model.take(delivery);
+        if (problem !== undefined) sim.violation(`${name} ${problem}`);
+        sim.count({ item: "consumed", gap: "gaps", "initial-state": "states" }[delivery.kind]);
+        if (this.#phase !== "active") continue;
+        if (plan.pauses && dice.chance(0.03)) await sleep(clock, dice.between(0, 2_000));
+        if (plan.start === "position" && dice.chance(0.03)) break;
+      }
+      await consumer.close();
+      start = { position: consumer.position };
+      await sleep(clock, dice.between(0, 500));
+    }
+  }
+
+  #work(process: Process, concurrency: number): void {
+    const { node, dice, clock } = process;
+    const judge = (problem: string | undefined): void => {
+      if (problem !== undefined) this.#sim.violation(`${process.machine.name} ${problem}`);
+    };
+    const handle = async (order: Order): Promise<void> => {
+      const run = this.#runs[order.run] as Run; // every item names its run
+      judge(this.#group.begin(run, order));
+      await sleep(clock, dice.between(0, 30));
+      const outcome = dice.chance(0.05) ? "failed" : "done";
+      judge(this.#group.end(run, order, outcome));
+      if (outcome === "failed") throw new Error("the handler has failed");
+      this.#sim.count("handled");
+    };
+    node.streams.work(Orders, handle, {
+      group: "shipping",
+      concurrency,
+      onGap: ({ producer, count = 0 }) => this.#group.countGap(producer, count),
+    });
+  }
+}
+
+/** Says whether a process has begun to shut down. */
+interface Life {
+  readonly isClosing: boolean;
+}
