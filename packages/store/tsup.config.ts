@@ -9,6 +9,7 @@ export default defineConfig({
     jobs: "src/jobs/index.ts",
     views: "src/view/index.ts",
     "views-node": "src/view/node.ts",
+    "event-log": "src/event-log/index.ts",
     "threads-node": "src/jobs/thread/node/index.ts",
     "threads-browser": "src/jobs/thread/browser.ts",
   }),

@@ -9,9 +9,8 @@ import {
   keyspaceClient,
   streams,
 } from "../src/advanced.ts";
-import { createNode, defineFunction, defineMap, defineStream } from "../src/index.ts";
+import { createNode, defineFunction, defineMap } from "../src/index.ts";
 
-const Ticks = defineStream<number>("ticks");
 const Double = defineFunction<number, number>("double");
 const Notes = defineMap("notes", { schema: z.string() });
 

@@ -118,6 +118,7 @@ export interface ProduceOptions<Input = never> {
    *
    * @example
    * ```ts
+   * const Quotes = defineStream<{ symbol: string; price: number }>("quotes");
    * const prices = new Map<string, number>();
    * const producer = node.streams.produce(Quotes, {
    *   initialState: () => [...prices].map(([symbol, price]) => ({ symbol, price })),
