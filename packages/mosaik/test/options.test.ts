@@ -223,8 +223,8 @@ it("an option under the name that it has elsewhere is refused with the right nam
     expect(() => node.streams.produce(Numbers, { admit: nobody } as never)).toThrow(
       'produce() has no option "admit": did you mean "allow"?',
     );
-    expect(() => node.streams.consume(Numbers, { from: nobody } as never)).toThrow(
-      'consume() has no option "from": did you mean "peers"?',
+    expect(() => node.streams.consume(Numbers, { from: "first" } as never)).toThrow(
+      'consume() has no option "from": did you mean "start"?',
     );
     expect(() => defineFunction("a", { allow: { cal: nobody } as never })).toThrow(
       'allow has no option "cal": did you mean "call"?',

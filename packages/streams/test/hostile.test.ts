@@ -3,7 +3,7 @@ import type { CloseReason, Link } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/advanced";
 import { describe, expect, it } from "vitest";
 import { attemptsMax } from "../src/config.ts";
-import { defineStream } from "../src/index.ts";
+import { defineStream, type StreamStart } from "../src/index.ts";
 import { type Settle, type StreamMessage, StreamProtocol } from "../src/wire.ts";
 import { type Cluster, inCluster, type ManualNode } from "./cluster.ts";
 
@@ -165,7 +165,11 @@ describe("a producer", () => {
 
 describe("a consumer", () => {
   /** A producer by hand: `answer` is what it says to each subscription. */
-  async function rig(cluster: Cluster, answer: (link: Link<StreamMessage>) => void) {
+  async function rig(
+    cluster: Cluster,
+    answer: (link: Link<StreamMessage>) => void,
+    start: StreamStart = "latest",
+  ) {
     const good = await cluster.node();
     const node = await cluster.manual();
     const reasons: CloseReason[] = [];
@@ -177,11 +181,11 @@ describe("a consumer", () => {
         closed: (reason) => void reasons.push(reason),
       }),
     );
-    const consumer = good.streams.consume(Text);
+    const consumer = good.streams.consume(Text, { start });
     node.discovery.offer("stream.producer", Text.id);
     return { consumer, reasons, bad: node.peer, node, good };
   }
-  const accepted = (sequence = 0): StreamMessage => ({
+  const accepted = (sequence = 0): StreamMessage & { kind: "accepted" } => ({
     kind: "accepted",
     incarnation: new Uint8Array(8),
     sequence,
@@ -195,6 +199,8 @@ describe("a consumer", () => {
         (link) => link.send({ kind: "credit", bytes: 1 }),
         (link) => link.sendData(item),
         (link) => link.send({ kind: "end" }),
+        (link) => link.send({ kind: "caught-up" }),
+        (link) => link.send({ ...accepted(), backlog: "state" }),
         (link) => {
           link.send(accepted());
           link.send(accepted());
@@ -205,10 +211,25 @@ describe("a consumer", () => {
         },
       ];
       let round = 0;
-      const { consumer, reasons } = await rig(cluster, (link) => wrong[round++ % 6]?.(link));
-      await cluster.until(() => reasons.length >= 6, 600_000);
+      const { consumer, reasons } = await rig(cluster, (link) => wrong[round++ % 8]?.(link));
+      await cluster.until(() => reasons.length >= 8, 600_000);
       expect(new Set(reasons.map(({ name }) => name))).toEqual(new Set(["protocol-violation"]));
       expect(consumer.stats.items).toBe(0);
+    }));
+
+  it("closes a link if the producer's state is too large, and delivers none of it", () =>
+    inCluster(async (cluster) => {
+      const large = frame(frameKinds.data, Text.codec.encode("x".repeat(1_000_000)));
+      const answer = (link: Link<StreamMessage>): void => {
+        link.send({ ...accepted(), backlog: "state" });
+        for (let count = 0; count < 17; count++) link.sendData(large);
+        link.send({ kind: "caught-up" });
+      };
+      const { consumer, reasons } = await rig(cluster, answer, "initial-state");
+      await cluster.until(() => reasons.length > 0);
+      expect(reasons[0]?.name).toBe("protocol-violation");
+      expect(consumer.stats.items).toBe(17);
+      expect(consumer.tryReceive()).toBeUndefined();
     }));
 
   it("closes a link if the producer exceeds its credit", () =>

@@ -154,6 +154,13 @@ const cases: readonly (readonly [
     producing(),
     /behind/,
   ],
+  [
+    "state-failed",
+    "a state that throws",
+    consuming({ refusals: { two: "state-failed" } }),
+    producing(),
+    /initial state/,
+  ],
   ["clock", "an hour", stranger, node({ now: 4_600_000 }), /differ by 3600 s/],
   [
     "clock",

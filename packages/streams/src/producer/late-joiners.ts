@@ -24,7 +24,7 @@ import { Selection, type SelectionRequest } from "./selection.ts";
 import { SendQueue } from "./send-queue.ts";
 
 /** What a new subscription gets before the live items, in the form that its consumer reads. */
-export interface Backlog {
+export interface StreamBacklog {
   readonly kind: "recent" | "state";
   readonly batches: readonly EncodedBatch[];
   /** The number of recent items that it covers, including those that a filter leaves out. */
@@ -33,7 +33,7 @@ export interface Backlog {
   readonly selected: number;
 }
 
-/** The consumer that a {@link Backlog} is for. */
+/** The consumer that a {@link StreamBacklog} is for. */
 export interface LateJoiner {
   readonly peer: PeerId;
   /** The version in which it gets the items. */
@@ -88,7 +88,7 @@ export class LateJoiners {
   }
 
   /** Returns the recent items from a sequence on, which must not be before {@link oldest}. */
-  recentFrom(sequence: number, { peer, version, choice }: LateJoiner): Backlog | undefined {
+  recentFrom(sequence: number, { peer, version, choice }: LateJoiner): StreamBacklog | undefined {
     if (this.#recent === undefined) return undefined;
     const rest = new SendQueue({ lag: this.#recent.lag, windowBytes: 0, sequence });
     rest.copy(this.#recent.queue);
@@ -96,7 +96,10 @@ export class LateJoiners {
     const { batches: waiting } = rest;
     PLANTED: if (globalThis.plantedBug === "recent-out-of-order") waiting.reverse();
     const all = { kind: "recent", batches: waiting, items, selected: items } as const;
-    if (choice === undefined && version === this.definition.version) return all;
+    if (choice === undefined && version === this.definition.version) {
+      this.#environment.backlogs.charge(peer, waiting.length * itemCost(0)); // batches are only shared
+      return all;
+    }
     let cost = 0;
     for (const batch of all.batches) cost += framesCost(batch.frames, batch.items);
     this.#environment.backlogs.charge(peer, cost);
@@ -114,7 +117,7 @@ export class LateJoiners {
    *
    * @throws Whatever the function throws, `INVALID_VALUE` or `TOO_LARGE`.
    */
-  takeState({ peer, version, choice }: LateJoiner): Backlog {
+  takeState({ peer, version, choice }: LateJoiner): StreamBacklog {
     const batches: EncodedBatch[] = [];
     let frames: Uint8Array[] = [];
     let [cost, bytes] = [0, 0];
@@ -151,7 +154,7 @@ export class LateJoiners {
   #select(
     all: readonly EncodedBatch[],
     choice: SelectionRequest,
-  ): Pick<Backlog, "batches" | "selected"> {
+  ): Pick<StreamBacklog, "batches" | "selected"> {
     // An item that cannot be decoded is sent, so that the consumer reports it as a gap.
     const matches = (item: unknown) => item === undecodable || (choice.matches?.(item) ?? true);
     const selection = new Selection({ ...choice, matches, number: 0 });

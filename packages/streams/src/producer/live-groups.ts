@@ -1,10 +1,11 @@
-import type { Timer } from "@mosaik/primitives";
+import type { PeerId, Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { stallMs } from "../config.ts";
+import { groupsMax, groupsPerPeerMax, idleGroupMs, stallMs } from "../config.ts";
 import type { StreamIdentity } from "../define-stream.ts";
-import type { ConsumerGroup } from "./consumer-group.ts";
-import { ConsumerGroups } from "./consumer-groups.ts";
+import type { ProducedStream } from "../diagnostics.ts";
 import { hasSpace, least, oneBatch } from "./lag-policies.ts";
+import { LiveGroup } from "./live-group.ts";
+import type { JoiningMember, MemberStream } from "./member-stream.ts";
 import type { EncodedBatch, Lag, LaggingConsumer, Space } from "./outgoing-queue.ts";
 import type { ProducerStats } from "./producer-stats.ts";
 
@@ -22,14 +23,22 @@ export interface LiveGroupsInit {
   onLeave(): void;
 }
 
-/** The consumer groups that a producer coordinates, see `streams.work()`. They exist only in its memory. */
-export class LiveGroups extends ConsumerGroups {
+/**
+ * The consumer groups that a producer coordinates, see `streams.work()`. They exist only in its
+ * memory. A group without members is kept for a while.
+ */
+export class LiveGroups {
   readonly #init: LiveGroupsInit;
+  readonly #groups = new Map<string, LiveGroup>();
+  /** The peer whose member has started each group. */
+  readonly #founders = new Map<LiveGroup, PeerId>();
+  /** The groups without members, each with the timer that ends it. */
+  readonly #idle = new Map<LiveGroup, Timer>();
   /**
    * The groups with full queues that the producer no longer waits for. They lose their oldest
    * items.
    */
-  readonly #overrun = new WeakSet<ConsumerGroup>();
+  readonly #overrun = new WeakSet<LiveGroup>();
   /** Runs while a producer that needs no consumer waits for a group. */
   #stall: Timer | undefined;
   /** True once it has waited for long enough, until no queue is more than half full. */
@@ -37,19 +46,67 @@ export class LiveGroups extends ConsumerGroups {
   #isFinishing = false;
 
   constructor(init: LiveGroupsInit) {
-    const { context, definition, stats } = init;
-    super({
-      context,
-      stream: definition.name,
-      onProgress: (group) => this.#progress(group),
-      onLeave: (member, returned) => {
-        stats.countReturned(member, returned);
-        init.onLeave();
-      },
-      onForget: ({ name, queue, unacknowledged }) =>
-        stats.countUnfinished(name, queue.waiting.items + unacknowledged),
-    });
     this.#init = init;
+  }
+
+  /** The number of groups, including groups without members. */
+  get size(): number {
+    return this.#groups.size;
+  }
+
+  get all(): readonly LiveGroup[] {
+    return [...this.#groups.values()];
+  }
+
+  get members(): readonly MemberStream[] {
+    return this.all.flatMap(({ members }) => [...members]);
+  }
+
+  /** The number of items that members hold and have not acknowledged. */
+  get unacknowledged(): number {
+    return this.all.reduce((sum, group) => sum + group.unacknowledged, 0);
+  }
+
+  get(name: string): LiveGroup | undefined {
+    return this.#groups.get(name);
+  }
+
+  /**
+   * True if the group exists or the peer may start it. An existing group is never evicted for a new
+   * group.
+   */
+  hasRoomFor(name: string, peer: PeerId): boolean {
+    if (this.#groups.has(name)) return true;
+    const founded = [...this.#founders.values()].filter((founder) => founder === peer);
+    return this.#groups.size < groupsMax && founded.length < groupsPerPeerMax;
+  }
+
+  /** The groups for diagnostics. */
+  describe(): NonNullable<ProducedStream["groups"]> {
+    return this.all.map(({ name, members, queue, unacknowledged }) => {
+      const shares = [...members].map(({ info, unacknowledged }) => [info.peer, unacknowledged]);
+      const { items: waitingItems, bytes: waitingBytes } = queue.waiting;
+      return {
+        name,
+        waitingItems,
+        waitingBytes,
+        unacknowledged,
+        members: Object.fromEntries(shares),
+      };
+    });
+  }
+
+  /** Adds a member to a group, which is created if necessary. {@link share} sends it the first items. */
+  join(name: string, member: JoiningMember): MemberStream {
+    const group = this.#groups.get(name) ?? this.#create(name, member.info.peer);
+    this.#idle.get(group)?.cancel();
+    this.#idle.delete(group);
+    return group.join(member);
+  }
+
+  /** Sends waiting items to members with room. */
+  share(): void {
+    for (const group of this.#groups.values()) group.share();
   }
 
   /**
@@ -103,7 +160,7 @@ export class LiveGroups extends ConsumerGroups {
     const { lag, mayHoldUp } = this.#init;
     if (lag.policy === "drop-oldest") return space;
     const groups = this.all.filter(({ members }) => members.size > 0);
-    const full: ConsumerGroup[] = [];
+    const full: LiveGroup[] = [];
     let left = space;
     for (const group of groups) {
       const own = this.#spaceOf(group);
@@ -139,24 +196,55 @@ export class LiveGroups extends ConsumerGroups {
     this.#stall?.cancel();
     for (const group of this.all) {
       const unfinished = group.queue.waiting.items + group.unacknowledged;
-      this.forget(group);
+      this.#forget(group);
       if (unfinished > 0) group.lose(unfinished);
       group.share();
     }
   }
 
-  #spaceOf({ queue }: ConsumerGroup): Space {
+  #create(name: string, founder: PeerId): LiveGroup {
+    const { context, definition, stats, onLeave } = this.#init;
+    const group: LiveGroup = new LiveGroup({
+      context,
+      stream: definition.name,
+      name,
+      onProgress: () => this.#progress(group),
+      onLeave: (member, returned) => {
+        if (this.#groups.get(name) === group && group.members.size === 0) {
+          const timer = context.clock.after(idleGroupMs, () => this.#forget(group));
+          this.#idle.set(group, timer);
+        }
+        stats.countReturned(member, returned);
+        onLeave();
+      },
+    });
+    this.#groups.set(name, group);
+    this.#founders.set(group, founder);
+    return group;
+  }
+
+  /** Gives up a group with the items that it still has. Its members must be closed separately. */
+  #forget(group: LiveGroup): void {
+    this.#idle.get(group)?.cancel();
+    this.#founders.delete(group);
+    this.#idle.delete(group);
+    this.#groups.delete(group.name);
+    group.close();
+    this.#init.stats.countUnfinished(group.name, group.queue.waiting.items + group.unacknowledged);
+  }
+
+  #spaceOf({ queue }: LiveGroup): Space {
     const { itemsMax, bytesMax } = this.#init.lag;
     return { itemsLeft: itemsMax - queue.waiting.items, bytesLeft: bytesMax - queue.waiting.bytes };
   }
 
-  #isHalfEmpty({ queue: { waiting } }: ConsumerGroup): boolean {
+  #isHalfEmpty({ queue: { waiting } }: LiveGroup): boolean {
     const { itemsMax, bytesMax } = this.#init.lag;
     return waiting.items * 2 <= itemsMax && waiting.bytes * 2 <= bytesMax;
   }
 
   /** True if a member of a group could take an item now. */
-  #isStarving(group: ConsumerGroup): boolean {
+  #isStarving(group: LiveGroup): boolean {
     return this.#isHalfEmpty(group) && [...group.members].some(({ hasRoom }) => hasRoom);
   }
 
@@ -172,7 +260,7 @@ export class LiveGroups extends ConsumerGroups {
     this.#stall = undefined;
   }
 
-  #progress(group: ConsumerGroup): void {
+  #progress(group: LiveGroup): void {
     const isDue = this.#isFinishing && !group.isStopped && group.queue.oldest === undefined;
     if (isDue && !group.hasUnreportedGap) {
       group.isStopped = true;

@@ -10,7 +10,7 @@ import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
 import { ItemForms } from "./item-forms.ts";
-import type { Backlog, LateJoiner, LateJoiners } from "./late-joiners.ts";
+import type { LateJoiner, LateJoiners, StreamBacklog } from "./late-joiners.ts";
 import { LiveGroups } from "./live-groups.ts";
 import type { MemberStream } from "./member-stream.ts";
 import { NewestQueue } from "./newest-queue.ts";
@@ -286,7 +286,7 @@ export class Subscribers {
     joiner: LateJoiner,
     { resume, start, waitedMs = Number.NEGATIVE_INFINITY }: Subscribe,
     rttMs: number,
-  ): Backlog | StreamReason | undefined {
+  ): StreamBacklog | StreamReason | undefined {
     const { environment, incarnation, lateJoiners, stats } = this.#producer;
     if (lateJoiners === undefined) return undefined;
     const next = this.#producer.sequence();
@@ -318,7 +318,7 @@ export class Subscribers {
     message: Subscribe,
     { version, choice }: LateJoiner,
     bulk: BulkWindow | undefined,
-    backlog: Backlog | undefined,
+    backlog: StreamBacklog | undefined,
   ): OutgoingStream {
     const { definition, environment, settings, stats } = this.#producer;
     const selection = choice && this.selections.join(choice);

@@ -16,8 +16,8 @@ export interface GroupBatch {
   readonly keys: readonly number[] | undefined;
 }
 
-/** Options of a {@link ConsumerGroup}. */
-export interface ConsumerGroupInit {
+/** Options of a {@link LiveGroup}. */
+export interface LiveGroupInit {
   readonly context: ServiceContext;
   /** Name of the stream. */
   readonly stream: string;
@@ -36,13 +36,13 @@ export interface ConsumerGroupInit {
  *    reported until a member has acknowledged it.
  * 2. At most one member has items with the same key.
  */
-export class ConsumerGroup implements MemberOwner {
+export class LiveGroup implements MemberOwner {
   readonly name: string;
   readonly members = new Set<MemberStream>();
   readonly queue = new WorkQueue();
   /** True once the group assigns no more items. */
   isStopped = false;
-  readonly #init: ConsumerGroupInit;
+  readonly #init: LiveGroupInit;
   /** The timers that end the backoff of failed items. */
   readonly #backoffs = new Set<Timer>();
   /** The number of lost items that have not been reported to a member. */
@@ -54,7 +54,7 @@ export class ConsumerGroup implements MemberOwner {
   #isSharing = false;
   #isClosed = false;
 
-  constructor(init: ConsumerGroupInit) {
+  constructor(init: LiveGroupInit) {
     this.name = init.name;
     this.#init = init;
   }
