@@ -196,17 +196,27 @@ describe("an initial state", () => {
 
   it("includes the item whose send() another subscription has just released", () =>
     inCluster(async (cluster) => {
-      const node = await cluster.node();
+      const [a, b] = await pair(cluster);
       const state: Tick[] = [];
-      const options = { initialState: () => state, onlineWhen: { atLeast: 1 } };
-      const producer = node.streams.produce(Ticks, options);
-      const sending = producer.send({ n: 0 }).then(() => state.push({ n: 0 }));
+      // The rule lets all three consumers in at the same moment.
+      const decision = Promise.withResolvers<boolean>();
+      const producer = a.streams.produce(Ticks, {
+        initialState: () => state,
+        onlineWhen: { atLeast: 1 },
+        allow: () => decision.promise,
+      });
+      // Only a new producer waits for all consumers, so let this producer have had a consumer.
+      const first = a.streams.consume(Ticks);
+      await producer.when.online();
+      await first.close();
+      await producer.when.offline();
+      void producer.send({ n: 0 }).then(() => state.push({ n: 0 }));
       const start = "initial-state";
-      const readers = range(0, 3).map(() => read(node.streams.consume(Ticks, { start })));
-      await sending;
-      readers.push(read(node.streams.consume(Ticks, { start })));
+      const readers = range(0, 3).map(() => read(b.streams.consume(Ticks, { start })));
       await cluster.sleep(1_000);
-      expect(readers.map((seen) => seen.flat())).toEqual([[0], [0], [0], [0]]);
+      decision.resolve(true);
+      await cluster.sleep(2_000);
+      expect(readers.map((seen) => seen.flat())).toEqual([[0], [0], [0]]);
     }));
 
   it("is sent again only if the recent items do not cover a lost connection", () =>

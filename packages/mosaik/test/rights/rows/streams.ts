@@ -65,6 +65,7 @@ export const rows: readonly Row[] = [
       way: `consumes a stream from "${start}"`,
       protocols: ["streams"],
       needs: "insiders",
+      needsCatalog: true, // each attempt is a new subscription
       async setUp(scene) {
         await (await scene.start()).streams.produce(guarded({ consume: insiders }), late).send(1);
         return (visitor) => () => readsPast(scene, visitor.streams.consume(Unguarded, { start }));
@@ -74,6 +75,7 @@ export const rows: readonly Row[] = [
       way: `serves a stream from "${start}"`,
       protocols: ["streams"],
       needs: "insiders",
+      needsCatalog: true, // each attempt is a new subscription
       async setUp(scene) {
         const { streams } = await scene.start();
         return async (visitor) => {
