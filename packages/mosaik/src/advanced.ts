@@ -150,23 +150,6 @@ export type {
   TransactionEventLog,
   WorkEventsOptions,
 } from "@mosaik/store/event-log";
-export {
-  type BlockStorage,
-  type CheckpointStorage,
-  type Gap,
-  type History,
-  type HistoryConsumeOptions,
-  type HistoryDelivery,
-  type HistoryStart,
-  type HistoryStatus,
-  history,
-  type Position,
-  type RetainedHistory,
-  type RetainOptions,
-  type ViewChange,
-  type Views,
-  views,
-} from "@mosaik/store/history";
 export type {
   AddedJob,
   AddResult,
@@ -197,14 +180,24 @@ export type {
   WorkOptions,
 } from "@mosaik/store/jobs";
 export {
+  type CheckpointStorage,
+  type Position,
+  type ViewChange,
+  type Views,
+  views,
+} from "@mosaik/store/views";
+export {
   type EgressOptions,
+  type InitialState,
   type ItemHandler,
   type ItemRun,
   type LagChoice,
   type LagOptions,
   type SendOutcome,
   type StreamFilter,
+  type StreamPosition,
   type StreamReason,
+  type StreamStart,
   type Streams,
   type StreamsOptions,
   type StreamsTuning,
@@ -278,7 +271,7 @@ export {
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
 export { createMemoryNetwork } from "@mosaik/transport/memory";
-export { blockFiles, checkpointFiles, fileStorage, openDataFolder, sqliteEngine } from "#platform";
+export { checkpointFiles, fileStorage, openDataFolder, sqliteEngine } from "#platform";
 export type { DataTuning } from "./data-node.ts";
 export type { CloseOnSignalsOptions, NodeTuning } from "./node.ts";
 export type { DataFolder, StandardServices } from "./standard-services.ts";

@@ -2,6 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import type { BufferPool } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ConsumerCounts } from "./consumer/consumer-counts.ts";
+import type { BacklogBudget } from "./producer/backlog-budget.ts";
 import type { QueueLimits } from "./producer/outgoing-queue.ts";
 
 /** Options of {@link streams}. */
@@ -53,6 +54,8 @@ export interface StreamsEnvironment {
   readonly buffers: BufferPool;
   /** The memory of the queues of all producers. */
   readonly queueMemory: QueueLimits;
+  /** The limits on what all producers do for consumers that subscribe late. */
+  readonly backlogs: BacklogBudget;
   /** How many consumers the node has for each stream. */
   readonly consumerCounts: ConsumerCounts;
   /**
@@ -149,6 +152,19 @@ export const lagDefaults = {
   bytesMax: 8 * 1024 * 1024,
 } as const;
 
+/** Defaults of the option `recent`, which are the size of one consumer's queue. */
+export const recentDefaults = { items: 65_536, bytes: 8 * 1024 * 1024 } as const;
+
+/**
+ * The maximum size of an initial state, counted as its encoded items plus 32 bytes for each. The
+ * producer encodes a state in one step, and the consumer holds it until it is complete. All nodes
+ * must agree on this limit.
+ */
+export const initialStateCostMax = 16 * 1024 * 1024;
+
+/** The shortest time between two logged errors of an `initialState`, in milliseconds. */
+export const stateErrorIntervalMs = 10_000;
+
 /**
  * The default of `lag.bytesMax` for consumers with `latestBy`. Their queue grows with the number of
  * keys and not with their delay, so it must hold a whole table: here, 65,536 keys of 1 KiB.
@@ -189,23 +205,10 @@ export const flushesBeforePause = 32;
 export const pendingSendsMax = 65_536;
 
 /**
- * The maximum size of the encoded items whose `send()` calls wait for keepers or for room, in
- * bytes. Further calls fail with `OVERLOADED`.
+ * The maximum size of the encoded items whose `send()` calls wait for room, in bytes.
+ * Further calls fail with `OVERLOADED`.
  */
 export const waitingSendBytesMax = 64 * 1024 * 1024;
-
-/**
- * How long a `send()` with `confirm` waits for enough keepers before it fails without sending. If
- * this is too short, sends fail while a node starts. If it is too long, a deployment without a
- * keeper seems to hang.
- */
-export const keeperWaitMs = 10_000;
-
-/**
- * How long keepers have to confirm an item that was sent, in milliseconds. It is long enough for a
- * keeper to restart.
- */
-export const confirmTimeoutMs = 30_000;
 
 /**
  * How long a producer keeps the items of a consumer group without members. If this is too short, a
@@ -215,14 +218,8 @@ export const confirmTimeoutMs = 30_000;
 export const idleGroupMs = 600_000;
 
 /**
- * The maximum number of a stream's groups without members that a keeper holds in memory. The others
- * resume from their stored positions.
- */
-export const idleKeptGroupsMax = 16;
-
-/**
- * The maximum number of a stream's consumer groups that a producer or a keeper coordinates at a
- * time. Each group has its own queue.
+ * The maximum number of a stream's consumer groups that a producer coordinates at a time.
+ * Each group has its own queue.
  */
 export const groupsMax = 128;
 
@@ -230,21 +227,6 @@ export const groupsMax = 128;
  * How many of those groups one peer may have started, so that it cannot crowd out the other peers.
  */
 export const groupsPerPeerMax = 32;
-
-/**
- * How many members a keeper accepts from one peer for a stream. This allows one member in each
- * group that the keeper can have.
- */
-export const keptMembersPerPeerMax: number = groupsMax;
-
-/** The maximum number of a stream's keepers that a node remembers and reports to readers. */
-export const namedKeepersMax = 64;
-
-/**
- * How long a keeper may be silent before it is forgotten and no longer reported to readers, in
- * milliseconds.
- */
-export const keeperMemoryMs = 600_000;
 
 /**
  * The maximum number of items in one `assign` message, so that the message stays within its size
@@ -308,13 +290,6 @@ export const windowBytesDefault = 4 * 1024 * 1024;
 export const windowBytesMin = 1_024;
 /** Largest `windowBytes`. */
 export const windowBytesMax = 1024 * 1024 * 1024;
-
-/**
- * Limits how often a producer starts a new run because a consumer knows a later run than the
- * current run. Each new run makes all consumers resubscribe, so a hostile consumer could otherwise
- * keep them from getting items.
- */
-export const newRunsLimit = { perSecond: 0.1, burst: 4 } as const;
 
 /** How many refused consumers a producer remembers for diagnostics. */
 export const refusedMax = 64;

@@ -6,7 +6,6 @@ import {
   concurrencyMax,
   filterLimits,
   itemBytesMax,
-  namedKeepersMax,
   sampleIntervalMaxMs,
   settledMax,
   versionsMax,
@@ -37,11 +36,6 @@ const Subscribe = v.object({
   window: v.pipe(v.number(), v.integer(), v.minValue(windowBytesMin), v.maxValue(windowBytesMax)),
   /** The consumer's signed catalog entry, which the producer needs to decide. */
   entry: bytes(1, 32 * 1024),
-  /**
-   * The id of the producer's latest run that the consumer knows. If the producer's current run is
-   * earlier, it begins a later run.
-   */
-  after: v.optional(bytes(8, 8)),
   /** How many consumers of the stream the node has, see `FirstConsumers`. Default: 1. */
   consumers: v.optional(count(1)),
   /** The consumer group that the consumer is a member of. */
@@ -50,18 +44,14 @@ const Subscribe = v.object({
       name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)),
       /** How many items the member handles at a time. */
       concurrency: v.pipe(count(1), v.maxValue(concurrencyMax)),
-      /** True if the member asks a keeper for the retained items, and not a producer for its own. */
-      isKept: v.optional(v.boolean()),
-      /** True if the member's definition has `partitionBy`. */
-      isPartitioned: v.optional(v.boolean()),
     }),
   ),
-  /** True if the consumer reads items with trace contexts, see `item-trace.ts`. */
-  traces: v.optional(v.boolean()),
-  /** True if the consumer is a keeper: it syncs the items to a disk, and can confirm that in `credit`. */
-  keeps: v.optional(v.boolean()),
-  /** Size of the largest item that a keeper stores, in bytes. Default: any size. */
-  keptItemBytesMax: v.optional(count(0)),
+  /** The next item that the consumer lacks, if it knows a run of the producer. */
+  resume: v.optional(v.object({ incarnation: bytes(8, 8), sequence: count(0) })),
+  /** Where the consumer starts in any other run. Default: with the next item. */
+  start: v.optional(v.picklist(["first", "initial-state"])),
+  /** How long the consumer has waited for this producer, in milliseconds. See `ageMs`. */
+  waitedMs: v.optional(count(0)),
   /** Filter of the items that the consumer wants, see `filter.ts`. */
   filter: v.optional(bytes(1, filterLimits.bytesMax)),
   /** The lag policy that the consumer has chosen. See `lag-choice.ts`. */
@@ -84,24 +74,21 @@ const Subscribe = v.object({
  */
 const Credit = v.object({
   kind: v.literal("credit"),
-  /** From a keeper that was asked to confirm: the sequences that it has synced, or that its storage has failed. */
-  stored: v.optional(v.union([v.object({ from: count(0), to: count(1) }), v.literal("failed")])),
-  bytes: v.optional(count(1)),
+  bytes: count(1),
 });
-
-/** The keepers of a stream that the sender knows, see `KnownKeepers`. */
-export const NamedKeepers = v.pipe(
-  v.array(v.object({ peer: bytes(32, 32), awayMs: count(0) })),
-  v.maxLength(namedKeepersMax),
-);
 
 /** The producer's answer if it accepts the subscription. */
 const Accepted = v.object({
   kind: v.literal("accepted"),
   /** Id of this run of the producer, see `newIncarnation`. */
   incarnation: bytes(8, 8),
-  /** Sequence of the next item. */
+  /** Sequence of the first item that the subscription gets. */
   sequence: count(0),
+  /**
+   * Set if `caught-up` follows. Until then, the consumer gets recent items, or the items of the
+   * initial state, which have no sequence numbers.
+   */
+  backlog: v.optional(v.picklist(["recent", "state"])),
   /**
    * Milliseconds since the producer started, if it has sent items already. A consumer that has waited for longer
    * reports these items as a gap. Left out for a member of a group that the producer knew before.
@@ -111,27 +98,15 @@ const Accepted = v.object({
   version: v.optional(version),
   /** A smaller window than `subscribe` asked for, if the stream has low priority. */
   window: v.optional(count(windowBytesMin)),
-  /** True if the items have trace contexts. */
+  /** True if the items have trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
-  /**
-   * True if the producer wants confirmations from this keeper. `sequence` then refers to the oldest
-   * unconfirmed item, which an earlier subscription may have received already.
-   */
-  confirms: v.optional(v.boolean()),
-  /**
-   * True if the producer sends only while keepers store its items, so that missing items are
-   * probably on a disk.
-   */
-  kept: v.optional(v.boolean()),
-  /** The keepers that have subscribed to the producer, and so may have its earlier items. */
-  keepers: v.optional(NamedKeepers),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
   /**
    * The consumer's selection, if any: its number at the producer, and how many items it has
-   * selected so far.
+   * selected before `sequence`. That is negative if recent items are older than the selection.
    */
-  selection: v.optional(v.object({ number: count(0), selected: count(0) })),
+  selection: v.optional(v.object({ number: count(0), selected: count(Number.MIN_SAFE_INTEGER) })),
 });
 
 /**
@@ -144,14 +119,11 @@ const counts = (lengthMax: number) =>
   );
 
 /**
- * From a coordinator to a member of a consumer group: one data frame follows for each of the `sequences`. The items
+ * From a producer to a member of a consumer group: one data frame follows for each of the `sequences`. The items
  * form parcels, see `work-queue.ts`. Both ends give the items of a subscription ids, counting from 0.
  */
 const Assign = v.object({
   kind: v.literal("assign"),
-  producer: bytes(32, 32),
-  incarnation: bytes(8, 8),
-  version,
   sequences: counts(assignedItemsMax),
   /** The number of items in each parcel. Default: 1 each. */
   lengths: v.optional(counts(assignedItemsMax)),
@@ -168,7 +140,7 @@ const ReturnedParcel = v.object({
 });
 
 /**
- * A member's report to its coordinator on the outcome of items. Members send it instead of
+ * A member's report to a producer on the outcome of items. Members send it instead of
  * `credit`.
  */
 const Settle = v.object({
@@ -180,15 +152,17 @@ const Settle = v.object({
   isBusy: v.optional(v.boolean()),
 });
 
-/** From a coordinator to one member: the group will not get some items. Without `count`, their number is unknown. */
+/** From a producer to one member: the group will not get some items. */
 const Missed = v.object({
   kind: v.literal("missed"),
-  producer: bytes(32, 32),
-  count: v.optional(count(1)),
+  count: count(1),
 });
 
-/** The member's answer to `missed`, with the same fields. Until then, the coordinator would tell another member. */
+/** The member's answer to `missed`, with the same fields. Until then, the producer would tell another member. */
 const Noted = v.object({ ...Missed.entries, kind: v.literal("noted") });
+
+/** Ends the backlog that `accepted` has announced. */
+const CaughtUp = v.object({ kind: v.literal("caught-up") });
 
 /** Number of items that the producer dropped between the item before and the item after. */
 const Gap = v.object({ kind: v.literal("gap"), count: count(1) });
@@ -238,6 +212,7 @@ const StreamMessage = v.variant("kind", [
   Subscribe,
   Credit,
   Accepted,
+  CaughtUp,
   Assign,
   Settle,
   Missed,
@@ -252,8 +227,6 @@ const StreamMessage = v.variant("kind", [
 
 /** A message between a producer and a consumer. Items travel beside messages, as data frames. */
 export type StreamMessage = v.InferOutput<typeof StreamMessage>;
-/** What a keeper says about its storage: it has synced the items `from` up to `to` (exclusive), or it has failed. */
-export type StoredReport = NonNullable<v.InferOutput<typeof Credit>["stored"]>;
 /** Items for a member of a consumer group. */
 export type Assign = v.InferOutput<typeof Assign>;
 /** What a member of a consumer group reports. */
@@ -280,7 +253,13 @@ export const StreamProtocol = defineProtocol("streams", {
     schema: StreamMessage,
   }),
   dataBytesMax: itemBytesMax + traceBytesMax + 2,
-  reasons: { "not-found": 200, "not-allowed": 201, "no-capacity": 202, "too-slow": 203 },
+  reasons: {
+    "not-found": 200,
+    "not-allowed": 201,
+    "no-capacity": 202,
+    "too-slow": 203,
+    "state-failed": 204,
+  },
 });
 
 /** A link of the streams protocol. */
@@ -292,8 +271,9 @@ export type StreamLink = Link<StreamMessage, (typeof StreamProtocol)["reasons"]>
  * - `"not-found"`: The peer does not produce the stream, or no longer does.
  * - `"not-allowed"`: The producer's rules reject this node.
  * - `"no-capacity"`: The producer has reached `maxConsumers`, or this node has reached its share of
- *   consumers, filters or groups.
+ *   consumers, filters, groups or backlogs.
  * - `"too-slow"`: The consumer fell further behind than the lag policy allows.
+ * - `"state-failed"`: The `initialState` of the producer has thrown, or is invalid or too large.
  * - `"incompatible"`: The codecs or the versions differ.
  */
 export type StreamReason =
@@ -301,6 +281,7 @@ export type StreamReason =
   | "not-allowed"
   | "no-capacity"
   | "too-slow"
+  | "state-failed"
   | "incompatible";
 
 /**

@@ -3,7 +3,7 @@ import { functionMetrics } from "@mosaik/functions";
 import { groupsMetrics } from "@mosaik/groups";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store";
-import { historyMetrics } from "@mosaik/store/history";
+import { viewMetrics } from "@mosaik/store/views";
 import { streamsMetrics } from "@mosaik/streams";
 import { topicsMetrics } from "@mosaik/streams/topics";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
@@ -21,7 +21,7 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     "Shared data": Object.values(keyspaceMetrics),
     "Event logs": Object.values(logMetrics),
     Queues: Object.values(queueMetrics),
-    Histories: Object.values(historyMetrics),
+    Views: Object.values(viewMetrics),
   };
 }
 

@@ -3,13 +3,13 @@ import { frame, frameKinds } from "@mosaik/transport/advanced";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { defineStream } from "../define-stream.ts";
-import { emptyInbox } from "./empty-inbox.ts";
-import { Inbox, type InboxSelection } from "./inbox.ts";
+import { emptyInbox, Inbox, type InboxSelection } from "./inbox.ts";
 import type { RawSource } from "./raw-source.ts";
 
 /** A source that notes what it is told. */
 class NotedSource implements RawSource {
   readonly incarnation = "1";
+  readonly position = 0;
   readonly version = 1;
   filters = false;
   readonly traces = false;
@@ -23,6 +23,7 @@ class NotedSource implements RawSource {
   acknowledge(cost: number): void {
     this.cost += cost;
   }
+  markCaughtUp(): void {}
   countUnreadable(): void {
     this.lost++;
   }
@@ -60,6 +61,7 @@ function frames(...items: number[]): Uint8Array {
 function drain(box: Inbox<number>): string[] {
   const seen: string[] = [];
   for (let next = box.takeDelivery(); next !== undefined; next = box.takeDelivery()) {
+    if (next.kind === "initial-state") throw new Error("no source has sent a state");
     const what = next.kind === "item" ? `${next.sequence}=${next.item}` : `gap ${next.count}`;
     seen.push(`${next.producer} ${what}`);
   }

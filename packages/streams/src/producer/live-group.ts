@@ -1,0 +1,226 @@
+import type { Timer } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
+import { groupReviewMs, stuckMemberMs } from "../config.ts";
+import type { ReturnedParcel } from "../wire.ts";
+import { type JoiningMember, type MemberOwner, MemberStream } from "./member-stream.ts";
+import { type GroupItem, WorkQueue } from "./work-queue.ts";
+
+/** Consecutive items of a producer. */
+export interface GroupBatch {
+  /** Sequence of the first item. */
+  readonly sequence: number;
+  /** The items, framed and back to back. They must not change afterwards. */
+  readonly frames: Uint8Array;
+  /** The hash of each item's key, if the stream is partitioned. */
+  readonly keys: readonly number[] | undefined;
+}
+
+/** Options of a {@link LiveGroup}. */
+export interface LiveGroupInit {
+  readonly context: ServiceContext;
+  /** Name of the stream. */
+  readonly stream: string;
+  readonly name: string;
+  /** Called when items may have been finished, or may have left the queue. */
+  onProgress(): void;
+  /** Called when a member has left. `returned` is the number of items that go to other members. */
+  onLeave(member: MemberStream, returned: number): void;
+}
+
+/**
+ * A consumer group at a producer. It keeps assigning each item until a member has finished it.
+ *
+ * Invariants:
+ * 1. An item leaves the queue only when a member acknowledges it, or as part of a gap. A gap is
+ *    reported until a member has acknowledged it.
+ * 2. At most one member has items with the same key.
+ */
+export class LiveGroup implements MemberOwner {
+  readonly name: string;
+  readonly members = new Set<MemberStream>();
+  readonly queue = new WorkQueue();
+  /** True once the group assigns no more items. */
+  isStopped = false;
+  readonly #init: LiveGroupInit;
+  /** The timers that end the backoff of failed items. */
+  readonly #backoffs = new Set<Timer>();
+  /** The number of lost items that have not been reported to a member. */
+  #missed = 0;
+  /** The problems in the node's status: stuck members, and items that no member can read. */
+  readonly #problems = new Map<MemberStream | "unreadable", Disposable>();
+  #review: Timer | undefined;
+  #serves = 0;
+  #isSharing = false;
+  #isClosed = false;
+
+  constructor(init: LiveGroupInit) {
+    this.name = init.name;
+    this.#init = init;
+  }
+
+  /** The number of items that members hold and have not acknowledged. */
+  get unacknowledged(): number {
+    let sum = 0;
+    for (const member of this.members) sum += member.unacknowledged;
+    return sum;
+  }
+
+  /** True if items were lost and no member has acknowledged that yet. */
+  get hasUnreportedGap(): boolean {
+    return this.#missed > 0 || [...this.members].some((member) => member.hasUnnotedGap);
+  }
+
+  /** Adds items. {@link share} sends them. */
+  push({ sequence, frames, keys }: GroupBatch): void {
+    for (let [index, from] = [0, 0]; from < frames.byteLength; index++) {
+      const to = from + frameHeaderBytes + frameLength(frames, from);
+      const key = keys === undefined ? undefined : (keys[index] ?? 0);
+      this.queue.push({ sequence: sequence + index, frames, from, to }, key);
+      from = to;
+    }
+  }
+
+  /** Records items that the group will not get. */
+  lose(count: number): void {
+    this.#missed += count;
+  }
+
+  /** Drops the oldest waiting items until at most that many are left. Returns how many it dropped. */
+  trim({ itemsMax, bytesMax }: { readonly itemsMax: number; readonly bytesMax: number }): number {
+    const before = this.queue.waiting.items;
+    const isTooMuch = (): boolean => {
+      const { items, bytes } = this.queue.waiting;
+      return items > itemsMax || (items > 1 && bytes > bytesMax);
+    };
+    this.queue.drop(isTooMuch, () => this.lose(1));
+    return before - this.queue.waiting.items;
+  }
+
+  /** Adds a member. {@link share} sends it the first items. */
+  join(joining: JoiningMember): MemberStream {
+    const member = new MemberStream(joining, this, this.#init.context.clock);
+    this.members.add(member);
+    this.queue.addMember(member);
+    return member;
+  }
+
+  /** Reports gaps, and sends waiting items to the members with room. */
+  share(): void {
+    if (this.#isSharing || this.members.size === 0) return; // a member may leave while it is sent items
+    this.#isSharing = true;
+    if (this.#missed > 0) this.#reportGaps();
+    const candidates = new Set(this.isStopped ? [] : this.members);
+    const shareMax = Math.ceil(this.queue.waiting.items / Math.max(1, candidates.size));
+    for (let member = leastBusy(candidates); member !== undefined; member = leastBusy(candidates)) {
+      // If even the least busy member still has items, no member is idle, and larger assignments
+      // save writes.
+      if (member.fill(Math.max(1, shareMax, member.unacknowledged))) {
+        member.servedAt = ++this.#serves;
+      } else candidates.delete(member);
+    }
+    this.#isSharing = false;
+    if (this.queue.oldest !== undefined) this.#reviewLater();
+  }
+
+  /** Stops all timers. The members must be closed separately. */
+  close(): void {
+    this.#isClosed = true;
+    this.isStopped = true;
+    this.#review?.cancel();
+    for (const timer of this.#backoffs) timer.cancel();
+    for (const problem of this.#problems.values()) problem[Symbol.dispose]();
+  }
+
+  onProgress(): void {
+    this.share();
+    this.#init.onProgress();
+  }
+
+  onReturned(item: GroupItem, member: MemberStream, returned: Omit<ReturnedParcel, "id">): void {
+    if (returned.reason === "unreadable") {
+      item.unreadableFor ??= new WeakSet();
+      item.unreadableFor.add(member);
+    }
+    if (returned.reason !== "failed" || this.#isClosed) return this.queue.release(item.lane);
+    item.failures++;
+    const timer = this.#init.context.clock.after(returned.delayMs ?? 0, () => {
+      this.#backoffs.delete(timer);
+      this.queue.release(item.lane);
+      this.onProgress();
+    });
+    this.#backoffs.add(timer);
+  }
+
+  onUnnoted(count: number): void {
+    // A group that is closed disconnects its members one by one, and would tell each of them of the same gap.
+    if (!this.#isClosed) this.lose(count);
+  }
+
+  onEnd(member: MemberStream, returned: number): void {
+    this.members.delete(member);
+    this.queue.removeMember(member);
+    this.#init.onLeave(member, returned);
+    this.onProgress();
+  }
+
+  #reportGaps(): void {
+    const members = [...this.members];
+    const member = members.find(({ hasRoom }) => hasRoom) ?? members[0];
+    const count = this.#missed;
+    this.#missed = 0;
+    member?.sendMissed(count);
+  }
+
+  #reviewLater(): void {
+    if (this.#isClosed) return;
+    this.#review ??= this.#init.context.clock.after(groupReviewMs, () => {
+      this.#review = undefined;
+      this.#reviewProblems();
+      if (this.queue.oldest !== undefined) this.#reviewLater();
+    });
+  }
+
+  /** Reports what holds up the group, and withdraws the reports that are no longer true. */
+  #reviewProblems(): void {
+    const over = new Set(this.#problems.keys());
+    const stuckSinceMs = this.#init.context.clock.monotonic() - stuckMemberMs;
+    for (const member of this.members) {
+      const item = member.workingSince(stuckSinceMs);
+      if (item === undefined || over.delete(member)) continue;
+      const text = `a member of a consumer group has been working on one item for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: give the handler a time limit, or restart the member`;
+      const facts = { member: member.info.peer, sequence: item.sequence };
+      this.#problems.set(member, this.#report("stream.member-stuck", text, facts));
+    }
+    if (this.queue.unreadable > 0 && !over.delete("unreadable")) {
+      const text =
+        "items of a consumer group wait for a member that can read them, and so do later items of their keys: start a member with the producer's definition of the stream";
+      const facts = { items: this.queue.unreadable };
+      this.#problems.set("unreadable", this.#report("stream.unreadable", text, facts));
+    }
+    for (const cause of over) {
+      this.#problems.get(cause)?.[Symbol.dispose]();
+      this.#problems.delete(cause);
+    }
+  }
+
+  #report(name: string, text: string, facts: Record<string, string | number>): Disposable {
+    const { context, stream } = this.#init;
+    context.log.child(stream).warn(text, { group: this.name, ...facts });
+    return context.diagnostics.addProblem(name, text, { stream, group: this.name, ...facts });
+  }
+}
+
+/**
+ * Returns the member that has room and the fewest items. On a tie, the member that has waited
+ * longest wins.
+ */
+function leastBusy(members: ReadonlySet<MemberStream>): MemberStream | undefined {
+  let best: MemberStream | undefined;
+  for (const member of members) {
+    if (!member.hasRoom) continue;
+    const more = member.unacknowledged - (best?.unacknowledged ?? Number.POSITIVE_INFINITY);
+    if (more < 0 || (more === 0 && member.servedAt < (best?.servedAt ?? 0))) best = member;
+  }
+  return best;
+}
