@@ -101,12 +101,6 @@ export {
   type LoggedEvent,
 } from "@mosaik/store/event-log";
 export {
-  defineView,
-  type HistoryConsumer,
-  type View,
-  type ViewDefinition,
-} from "@mosaik/store/history";
-export {
   defineQueue,
   defineSignal,
   type Job,
@@ -116,6 +110,11 @@ export {
   type Queue,
   RetryLaterError,
 } from "@mosaik/store/jobs";
+export {
+  defineView,
+  type View,
+  type ViewDefinition,
+} from "@mosaik/store/views";
 export {
   type ConsumeOptions,
   type Consumer,

@@ -47,7 +47,7 @@ it("members of consumer groups get trace contexts, also with low priority", () =
     ]);
   }));
 
-it("consumers of encoded items and of another version get them without trace contexts", () =>
+it("consumers of another version get items without trace contexts", () =>
   inCluster(async (cluster) => {
     const tracer = new NamingTracer();
     const [n0, n1] = await Promise.all([cluster.nodeWith({ tracer }), cluster.node()]);
@@ -59,19 +59,9 @@ it("consumers of encoded items and of another version get them without trace con
     const earlier = n1.streams.consume(Orders);
     const handled: unknown[] = [];
     n1.streams.work(Orders, (item) => handled.push(item), { group: "workers" });
-    const received: Uint8Array[] = [];
-    const listener = {
-      onSubscribed: () => {},
-      onBatch: (_: unknown, frames: Uint8Array) => void received.push(frames.slice(4)),
-      onGap: () => {},
-      onUnsubscribed: () => {},
-    };
-    n1.streams.consumeRaw(Next, { listener });
-    await cluster.until(() => producer.consumers.length === 3);
+    await cluster.until(() => producer.consumers.length === 2);
     await tracer.within("request", () => producer.send({ number: 7 }));
     await producer.flush();
     expect(handled).toEqual([{ id: 7 }]);
     expect(await earlier.receive()).toEqual({ id: 7 });
-    await cluster.until(() => received.length === 1);
-    expect(received).toEqual([Next.codec.encode({ number: 7 })]);
   }));

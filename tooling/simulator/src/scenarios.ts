@@ -3,11 +3,11 @@ import { firstNode } from "../../../packages/store/src/data-node/simulation/firs
 import { greedy } from "../../../packages/store/src/data-node/simulation/greedy.ts";
 import { smallBudgets } from "../../../packages/store/src/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
-import { streams } from "../../../packages/store/src/history/simulation/workload.ts";
 import { queue } from "../../../packages/store/src/jobs/queue/simulation/workload.ts";
 import { shop } from "../../../packages/store/src/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/src/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/src/simulation/workload.ts";
+import { streams } from "../../../packages/streams/src/simulation/workload.ts";
 import { topics } from "../../../packages/streams/src/topics/simulation/workload.ts";
 import type { Workload } from "./workload.ts";
 

@@ -1,12 +1,19 @@
 import { microtasks, OncePerTurn, type PeerId, type TraceContext } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/advanced";
+import { rememberedMax } from "../config.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
 import { PendingCalls } from "../pending-calls.ts";
+import type { ProducerPosition, StreamPosition } from "../start.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
-import { emptyInbox } from "./empty-inbox.ts";
 import type { RawListener } from "./incoming-stream.ts";
 import type { RawSource } from "./raw-source.ts";
+
+/**
+ * The result of taking an item from an empty inbox. It is a symbol because an item may have any
+ * value, even `undefined`.
+ */
+export const emptyInbox: unique symbol = Symbol("emptyInbox");
 
 /**
  * Small items are acknowledged together until they reach this cost. If it is too large, the
@@ -14,12 +21,14 @@ import type { RawSource } from "./raw-source.ts";
  */
 const acknowledgedBytesMin = 16 * 1024;
 
-/** The part of a consumer's `filter` and `lag` options that its inbox must implement. */
+/** The part of a consumer's options that its inbox must implement. */
 export interface InboxSelection {
   /** The filter, for producers that do not apply it. */
   readonly matches?: (item: unknown) => boolean;
   /** True if items are acknowledged only when the application asks for more, so that it gets the newest. */
   readonly isConflating?: boolean;
+  /** Where an earlier consumer has stopped. */
+  readonly position?: StreamPosition;
 }
 
 /**
@@ -53,18 +62,38 @@ export type Delivery<Item> =
       readonly reason?: unknown;
     };
 
-/** The items of one batch that have not been taken yet, or a gap. */
+/**
+ * What {@link Consumer.deliveries} yields for the `initialState` of a producer. It replaces
+ * everything that this producer has sent before. A producer sends its state again if it has
+ * restarted, or if its `recent` items do not cover a lost connection.
+ */
+export interface InitialState<Item> {
+  readonly kind: "initial-state";
+  /** All items of the state that match the consumer's filter. */
+  readonly items: readonly Item[];
+  /** The node whose state it is. */
+  readonly producer: PeerId;
+  /** The number of the first item that was sent after the state was taken. */
+  readonly sequence: number;
+}
+
+/** The items of one batch or state that have not been taken yet, or a gap. */
 interface Entry {
-  readonly source: RawSource;
+  source: RawSource;
   /** `undefined` if the entry is a gap. */
   readonly frames: Uint8Array | undefined;
   /** True if the items have trace contexts. */
   readonly traces: boolean;
-  /** Remaining items, or the length of the gap. */
+  /** Remaining items, or the length of the gap. A gap of no items only marks a position. */
   items: number | undefined;
-  /** The offset of the next item in the frames, and its sequence number. */
+  /** The offset of the next item in the frames. */
   offset: number;
+  /** The sequence number of that item, or of the item that follows the gap or the state. */
   sequence: number;
+  /** True if the items are an initial state. */
+  readonly isState?: true;
+  /** Set on a gap after which the application has caught up with this source. */
+  caughtUpWith?: RawSource;
   /** The reason of a gap, if it has one. */
   reason?: unknown;
 }
@@ -79,15 +108,17 @@ interface Entry {
  *    asks for more and the inbox is empty.
  * 3. An item that cannot be decoded becomes a gap of one item, and the next item follows.
  */
-export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<Item>> {
+export class Inbox<Item> implements RawListener {
   /** Reader that waits for items. */
-  readonly reader: InboxReader<Item, Delivery<Item>>;
+  readonly reader: InboxReader<Item>;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #matches: InboxSelection["matches"];
   readonly #isConflating: boolean;
   readonly #spans: ConsumerSpans | undefined;
   /** Cost of the taken items that were not acknowledged. */
   readonly #unacknowledged = new Map<RawSource, number>();
+  /** The position after the entries that have been removed. */
+  readonly #position: Map<PeerId, ProducerPosition>;
   #entries: (Entry | undefined)[] = [];
   #head = 0;
 
@@ -100,14 +131,22 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     this.#definition = definition;
     this.#matches = selection.matches;
     this.#isConflating = selection.isConflating ?? false;
+    this.#position = new Map(selection.position);
     this.reader = new InboxReader(this);
   }
 
+  /** True if there is neither an item nor a gap. */
   get empty(): boolean {
     return this.#head === this.#entries.length;
   }
 
-  onSubscribed(): void {}
+  /** The position after the items and gaps that have been taken. */
+  get position(): StreamPosition {
+    const head = this.#entries[this.#head];
+    // Half of a state has no position.
+    if (head !== undefined && head.offset > 0 && !head.isState) this.#moveTo(head);
+    return new Map(this.#position);
+  }
 
   onBatch(source: RawSource, frames: Uint8Array, items: number, sequence: number): void {
     const { traces } = source;
@@ -115,29 +154,46 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     this.reader.wake();
   }
 
-  /** Adds a gap. Adjacent gaps from the same producer are merged. */
-  onGap(source: RawSource, count: number | undefined, reason?: unknown): void {
-    const last = this.#entries[this.#entries.length - 1];
-    if (last !== undefined && last.frames === undefined && last.source.peer === source.peer) {
-      last.items = sum(last.items, count);
-      last.reason ??= reason;
-    } else {
-      const gap = { frames: undefined, traces: false, items: count, offset: 0, sequence: 0 };
-      this.#entries.push({ source, ...gap, reason });
-    }
+  onState(source: RawSource, frames: Uint8Array, items: number): void {
+    const { traces, position: sequence } = source;
+    this.#entries.push({ source, frames, traces, items, offset: 0, sequence, isState: true });
     this.reader.wake();
   }
 
-  onUnsubscribed(): void {}
+  onGap(source: RawSource, count: number | undefined, reason?: unknown): void {
+    const gap = this.#addGap(source, count);
+    gap.reason ??= reason;
+    this.reader.wake();
+  }
+
+  /** Adds a gap. Adjacent gaps from the same producer are merged. */
+  #addGap(source: RawSource, count: number | undefined): Entry {
+    let gap = this.#entries[this.#entries.length - 1];
+    if (gap === undefined || gap.frames !== undefined || gap.source.peer !== source.peer) {
+      gap = { source, frames: undefined, traces: false, items: 0, offset: 0, sequence: 0 };
+      this.#entries.push(gap);
+    }
+    gap.source = source;
+    gap.sequence = source.position;
+    gap.items = sum(gap.items, count);
+    return gap;
+  }
+
+  onCaughtUp(source: RawSource): void {
+    const wasEmpty = this.empty;
+    this.#addGap(source, 0).caughtUpWith = source;
+    if (wasEmpty) this.#removeHead();
+  }
 
   onClose(): void {
     this.reader.end();
   }
 
+  /** Takes the next item, skipping gaps. Returns {@link emptyInbox} if there is none. */
   take(): Item | typeof emptyInbox {
     let entry = this.#entries[this.#head];
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
-      if (entry.frames === undefined) this.#removeHead();
+      if (entry.frames === undefined || entry.items === 0) this.#removeHead();
       else {
         const item = this.#takeFrom(entry, entry.frames);
         if (!(item instanceof LeftOut)) return item;
@@ -147,10 +203,13 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     return emptyInbox;
   }
 
+  /** Takes up to `max` items, skipping gaps. */
   takeBatch(max: number): Item[] {
     const batch: Item[] = [];
     while (batch.length < max) {
       const entry = this.#entries[this.#head];
+      // The application has caught up only when it has dealt with this batch.
+      if (entry?.caughtUpWith !== undefined && batch.length > 0) break;
       if (entry?.frames !== undefined && this.#isPlain(entry)) {
         this.#takeMany(entry, entry.frames, max, batch);
         continue;
@@ -163,9 +222,9 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
   }
 
   /** True if the entry's items only need to be decoded. */
-  #isPlain({ source, traces }: Entry): boolean {
+  #isPlain({ source, traces, isState }: Entry): boolean {
     const isFiltered = this.#matches === undefined || source.filters;
-    return isFiltered && !traces && !this.#isConflating;
+    return isFiltered && !traces && !isState && !this.#isConflating;
   }
 
   /** Takes items from one entry, and acknowledges small items together. */
@@ -198,20 +257,24 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     source.acknowledge(taken);
   }
 
-  takeDelivery(): Delivery<Item> | undefined {
+  /** Takes the next item or gap with its origin. */
+  takeDelivery(): Delivery<Item> | InitialState<Item> | undefined {
     let entry = this.#entries[this.#head];
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
       const producer = entry.source.peer;
       if (entry.frames === undefined) {
-        this.#removeHead();
-        const { reason } = entry;
-        return {
-          kind: "gap",
-          count: entry.items,
-          producer,
-          ...(reason !== undefined && { reason }),
-        };
+        const { items: count, reason } = entry;
+        if (count === 0 || entry.caughtUpWith === undefined) this.#removeHead();
+        else {
+          // The application has caught up only when it has dealt with this gap.
+          this.#moveTo(entry);
+          entry.items = 0;
+          entry.reason = undefined;
+        }
+        if (count === 0) continue;
+        return { kind: "gap", count, producer, ...(reason !== undefined && { reason }) };
       }
+      if (entry.isState) return this.#takeState(entry, entry.frames);
       const { sequence } = entry;
       const trace = entry.traces && this.#spans ? traceAt(entry.frames, entry.offset) : undefined;
       const item = this.#takeFrom(entry, entry.frames);
@@ -224,6 +287,24 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     }
     if (this.#unacknowledged.size > 0) this.#acknowledgeAll();
     return undefined;
+  }
+
+  /** Takes a whole state. Its items that cannot be decoded become a gap behind it. */
+  #takeState(entry: Entry, frames: Uint8Array): InitialState<Item> {
+    const { source, sequence } = entry;
+    const items: Item[] = [];
+    const errors: unknown[] = [];
+    if (entry.items === 0) this.#removeHead();
+    while (entry.items !== 0) {
+      const item = this.#takeFrom(entry, frames);
+      if (!(item instanceof LeftOut)) items.push(item);
+      else if (item !== filtered) errors.push(item.error);
+    }
+    if (errors.length > 0) {
+      const gap = { frames: undefined, traces: false, items: errors.length, offset: 0, sequence };
+      this.#entries.splice(this.#head, 0, { source, ...gap, reason: errors[0] });
+    }
+    return { kind: "initial-state", items, producer: source.peer, sequence };
   }
 
   #takeFrom(entry: Entry, frames: Uint8Array): Item | LeftOut {
@@ -246,7 +327,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
       item = new LeftOut(error);
     }
     entry.offset = start + length;
-    entry.sequence++;
+    if (!entry.isState) entry.sequence++;
     entry.items = (entry.items ?? 0) - 1;
     if (entry.items === 0) this.#removeHead();
     if (this.#isConflating) this.#acknowledgeLater(source, itemCost(length));
@@ -264,7 +345,16 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
     for (const [source, cost] of all) source.acknowledge(cost);
   }
 
+  #moveTo({ source: { peer, incarnation }, sequence }: Entry): void {
+    this.#position.set(peer, { incarnation, sequence });
+    if (this.#position.size <= rememberedMax) return;
+    const [oldest = peer] = this.#position.keys();
+    this.#position.delete(oldest);
+  }
+
   #removeHead(): void {
+    const entry = this.#entries[this.#head];
+    if (entry !== undefined) this.#moveTo(entry);
     this.#entries[this.#head++] = undefined;
     if (this.#head === this.#entries.length) {
       this.#entries.length = 0;
@@ -273,6 +363,7 @@ export class Inbox<Item> implements RawListener, ReadableInbox<Item, Delivery<It
       this.#entries = this.#entries.slice(this.#head);
       this.#head = 0;
     }
+    entry?.caughtUpWith?.markCaughtUp();
   }
 }
 
@@ -298,30 +389,18 @@ function sum(left: number | undefined, right: number | undefined): number | unde
   return left === undefined || right === undefined ? undefined : left + right;
 }
 
-/** The source of an {@link InboxReader}. */
-export interface ReadableInbox<Item, Delivery> {
-  /** True if there is neither an item nor a gap. */
-  readonly empty: boolean;
-  /** Takes the next item, skipping gaps. Returns {@link emptyInbox} if there is none. */
-  take(): Item | typeof emptyInbox;
-  /** Takes up to `max` items, skipping gaps. */
-  takeBatch(max: number): readonly Item[];
-  /** Takes the next item or gap with its origin. */
-  takeDelivery(): Delivery | undefined;
-}
-
 /** A function that takes something from an inbox, or returns {@link emptyInbox}. */
 type Take<Value> = () => Value | typeof emptyInbox;
 
 /** Waits for the content of an inbox. Concurrent reads are served in the order in which they started. */
-export class InboxReader<Item, Delivery> {
-  readonly #inbox: ReadableInbox<Item, Delivery>;
+class InboxReader<Item> {
+  readonly #inbox: Inbox<Item>;
   /** The pending reads, each with the result that it gets if the inbox ends. */
   readonly #reads = new PendingCalls<{ take: Take<unknown>; whenEnded: unknown }, unknown>();
   readonly #waking = new OncePerTurn(microtasks, () => this.#serve());
   #isEnded = false;
 
-  constructor(inbox: ReadableInbox<Item, Delivery>) {
+  constructor(inbox: Inbox<Item>) {
     this.#inbox = inbox;
   }
 
@@ -367,7 +446,7 @@ export class InboxReader<Item, Delivery> {
   }
 
   /** Iterates over items and gaps with their origin. */
-  deliveries(): AsyncIterator<Delivery> {
+  deliveries(): AsyncIterator<Delivery<Item> | InitialState<Item>> {
     return this.#iterate(() => this.#inbox.takeDelivery() ?? emptyInbox);
   }
 

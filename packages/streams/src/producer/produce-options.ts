@@ -1,15 +1,21 @@
 import { checkRule, type PeerRule } from "@mosaik/discovery";
-import { type Clock, checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives";
+import {
+  type Clock,
+  checkInteger,
+  checkOptions,
+  checkType,
+  type OptionNames,
+} from "@mosaik/primitives";
 import {
   consumersMaxDefault,
   consumersPerPeerMaxDefault,
   lagDefaults,
   latestBytesMaxDefault,
+  recentDefaults,
 } from "../config.ts";
 import { checkCountOptions, type SubscriptionCount } from "../connected-peers.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import type { Subscribe } from "../wire.ts";
-import type { ConfirmOptions } from "./confirmations.ts";
 import { type PaceLimits, SharedEgress } from "./egress.ts";
 import type { Lag } from "./outgoing-queue.ts";
 import type { Selection } from "./selection.ts";
@@ -62,7 +68,7 @@ export interface LagOptions {
 }
 
 /** Options of {@link Streams.produce}. */
-export interface ProduceOptions {
+export interface ProduceOptions<Input = never> {
   /**
    * Decides which consumers may subscribe, in addition to `allow.consume` of the definition.
    * Default: all consumers.
@@ -84,7 +90,7 @@ export interface ProduceOptions {
   readonly maxConsumersPerPeer?: number;
   /**
    * The consumers that the producer needs to be online. `send()` waits for them. Default: one
-   * consumer.
+   * consumer, or none if the producer has `recent` or `initialState`.
    *
    * A new producer also waits up to a second for the other consumers that it knows of, so that they
    * get its first items. With `{ atLeast: 0 }`, it never waits, and consumers that were already
@@ -92,12 +98,37 @@ export interface ProduceOptions {
    */
   readonly onlineWhen?: SubscriptionCount;
   /**
-   * Makes `send()` resolve only after a keeper has synced the item to disk. A keeper is a node that
-   * retains the stream on disk with `history.retain()`. `true` waits for one keeper, and
-   * `{ keepers: 2 }` for two different nodes. The limits in `lag` also apply to the unconfirmed
-   * items. Default: false, so `send()` resolves when the item is queued.
+   * Keeps the newest items in memory, for consumers that `start` in the past or have lost their
+   * connection. They are gone when the producer closes. Default: no items are kept.
    */
-  readonly confirm?: boolean | ConfirmOptions;
+  readonly recent?: {
+    /** The maximum number of items. Default: 65,536. */
+    readonly items?: number;
+    /** The maximum size of the encoded items, plus 4 bytes for each. Default: 8 MiB. */
+    readonly bytes?: number;
+  };
+  /**
+   * Returns items that describe the current state, for each consumer that starts with
+   * `"initial-state"`. They stand for all items that have been sent. A `send()` that is still
+   * waiting follows the state, so change the state after `send()` has resolved.
+   *
+   * The function must be synchronous. If it throws, or returns an invalid item or more than 16 MiB,
+   * the error is logged, and the consumer is refused with `state-failed` and tries again. Default:
+   * such consumers start with the `recent` items.
+   *
+   * @example
+   * ```ts
+   * const Quotes = defineStream<{ symbol: string; price: number }>("quotes");
+   * const prices = new Map<string, number>();
+   * const producer = node.streams.produce(Quotes, {
+   *   initialState: () => [...prices].map(([symbol, price]) => ({ symbol, price })),
+   * });
+   *
+   * await producer.send({ symbol: "EURUSD", price: 1.1 });
+   * prices.set("EURUSD", 1.1);
+   * ```
+   */
+  readonly initialState?: () => Iterable<Input>;
   /**
    * How far a consumer may fall behind, and what happens then. Default: a consumer is disconnected
    * at 65,536 items or 8 MiB.
@@ -118,7 +149,8 @@ const produceOptions: OptionNames<ProduceOptions> = {
   maxConsumers: true,
   maxConsumersPerPeer: true,
   onlineWhen: true,
-  confirm: true,
+  recent: true,
+  initialState: true,
   lag: true,
   egress: true,
   priority: true,
@@ -131,23 +163,21 @@ const lagOptions: OptionNames<LagOptions> = {
   allowWait: "boolean",
 };
 
-const confirmOptions: OptionNames<ConfirmOptions> = { keepers: true, peers: true };
-
 const egressOptions: OptionNames<EgressOptions> = {
   bytesPerSecond: true,
   bytesPerSecondEach: true,
 };
 
 /** Throws a `TypeError` for an unknown option of a producer, or a rule that is not a function. */
-export function checkProduceOptions(options: ProduceOptions): void {
+export function checkProduceOptions(options: ProduceOptions<unknown>): void {
   checkOptions("produce()", options, produceOptions);
   checkOptions("lag", options.lag, lagOptions);
   checkOptions("egress", options.egress, egressOptions);
   checkCountOptions("onlineWhen", options.onlineWhen);
   checkRule("allow", options.allow);
-  if (typeof options.confirm === "boolean") return;
-  checkOptions("confirm", options.confirm, confirmOptions);
-  checkRule("confirm.peers", options.confirm?.peers);
+  checkOptions("recent", options.recent, { items: true, bytes: true });
+  const { initialState = () => [] } = options;
+  checkType("initialState", "a function", initialState, typeof initialState === "function");
 }
 
 /** The validated options of a producer, with the defaults filled in. */
@@ -155,9 +185,9 @@ export interface ProducerSettings {
   readonly allow: PeerRule | undefined;
   readonly consumersMax: number;
   readonly consumersPerPeerMax: number;
-  /** The keepers that must confirm an item, or `undefined` if sends are not confirmed. */
-  readonly confirm: ConfirmOptions | undefined;
   readonly lag: Lag;
+  /** The limits of the recent items, if the producer keeps any. */
+  readonly recent: Lag | undefined;
   /** The limits for consumers that get only the newest items. */
   readonly latestLag: Lag;
   /** True if consumers may choose that the producer waits for them. */
@@ -181,7 +211,7 @@ export interface ProducerSettings {
  * @throws `RangeError` if an option is out of range.
  */
 export function producerSettings(
-  options: ProduceOptions,
+  options: ProduceOptions<unknown>,
   clock: Clock,
   traces: boolean,
 ): ProducerSettings {
@@ -190,16 +220,14 @@ export function producerSettings(
   const half = Math.max(1, Math.floor(maxConsumers / 2));
   const { maxConsumersPerPeer = Math.min(consumersPerPeerMaxDefault, half) } = options;
   checkInteger("maxConsumersPerPeer", maxConsumersPerPeer, 1);
-  const confirm = options.confirm === true ? {} : options.confirm || undefined;
-  if (confirm) checkInteger("confirm.keepers", confirm.keepers ?? 1, 1, maxConsumers);
   const checked = checkedLag(lag);
   const isLow = isLowPriority(options.priority);
   return {
     allow: options.allow,
     consumersMax: maxConsumers,
     consumersPerPeerMax: maxConsumersPerPeer,
-    confirm,
     lag: checked,
+    recent: options.recent && recentLimits(options.recent),
     latestLag: { ...checked, policy: "latest", bytesMax: lag.bytesMax ?? latestBytesMaxDefault },
     allowsWait: lag.allowWait ?? checked.policy === "wait",
     pace: egressLimits(egress, clock),
@@ -223,6 +251,13 @@ function checkedLag(options: LagOptions): Lag {
     throw new RangeError(`unknown lag policy "${policy}": expected ${allowed}`);
   }
   return { policy, itemsMax, bytesMax };
+}
+
+function recentLimits(options: NonNullable<ProduceOptions["recent"]>): Lag {
+  const { items = recentDefaults.items, bytes = recentDefaults.bytes } = options;
+  checkInteger("recent.items", items, 1);
+  checkInteger("recent.bytes", bytes, 1);
+  return { policy: "drop-oldest", itemsMax: items, bytesMax: bytes };
 }
 
 function egressLimits(options: EgressOptions, clock: Clock): PaceLimits {

@@ -1,6 +1,6 @@
 import { type Counter, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { refusedMax } from "../config.ts";
+import { refusedMax, stateErrorIntervalMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
 import { type ProducedStream, streamsMetrics } from "../diagnostics.ts";
 import { formatLagChoice } from "../lag-choice.ts";
@@ -19,6 +19,7 @@ export class ProducerStats {
   #measurement: OncePerTurn | undefined;
   #hasWarned = false;
   #hasWarnedOfKeys = false;
+  #stateFailedAtMs = Number.NEGATIVE_INFINITY;
   #hasWarnedOfOverrun = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
@@ -72,7 +73,7 @@ export class ProducerStats {
     if (items === 0) return;
     this.countLost(items);
     const message =
-      "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or retain the stream and use history.work()";
+      "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or use an event log";
     this.#context.log.child(this.#stream).warn(message, { group, items });
   }
 
@@ -83,7 +84,7 @@ export class ProducerStats {
     if (this.#hasWarnedOfOverrun) return;
     this.#hasWarnedOfOverrun = true;
     const message =
-      "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for groups with lag.allowWait or an allow.work rule, or retain the stream and use history.work()";
+      "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for groups with lag.allowWait or an allow.work rule, or use an event log";
     this.#context.log.child(this.#stream).warn(message, { group });
   }
 
@@ -106,6 +107,16 @@ export class ProducerStats {
     const message =
       "data loss: a consumer with latestBy has more keys waiting than its queue holds, and the oldest are dropped: increase lag.itemsMax or lag.bytesMax";
     this.#context.log.child(this.#stream).warn(message, { consumer });
+  }
+
+  /** Logs why a consumer did not get an initial state, unless such an error was logged recently. */
+  reportFailedState(consumer: PeerId, error: unknown): void {
+    const now = this.#context.clock.monotonic();
+    if (now < this.#stateFailedAtMs + stateErrorIntervalMs) return;
+    this.#stateFailedAtMs = now;
+    const message =
+      "`initialState` threw an error, or returned an invalid item or too many items, so a consumer gets nothing until it succeeds";
+    this.#context.log.child(this.#stream).error(message, { consumer, error });
   }
 
   /** Counts the items that a member of a consumer group left to the others. */
@@ -155,10 +166,17 @@ export class ProducerStats {
 /** Returns the statistics of one subscription of a producer. */
 export function figuresOf({
   queue,
+  backlog,
   uptimeMs,
 }: OutgoingStream | MemberStream): Omit<SubscriptionInfo, "stream" | "peer"> {
-  const { items, bytes, dropped, filtered } = queue;
-  return { items, bytes, dropped, filtered, uptimeMs };
+  const { items = 0, bytes = 0, filtered = 0 } = backlog?.queue ?? {};
+  return {
+    items: items + queue.items,
+    bytes: bytes + queue.bytes,
+    dropped: queue.dropped,
+    filtered: filtered + queue.filtered,
+    uptimeMs,
+  };
 }
 
 /** The subscriptions of a producer for diagnostics, with what the consumers chose. */

@@ -1,24 +1,23 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { invariant, type PeerId } from "@mosaik/primitives";
+import { decodeHex, encodeHex, invariant, type PeerId } from "@mosaik/primitives";
 import type { LinkListener } from "@mosaik/transport";
+import { SendCredit } from "@mosaik/transport/advanced";
 import type { StreamsEnvironment } from "../config.ts";
 import { withRoundTrip } from "../connected-peers.ts";
 import type { StreamIdentity, Translation } from "../define-stream.ts";
-import { KnownKeepers, type NamedKeeper } from "../known-keepers.ts";
 import { StreamRights } from "../rights.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { agreedVersion, ConsumerAdmission } from "./acceptor.ts";
 import { BulkWindow } from "./bulk-window.ts";
-import type { Confirmations, Keeper } from "./confirmations.ts";
 import { ItemForms } from "./item-forms.ts";
+import type { LateJoiner, LateJoiners, StreamBacklog } from "./late-joiners.ts";
 import { LiveGroups } from "./live-groups.ts";
 import type { MemberStream } from "./member-stream.ts";
 import { NewestQueue } from "./newest-queue.ts";
-import type { EncodedBatch, Lag, MemoryShare } from "./outgoing-queue.ts";
+import type { Lag, MemoryShare } from "./outgoing-queue.ts";
 import { OutgoingStream } from "./outgoing-stream.ts";
 import { PausedConsumers } from "./paused-consumers.ts";
 import { type ProducerSettings, policyFor } from "./produce-options.ts";
-import type { ProducerRun } from "./producer-run.ts";
 import type { ProducerStats } from "./producer-stats.ts";
 import {
   readSelectionRequest,
@@ -39,18 +38,20 @@ export interface SubscribedProducer {
   readonly settings: ProducerSettings;
   /** Converts items for consumers that can read only earlier versions. */
   readonly translation: Translation;
-  readonly run: ProducerRun;
+  /** The id of the producer's run. */
+  readonly incarnation: string;
   readonly stats: ProducerStats;
-  readonly confirmations: Confirmations | undefined;
+  readonly lateJoiners: LateJoiners | undefined;
   /** When the producer started, in milliseconds of the monotonic clock. */
   readonly startedAtMs: number;
-  /** Sequence of the next item, over all runs. */
+  /** Sequence of the next item. */
   sequence(): number;
-  /** Accepts or refuses a consumer that a rule has decided about. */
+  /** Accepts or refuses a consumer that had to wait. See {@link Subscribers.subscribe}. */
   subscribe(
     link: StreamLink,
     message: Subscribe,
     info: PeerInfo | undefined,
+    isOwnTurn: boolean,
   ): Subscribed | Promise<Subscribed>;
   /** Distributes the items so far, before a change takes effect for later items. */
   distribute(): void;
@@ -75,11 +76,6 @@ export class Subscribers {
   groups: LiveGroups | undefined;
   readonly #producer: SubscribedProducer;
   readonly #admission: ConsumerAdmission;
-  /** The consumers that confirm items. */
-  readonly #keepers = new Map<OutgoingStream, Keeper>();
-  /** The consumers that store the items on a disk, whether or not they are asked to confirm them. */
-  readonly #storing = new Set<OutgoingStream>();
-  readonly #knownKeepers = new KnownKeepers();
   readonly #memory: MemoryShare;
   /** The lag limits from the settings, reduced if little memory is free. */
   readonly #lag: Lag;
@@ -101,7 +97,7 @@ export class Subscribers {
       review: () => this.review(),
     });
     this.selections = new Selections(clock, () => producer.changed());
-    this.forms = new ItemForms(version, translation, settings.traces);
+    this.forms = new ItemForms(translation, settings.traces);
   }
 
   /** All subscriptions, including the members of consumer groups. */
@@ -131,47 +127,41 @@ export class Subscribers {
 
   /**
    * Accepts or refuses a consumer, once `allow` has decided about it. Returns the listener of its link, if it is
-   * accepted.
+   * accepted. `isOwnTurn` is true if nothing else has happened in this turn of the event loop.
    */
   subscribe(
     link: StreamLink,
     message: Subscribe,
     info: PeerInfo | undefined,
+    isOwnTurn: boolean,
   ): Subscribed | Promise<Subscribed> {
-    const { definition, environment, run, settings, startedAtMs, stats } = this.#producer;
-    const { version } = definition;
-    const role = this.#admission.decide(message, info, this.all.length);
-    if (role instanceof Promise) {
-      return role.then(() =>
-        link.closed ? undefined : this.#producer.subscribe(link, message, info),
-      );
-    }
-    if (typeof role === "string") return this.#refuse(link, role);
+    const { definition, environment, incarnation, lateJoiners, settings, stats } = this.#producer;
+    const again = (ownTurn: boolean) =>
+      link.closed ? undefined : this.#producer.subscribe(link, message, info, ownTurn);
+    const refusal = this.#admission.decide(message, info, this.all.length);
+    if (refusal instanceof Promise) return refusal.then(() => again(false));
+    if (refusal !== undefined) return this.#refuse(link, refusal);
     invariant(info !== undefined, "a consumer without a catalog entry is refused");
-    const choice = message.group ? undefined : readSelectionRequest(message);
-    if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
-    if (message.after && !this.#ensureLatest(message.after))
-      return this.#refuse(link, "no-capacity");
-    this.#producer.distribute();
-    const agreed = agreedVersion(this.#admission.offered, message) ?? version; // otherwise it was refused
     const { group, window: windowBytes } = message;
+    if (message.start === "initial-state" && lateJoiners?.initialState && !isOwnTurn) {
+      // The application may not have seen yet that a `send()` has resolved, and its state would
+      // lack that item. By the next turn, it has.
+      return new Promise((resolve) => environment.context.clock.soon(() => resolve(again(true))));
+    }
+    const choice = group ? undefined : readSelectionRequest(message);
+    if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
+    const version = agreedVersion(this.#admission.offered, message) ?? definition.version; // otherwise it was refused
+    const isSame = version === definition.version;
+    // The filter and the key are about items of the consumer's version.
+    const isSelected = isSame && version === message.version;
+    const joiner = { peer: link.peer, version, choice: isSelected ? choice : undefined };
+    this.#producer.distribute();
+    const backlog = group ? undefined : this.#backlogFor(joiner, message, link.rttMs);
+    if (typeof backlog === "string") return this.#refuse(link, backlog);
     const bulk = settings.isLow ? new BulkWindow(windowBytes) : undefined;
-    // Trace contexts travel outside the encoded item, so a zone does not encrypt them.
-    const traces =
-      settings.traces && message.traces === true && agreed === version && role.consumes;
-    const isSame = agreed === version && traces === settings.traces;
-    const translate = (batch: EncodedBatch) =>
-      isSame ? batch : this.forms.translate(batch, agreed);
-    const limits = settings.pace;
-    const unconfirmed =
-      role.keeps && this.#isKeeper(message, info)
-        ? this.#producer.confirmations?.unconfirmed
-        : undefined;
-    const first = unconfirmed?.sequence ?? this.#producer.sequence();
+    const sequence = this.#producer.sequence() - (backlog?.items ?? 0);
     // Earlier items of a known group went to its other members, or still wait for it.
     const isNewcomer = group === undefined || this.groups?.get(group.name) === undefined;
-    const sequence = first - run.start;
-    const ageMs = Math.floor(environment.context.clock.monotonic() - startedAtMs);
     const stream = group
       ? this.#consumerGroups().join(group.name, {
           link,
@@ -179,42 +169,31 @@ export class Subscribers {
           concurrency: group.concurrency,
           windowBytes,
           bulk,
-          limits,
-          versionFor: () => agreed,
+          limits: settings.pace,
           convert: ({ frames, from, to }) =>
-            isSame ? undefined : translate({ frames: frames.subarray(from, to), items: 1 }).frames,
+            isSame
+              ? undefined
+              : this.forms.translate({ frames: frames.subarray(from, to), items: 1 }, version)
+                  .frames,
         })
-      : this.#add(
-          link,
-          info,
-          { ...message, traces, keeps: unconfirmed !== undefined },
-          agreed,
-          bulk,
-          first,
-          choice,
-        );
-    this.#admission.admit(stream, message, role);
+      : this.#add(link, info, message, joiner, bulk, backlog);
     stats.accept(link.peer);
-    const keepers = group ? [] : this.#namedKeepers();
-    const isTrusted = this.#producer.confirmations?.matches(info) ?? true;
-    if (role.keeps && isTrusted && stream instanceof OutgoingStream) this.#storing.add(stream);
+    const selection = stream.selection?.state;
     link.send({
       kind: "accepted",
-      incarnation: run.incarnation,
+      incarnation: decodeHex(incarnation),
       sequence,
-      ...(isNewcomer && sequence > 0 && { ageMs }),
-      ...(agreed !== message.version && { version: agreed }),
-      ...(stream.selection && { selection: stream.selection.state }),
+      ...(backlog && { backlog: backlog.kind }),
+      ...(isNewcomer && sequence > 0 && { ageMs: this.#ageMs }),
+      ...(version !== message.version && { version }),
+      ...(selection && {
+        selection: { ...selection, selected: selection.selected - (backlog?.selected ?? 0) },
+      }),
       ...(stream.selection?.filter !== undefined && { filters: true }),
-      ...(traces && { traces: true }),
-      ...(unconfirmed && { confirms: true }),
-      ...(this.#producer.confirmations && { kept: true }),
-      ...(keepers.length > 0 && { keepers }),
+      ...(settings.traces && isSame && { traces: true }),
       ...(bulk && !group && { window: bulk.bytes }),
     });
-    if (unconfirmed !== undefined && stream instanceof OutgoingStream) {
-      this.#addKeeper(stream, unconfirmed.batches.map(translate), message.keptItemBytesMax);
-    }
+    if (backlog !== undefined && stream instanceof OutgoingStream) stream.flush();
     this.#producer.changed();
     this.groups?.share();
     return stream;
@@ -296,81 +275,91 @@ export class Subscribers {
     this.#producer.stats.refuse(link.peer, reason);
   }
 
-  /** Returns the keepers that are or have been subscribed. */
-  #namedKeepers(): NamedKeeper[] {
-    const now = this.#producer.environment.context.clock.monotonic();
-    for (const { info } of this.#storing) this.#knownKeepers.see(info.peer, now);
-    return this.#knownKeepers.named(now);
+  /** The time since the producer started, in milliseconds. */
+  get #ageMs(): number {
+    const { environment, startedAtMs } = this.#producer;
+    return Math.floor(environment.context.clock.monotonic() - startedAtMs);
   }
 
-  /** True if a keeper can confirm items: it gets all of them from this node, and is trusted to. */
-  #isKeeper({ group, filter, lag }: Subscribe, info: PeerInfo): boolean {
-    if (group || filter || lag) return false;
-    return this.#producer.confirmations?.matches(info) === true;
+  /** Returns what a consumer gets before the live items, if anything, or the reason to refuse it. */
+  #backlogFor(
+    joiner: LateJoiner,
+    { resume, start, waitedMs = Number.NEGATIVE_INFINITY }: Subscribe,
+    rttMs: number,
+  ): StreamBacklog | StreamReason | undefined {
+    const { environment, incarnation, lateJoiners, stats } = this.#producer;
+    if (lateJoiners === undefined) return undefined;
+    const next = this.#producer.sequence();
+    const isResuming = resume !== undefined && encodeHex(resume.incarnation) === incarnation;
+    // A consumer that was there before the producer wants its first items, whatever its start is.
+    const wantsAll = start !== undefined || waitedMs + rttMs >= this.#ageMs;
+    const wanted = isResuming ? resume.sequence : wantsAll ? 0 : next;
+    const first = Math.min(next, Math.max(wanted, lateJoiners.oldest));
+    const hasState = start === "initial-state" && lateJoiners.initialState !== undefined;
+    const needsState = hasState && (!isResuming || first > wanted);
+    if (!needsState && first === next) return undefined;
+    // A consumer that has not asked for the past is better served by a gap than by a delay.
+    if (!environment.backlogs.hasRoomFor(joiner.peer)) return start && "no-capacity";
+    if (!needsState) return lateJoiners.recentFrom(first, joiner);
+    try {
+      return lateJoiners.takeState(joiner);
+    } catch (error) {
+      stats.reportFailedState(joiner.peer, error);
+      return "state-failed";
+    } finally {
+      this.#producer.distribute(); // the function may have sent items, which its state includes
+    }
   }
 
-  /** Counts the confirmations of a new subscription, and sends it the unconfirmed batches. */
-  #addKeeper(
-    stream: OutgoingStream,
-    batches: readonly EncodedBatch[],
-    itemBytesMax = Infinity,
-  ): void {
-    const { confirmations, run } = this.#producer;
-    if (confirmations === undefined || !this.active.has(stream)) return;
-    const keeper = confirmations.join(stream.info.peer, itemBytesMax);
-    const { start } = run;
-    this.#keepers.set(stream, keeper);
-    stream.onStored = (stored) => {
-      if (stored !== "failed")
-        return confirmations.report(keeper, start + stored.from, start + stored.to);
-      confirmations.fail(keeper);
-      this.#producer.changed();
-      return true;
-    };
-    for (const batch of batches) stream.queue.push(batch);
-    stream.flush();
-  }
-
-  /** Adds a consumer that gets the items in a version, from a sequence on. */
+  /** Adds a consumer that gets its backlog, and then the items from now on. */
   #add(
     link: StreamLink,
     info: PeerInfo,
     message: Subscribe,
-    agreed: number,
+    { version, choice }: LateJoiner,
     bulk: BulkWindow | undefined,
-    sequence: number,
-    choice: SelectionRequest | undefined,
+    backlog: StreamBacklog | undefined,
   ): OutgoingStream {
     const { definition, environment, settings, stats } = this.#producer;
-    const { version } = definition;
-    // The filter and the key are about items of the consumer's version.
-    const isSameVersion = agreed === version && agreed === message.version;
-    const isSameForm = message.traces === settings.traces;
-    const selection =
-      choice && isSameVersion && isSameForm ? this.selections.join(choice) : undefined;
-    const chosen = policyFor(message.lag, selection, settings);
-    // A slow keeper that is disconnected gets the unconfirmed items when it resubscribes. It would
-    // never get dropped items.
-    const policy = message.keeps && chosen === "drop-oldest" ? "disconnect" : chosen;
+    const selection = choice && this.selections.join(choice);
+    const policy = policyFor(message.lag, selection, settings);
     const isLatest = policy === "latest";
     const lag = isLatest
       ? environment.queueMemory.limit(settings.latestLag)
       : withPolicy(this.#lag, policy);
-    const queueInit = { lag, windowBytes: message.window, sequence };
+    const end = this.#producer.sequence();
+    const start = end - (backlog?.items ?? 0);
+    const init = { lag, windowBytes: message.window, credit: new SendCredit(message.window) };
+    const queue = isLatest
+      ? new NewestQueue({ ...init, sequence: start })
+      : new SendQueue({ ...init, sequence: end });
+    const queued = backlog && {
+      kind: backlog.kind,
+      queue: new SendQueue({ ...init, sequence: start }),
+      end,
+    };
+    if (queued !== undefined) {
+      // Live items replace recent items with the same key, so both wait in one queue.
+      const target = isLatest && queued.kind === "recent" ? queue : queued.queue;
+      for (const batch of backlog?.batches ?? []) target.push(batch);
+      environment.backlogs.hold(queued.queue, link.peer);
+    }
     const stream = new OutgoingStream({
       link,
-      version: agreed,
+      version,
       info,
-      queue: isLatest ? new NewestQueue(queueInit) : new SendQueue(queueInit),
+      queue,
+      backlog: queued,
       selection,
       lag: message.lag,
-      isPlain: selection === undefined && agreed === version && isSameForm,
+      isPlain: selection === undefined && version === definition.version,
       bulk,
       // With any other policy, the consumer's interval would become the pace of the producer and of all its consumers.
       limits: { ...settings.pace, everyMs: isLatest ? message.lag?.everyMs : undefined },
       clock: environment.context.clock,
       onProgress: () => this.#producer.progressed(),
       onEnd: (ended, reason) => {
+        if (queued !== undefined) environment.backlogs.release(queued.queue);
         if (reason.name === "incompatible") stats.refuse(link.peer, reason.name);
         this.#remove(ended, reason.by === "transport" || reason.name === "too-slow");
       },
@@ -380,15 +369,6 @@ export class Subscribers {
   }
 
   #remove(stream: OutgoingStream, isLost: boolean): void {
-    if (this.#storing.delete(stream)) {
-      this.#knownKeepers.see(
-        stream.info.peer,
-        this.#producer.environment.context.clock.monotonic(),
-      );
-    }
-    const keeper = this.#keepers.get(stream);
-    this.#keepers.delete(stream);
-    if (keeper !== undefined) this.#producer.confirmations?.leave(keeper);
     if (!this.active.delete(stream) && !this.paused?.delete(stream)) return;
     if (stream.selection !== undefined)
       this.selections.leave(stream.selection, stream.info.peer, isLost);
@@ -396,11 +376,10 @@ export class Subscribers {
   }
 
   #consumerGroups(): LiveGroups {
-    const { definition, environment, run, settings, stats } = this.#producer;
+    const { definition, environment, settings, stats } = this.#producer;
     this.groups ??= new LiveGroups({
       context: environment.context,
       definition,
-      run,
       stats,
       lag: this.#lag,
       mayHoldUp: settings.allowsWait || definition.allow?.work !== undefined,
@@ -408,21 +387,5 @@ export class Subscribers {
       onLeave: () => this.#producer.changed(),
     });
     return this.groups;
-  }
-
-  /**
-   * Makes sure that the current run is not older than a run that a consumer knows. If it is older,
-   * a new run starts and the other consumers resubscribe. Returns false if that is not possible
-   * now.
-   */
-  #ensureLatest(known: Uint8Array): boolean {
-    const { run } = this.#producer;
-    if (!run.isBefore(known)) return true;
-    this.#producer.distribute();
-    if (!run.beginAfter(known, this.#producer.sequence())) return false;
-    for (const stream of this.all) stream.close("going-away");
-    // Keepers know the unconfirmed items by their offsets in the former run, so they cannot get them again.
-    this.#producer.confirmations?.giveUp("the producer had to begin a new run");
-    return true;
   }
 }

@@ -11,7 +11,6 @@ const actionsByKind = {
   lock: { hold: [] },
   election: { hold: [] },
   schedule: { hold: [] },
-  stream: { retain: [] },
   topic: { publish: [], subscribe: [] },
   presence: { publish: [], subscribe: [] },
 } as const;
