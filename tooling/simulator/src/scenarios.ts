@@ -2,6 +2,7 @@ import { firstNode } from "../../../packages/store/src/data-node/simulation/firs
 import { greedy } from "../../../packages/store/src/data-node/simulation/greedy.ts";
 import { smallBudgets } from "../../../packages/store/src/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/src/engine/simulation/workload.ts";
+import { events } from "../../../packages/store/src/event-log/simulation/workload.ts";
 import { streams } from "../../../packages/store/src/history/simulation/workload.ts";
 import { queue } from "../../../packages/store/src/jobs/queue/simulation/workload.ts";
 import { shop } from "../../../packages/store/src/jobs/workflow/simulation/shop/workload.ts";
@@ -11,7 +12,7 @@ import { topics } from "../../../packages/streams/src/topics/simulation/workload
 import type { Workload } from "./workload.ts";
 
 /** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */
-const sociable: readonly Workload[] = [data, queue, workflows, streams, topics];
+const sociable: readonly Workload[] = [data, queue, workflows, streams, topics, events];
 
 /** The workloads that need a cluster to themselves. */
 const solitary: readonly Workload[] = [

@@ -1,0 +1,29 @@
+import type { PlantedBug } from "@mosaik/simulator";
+import type { Plan } from "./plan.ts";
+
+const hasRetention = ({ retain }: Plan): boolean => (retain.forMs ?? retain.bytes) !== undefined;
+
+/** Bugs that the models of event logs must find. */
+export const plantedBugs: readonly PlantedBug<Plan>[] = [
+  { name: "duplicate-event", bug: "an event whose id is known is appended again" },
+  { name: "silent-gap", bug: "a group is not told what it has missed", needs: hasRetention },
+  {
+    name: "retention-takes-loans",
+    bug: "the retention removes events that are running, of which the group has no copy",
+    needs: hasRetention,
+  },
+  { name: "loan-holds-no-key", bug: "the first run of an event does not hold its key" },
+  {
+    name: "acknowledged-runs-again",
+    bug: "an event runs again if its run fails after run.acknowledge",
+    needs: ({ behaviours }) => behaviours.some((one) => one.startsWith("acknowledges")),
+  },
+  {
+    name: "prefetch-hoards",
+    bug: "a worker keeps its prefetched events while its handlers hang",
+    needs: ({ behaviours }, { faults }) =>
+      faults.length === 0 &&
+      behaviours.includes("hangs") &&
+      !behaviours.some((one) => one.endsWith("kills")),
+  },
+];
