@@ -1,7 +1,13 @@
 // What a consumer group promises, stated over the journal of a seed.
 import { overlaps } from "@mosaik/simulator";
 import type { EventGap } from "../index.ts";
-import { type GroupFacts, isOldFormat, type RunFacts, type Stage } from "./journal.ts";
+import {
+  type EventFacts,
+  type GroupFacts,
+  isOldFormat,
+  type RunFacts,
+  type Stage,
+} from "./journal.ts";
 import type { Behaviour, GroupName } from "./plan.ts";
 
 /** The behaviours with which an event earns its dead letter. */
@@ -43,18 +49,30 @@ export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Gene
   if (!hasCrashes && move === undefined) yield* checkPrefetching(group);
 }
 
+/** A restore takes runs and acknowledgements back, so it only remains that the events which the log now has are handled. */
+export function* checkRestoredGroup(
+  { runs, move, end }: GroupFacts,
+  log: ReadonlyMap<number, EventFacts>,
+): Generator<string> {
+  for (const [offset, event] of move === undefined ? log : []) {
+    const hasRun = runs.some((run) => run.offset === offset && run.event === event);
+    if (!hasRun && !end?.deadLetters.has(offset))
+      yield `${offset} has neither run nor is a dead letter after the restore`;
+  }
+}
+
 /** The runs of one key start in order and do not overlap, and none follows the acknowledgement of its event. */
 function* checkRuns(runs: readonly RunFacts[]): Generator<string> {
   for (const line of Map.groupBy(runs, ({ event, offset }) => event.key ?? offset).values()) {
     for (const [at, { offset, startedAt, isRetried }] of line.entries()) {
       for (const earlier of line.slice(0, at)) {
-        const { endedAt = Number.POSITIVE_INFINITY, acknowledgedAt, process } = earlier;
+        const { endedAt = Number.POSITIVE_INFINITY, isAcknowledged, process } = earlier;
         if (earlier.offset > offset && !isRetried)
           yield `${offset} has started after ${earlier.offset}, which has the same key`;
         // A paused process cannot abort the runs whose lease has ended.
         if (endedAt > startedAt && !overlaps(process.pauses, startedAt, startedAt))
           yield `${offset} has started at ${startedAt}, while ${earlier.offset} held its key`;
-        if (earlier.offset === offset && acknowledgedAt !== undefined)
+        if (earlier.offset === offset && isAcknowledged)
           yield `${offset} has run again at ${startedAt}, although it was acknowledged`;
       }
     }
@@ -101,12 +119,13 @@ function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Ge
   if (skipped) yield `${skipped.offset} has run after the move to ${firstOffset}`;
 }
 
-/** Nothing holds back an event without a key that all releases can read, so later ones do not overtake it by much. */
+/** Nothing holds back an event without a key that all releases can read, so later events do not overtake it for long. */
 function* checkPrefetching({ runs }: GroupFacts): Generator<string> {
   const free = runs.filter(({ event }) => event.key === undefined && isOldFormat(event));
   const firstRuns = free.filter((run) => free.find(({ event }) => event === run.event) === run);
   for (const { offset, startedAt } of firstRuns) {
-    const waitedMs = startedAt - (firstRuns.find((run) => run.offset >= offset)?.startedAt ?? 0);
-    if (waitedMs > heldUpMsMax) yield `${offset} was held up for ${waitedMs} ms while others ran`;
+    const ahead = firstRuns.filter((run) => run.offset > offset && run.startedAt < startedAt);
+    const forMs = (ahead.at(-1)?.startedAt ?? 0) - (ahead[0]?.startedAt ?? 0);
+    if (forMs > heldUpMsMax) yield `${offset} was held up while later events ran for ${forMs} ms`;
   }
 }

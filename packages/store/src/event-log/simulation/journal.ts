@@ -73,8 +73,8 @@ export interface RunFacts {
   endedAt?: number;
   /** Whether it has returned before its signal aborted. */
   hasSucceeded?: boolean;
-  /** When `run.acknowledge` resolved or its worker emitted `completed`. */
-  acknowledgedAt?: number;
+  /** Whether `run.acknowledge` has resolved, or its worker has emitted `completed`. */
+  isAcknowledged?: boolean;
 }
 
 /** What has happened in a consumer group. */
@@ -111,8 +111,14 @@ export class Journal {
     this.#sim = sim;
   }
 
+  /** Whether an operator has restored or recovered the key space, which takes confirmed events back. */
+  get isRestored(): boolean {
+    return this.#sim.restores.length > 0;
+  }
+
   /** Notes the offset of an event. Producers, readers and handlers must all agree on it. */
   place(event: EventFacts, offset: number): void {
+    if (this.isRestored) return;
     const other = this.log.get(offset) ?? event;
     if (other !== event)
       this.#sim.violation(`the events ${other.serial} and ${event.serial} have offset ${offset}`);
@@ -129,7 +135,8 @@ export class Journal {
     this.place(event, offset);
     event.atMs ??= atMs;
     const isIntact = event.id === id && event.key === key && event.paddingLength === padding.length;
-    if (!isIntact || event.atMs !== atMs) this.#sim.violation(`event ${serial} has changed`);
+    if (!isIntact || (event.atMs !== atMs && !this.isRestored))
+      this.#sim.violation(`event ${serial} has changed`);
     return event;
   }
 

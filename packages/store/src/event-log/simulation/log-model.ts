@@ -3,6 +3,7 @@
 import { overlaps } from "@mosaik/simulator";
 import type { EventLogStatus } from "../index.ts";
 import type { EventFacts, Reading, Stage } from "./journal.ts";
+import type { Bookmark } from "./reader.ts";
 
 /** How far the time of the data nodes may be from the true time, in milliseconds. */
 const clockErrorMs = 100;
@@ -24,6 +25,18 @@ export function* checkLog(
     const { process, start, passed } = reading;
     for (const problem of checkReading(stage, reading))
       yield `${process.machine.name} read ${JSON.stringify({ start, passed })}, and ${problem}`;
+  }
+}
+
+/** After a restore, a follower that has not been told of a loss has read the events that the log now has. */
+export function* checkRestoredLog(
+  kept: Bookmark,
+  followers: Iterable<Bookmark>,
+): Generator<string> {
+  for (const follower of followers) {
+    for (const [offset, event] of kept.events)
+      if (follower.events.get(offset) !== event)
+        yield `a follower has not read what is at ${offset}`;
   }
 }
 

@@ -60,13 +60,16 @@ export const settings = {
 /** The plan of a seed. Every third seed has no faults, because some promises hold only then. */
 export function planOf(dice: Dice, seed: number): Plan {
   const isCalm = seed % 3 === 0;
+  const faults = dice.sample(faultNames, dice.between(1, 5));
+  // Among all faults, a restore would be rare, because it needs a quiet cluster.
+  if (seed % 10 === 7) faults.splice(0, faults.length, "restore", "isolate-client");
   return {
     conditions: {
       dataNodes: isCalm ? 1 : 3,
       isDurable: dice.chance(0.85),
       snapshotEntries: dice.pick([40, 10_000]),
       latencyMsMax: dice.pick([3, 30]),
-      faults: isCalm ? [] : dice.sample(faultNames, dice.between(1, 5)),
+      faults: isCalm ? [] : faults,
       faultEveryMs: dice.between(500, 2_000),
       stormMs: settings.busyMs,
     },

@@ -2,12 +2,13 @@ import { isMosaikError, sleep } from "@mosaik/primitives";
 import type { Process } from "@mosaik/simulator";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import type { EventLog, EventPosition, EventStart } from "../index.ts";
-import type { Reading, Stage, Value } from "./journal.ts";
+import type { EventFacts, Reading, Stage, Value } from "./journal.ts";
 
-/** How far a follower has come. It outlives the processes of its machine. */
-export interface Bookmark {
-  after?: EventPosition;
-  nextOffset: number;
+/** What a reader has read. That of a follower outlives the processes of its machine. */
+export class Bookmark {
+  after: EventPosition | undefined;
+  nextOffset = 0;
+  readonly events = new Map<number, EventFacts>();
 }
 
 /** Reads the log in all possible ways. */
@@ -25,7 +26,13 @@ export class Reader {
   /** Reads on after a bookmark, for as long as the process lives. */
   async follow(bookmark: Bookmark): Promise<void> {
     const { after } = bookmark;
-    await this.#read(after ? { after } : { offset: 0 }, true, Number.POSITIVE_INFINITY, bookmark);
+    try {
+      await this.#read(after ? { after } : { offset: 0 }, true, Number.POSITIVE_INFINITY, bookmark);
+    } catch (error) {
+      if (!this.#stage.journal.isRestored || !isMosaikError(error, "DATA_LOST")) throw error;
+      this.#stage.sim.count("rolledBackReaders");
+      return this.follow(Object.assign(bookmark, new Bookmark()));
+    }
     throw new Error("a reader has stopped following");
   }
 
@@ -37,17 +44,20 @@ export class Reader {
       const [{ offset = 0, atMs = 0 } = {}] = dice.sample([...journal.log.values()], 1);
       const start = dice.pick<EventStart>(["first", "latest", { offset }, { sinceMs: atMs }]);
       try {
-        await this.#read(start, dice.chance(0.5), dice.pick([5, 50, 1_000]), { nextOffset: 0 });
+        await this.#read(start, dice.chance(0.5), dice.pick([5, 50, 1_000]), new Bookmark());
       } catch (error) {
-        if (!isMosaikError(error) || !expectedCodes.includes(error.code)) throw error;
+        const codes = [...expectedCodes, ...(journal.isRestored ? ["DATA_LOST", "NOT_FOUND"] : [])];
+        if (!isMosaikError(error) || !codes.includes(error.code)) throw error;
       }
       await sleep(clock, dice.between(0, 500));
     }
   }
 
   /** Reads all that the log has. */
-  replay(): Promise<void> {
-    return this.#read({ offset: 0 }, false, Number.POSITIVE_INFINITY, { nextOffset: 0 });
+  async replay(): Promise<Bookmark> {
+    const bookmark = new Bookmark();
+    await this.#read({ offset: 0 }, false, Number.POSITIVE_INFINITY, bookmark);
+    return bookmark;
   }
 
   async #read(start: EventStart, follow: boolean, limit: number, bookmark: Bookmark) {
@@ -80,7 +90,7 @@ export class Reader {
     for await (const { value, version, ...info } of events) {
       if (reading.passed === undefined && start === "first") journal.seeRemoval(info.offset);
       reading.beginsWithGap ??= false;
-      journal.see(value, info);
+      bookmark.events.set(info.offset, journal.see(value, info));
       pass(info.offset, info.offset + 1);
       bookmark.after = { offset: info.offset, version };
       if (--left === 0) return;

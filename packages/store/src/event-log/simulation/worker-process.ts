@@ -52,12 +52,11 @@ export class WorkerProcess implements Program {
     for await (const event of worker.events()) {
       if (event.kind === "declined") sim.count("declinedEvents");
       if (event.kind !== "completed") continue;
-      // The first success is the one that counts, unless the group was moved, which makes it an earlier era.
-      const run = journal.groups[group].runs.find(
+      const run = journal.groups[group].runs.findLast(
         ({ process, offset, hasSucceeded }) =>
           process === this.#process && offset === Number(event.id) && hasSucceeded,
       );
-      if (run !== undefined) run.acknowledgedAt ??= sim.now;
+      if (run !== undefined) run.isAcknowledged = true;
     }
   }
 
@@ -95,7 +94,7 @@ export class WorkerProcess implements Program {
     const isFirst = run.attempt === 1;
     if (behaviour.startsWith("acknowledges")) {
       await run.acknowledge((tx) => tx.open(Effects).increment(`${group} ${run.offset}`, 1));
-      facts.acknowledgedAt = sim.now;
+      facts.isAcknowledged = true;
     }
     switch (behaviour) {
       case "quick":

@@ -1,8 +1,9 @@
+import { isMosaikError } from "@mosaik/primitives";
 import type { Dice, Machine, Process, Workload, WorkloadRun } from "@mosaik/simulator";
 import { affects, insist } from "../../jobs/simulation/expectations.ts";
 import { collect } from "../../jobs/test/setup.ts";
-import type { EventLog, EventLogStatus } from "../index.ts";
-import { checkGroup } from "./group-model.ts";
+import type { EventLog } from "../index.ts";
+import { checkGroup, checkRestoredGroup } from "./group-model.ts";
 import {
   Commits,
   defineLog,
@@ -12,11 +13,11 @@ import {
   type Stage,
   type Value,
 } from "./journal.ts";
-import { checkLog } from "./log-model.ts";
+import { checkLog, checkRestoredLog } from "./log-model.ts";
 import { type GroupName, groupNames, type Plan, planOf, type Release, settings } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { Producer } from "./producer.ts";
-import { type Bookmark, Reader } from "./reader.ts";
+import { Bookmark, Reader } from "./reader.ts";
 import { WorkerProcess } from "./worker-process.ts";
 
 /** How long the groups and the readers may take to reach the end after the last fault, in milliseconds. */
@@ -30,8 +31,6 @@ export const events: Workload<Plan> = {
   name: "events",
   plan: planOf,
   conditions: (plan) => plan.conditions,
-  // These take confirmed events back.
-  excludedFaults: ["restore", "recover"],
   plantedBugs,
   create: (sim, plan, dice) => new Story({ sim, plan, journal: new Journal(sim) }, dice),
 };
@@ -56,7 +55,7 @@ class Story implements WorkloadRun {
     this.#dice = dice;
     this.#operator = sim.addMachine({ name: "events operator", isSpared: true });
     for (let slot = 0; slot < 2; slot++) {
-      const bookmark = { nextOffset: 0 };
+      const bookmark = new Bookmark();
       const machine = sim.addMachine({
         name: `events application ${slot}`,
         program: (process) => void inProcess(process, () => this.#use(process, bookmark)),
@@ -92,13 +91,20 @@ class Story implements WorkloadRun {
     const { node } = this.#process;
     const log = await this.#open(this.#process);
     while (this.#producing.length > 0) await Promise.all(this.#producing.splice(0));
-    const end = await this.#untilDone(log);
-    await insist(sim, () => new Reader(this.#stage, this.#process, log).replay());
-    const { firstOffset } = await insist(sim, () => log.status());
-    journal.seeRemoval(firstOffset);
+    await this.#untilDone(log);
+    // A gap adds to the lag only once a worker has a slot for it, and all slots may be taken by handlers that hang.
+    await sim.sleep(settings.hangMs);
+    await this.#untilDone(log);
+    const kept = await insist(sim, () => new Reader(this.#stage, this.#process, log).replay());
+    const end = await insist(sim, () => log.status());
+    journal.seeRemoval(end.firstOffset);
     const read = async (definition: typeof Commits) =>
       new Map(await insist(sim, async () => collect((await node.open(definition)).entries())));
-    this.#verdict.push(...checkLog(this.#stage, { ...end, firstOffset }, await read(Commits)));
+    this.#verdict.push(
+      ...(journal.isRestored
+        ? checkRestoredLog(kept, this.#applications.values())
+        : checkLog(this.#stage, end, await read(Commits))),
+    );
 
     const isCalm = !sim.faults.some((fault) => affects(fault, [...this.#installed.keys()]));
     const ending = { nextOffset: end.nextOffset, effects: await read(Effects), isCalm };
@@ -106,8 +112,10 @@ class Story implements WorkloadRun {
       const group = journal.groups[name];
       const status = end.groups.find((one) => one.name === name);
       group.end = status && { status, deadLetters: new Set(await this.#deadLetters(log, name)) };
-      for (const problem of checkGroup(this.#stage, name, ending))
-        this.#verdict.push(`in the group ${name}, ${problem}`);
+      const problems = journal.isRestored
+        ? checkRestoredGroup(group, kept.events)
+        : checkGroup(this.#stage, name, ending);
+      for (const problem of problems) this.#verdict.push(`in the group ${name}, ${problem}`);
       sim.count("eventRuns", group.runs.length);
       sim.count("deadEvents", group.errors.size);
       sim.count("retriedEvents", group.retried.size);
@@ -164,6 +172,8 @@ class Story implements WorkloadRun {
       sim.trace(`move replay to ${offset}`);
       move.calls++;
       return log.group("replay").move({ offset }, { discardDeadLetters: true });
+    }).catch((error: unknown) => {
+      if (!journal.isRestored || !isMosaikError(error, "NOT_FOUND")) throw error;
     });
     // A worker that has not heard of the move starts no assignment that is older than its lease.
     move.to = sim.now + settings.leaseMs;
@@ -199,20 +209,20 @@ class Story implements WorkloadRun {
   }
 
   /** Waits until no group has a lag, and the followers have reached the end. */
-  async #untilDone(log: EventLog<Value>): Promise<EventLogStatus> {
+  async #untilDone(log: EventLog<Value>): Promise<void> {
     const { sim } = this.#stage;
     const bookmarks = [...this.#applications.values()];
     for (const endMs = sim.now + endingMsMax; ; await sim.sleep(500)) {
       const status = await insist(sim, () => log.status());
       const { nextOffset, groups } = status;
-      // The lag leaves out the removed events, even if the group is still to be told about them.
       const isDone =
         groups.every(({ lag }) => lag === 0) &&
         bookmarks.every((bookmark) => bookmark.nextOffset === nextOffset);
-      if (isDone) return status;
-      if (sim.now < endMs) continue;
-      sim.violation(`not all have reached the end: ${JSON.stringify({ status, bookmarks })}`);
-      return status;
+      if (isDone) return;
+      if (sim.now > endMs)
+        return sim.violation(
+          `not all have reached the end: ${JSON.stringify({ status, bookmarks })}`,
+        );
     }
   }
 }
