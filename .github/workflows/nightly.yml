@@ -40,6 +40,8 @@ jobs:
             run: pnpm sim workflows --planted
           - name: deploys of a shop
             run: pnpm sim shop --seeds 2000 --from "$FROM" && pnpm sim shop --planted
+          - name: event logs
+            run: pnpm sim events --seeds 2000 --from "$FROM" && pnpm sim events --planted
           - name: all workloads together
             run: pnpm sim all --seeds 1000 --from "$FROM"
           - name: planted bugs in data, the quota, turns and budgets

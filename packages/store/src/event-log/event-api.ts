@@ -46,7 +46,8 @@ export interface LoggedEvent<Value> extends EventInfo, EventPosition {
  * Where a reader or a consumer group begins.
  *
  * - `"first"`: the oldest event that the log still has.
- * - `"latest"`: the next event that is appended.
+ * - `"latest"`: the next event that is appended. If the retention removes that event before a
+ *   reader has come to it, all removed events are reported as missed.
  * - `{ offset }`: the event with this offset.
  * - `{ sinceMs }`: the first event at or after this time, in milliseconds since 1970. If the
  *   retention has removed such events, all removed events are reported as missed.

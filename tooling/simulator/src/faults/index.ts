@@ -1,5 +1,5 @@
-// To add a fault, add an entry to the table of one of these files. The workload `data` draws from all faults, and other
-// workloads name the faults that they want.
+// To add a fault, add an entry to the table of one of these files. The workloads `data` and `events` draw from all faults,
+// and other workloads name the faults that they want.
 import { clockFaults } from "./clocks.ts";
 import { diskFaults } from "./disks.ts";
 import { networkFaults } from "./network.ts";

@@ -220,6 +220,7 @@ function isUnchangedBefore(
   { offset, version }: { readonly offset: number; readonly version: number },
 ): boolean {
   if (offset > head.next) return false;
+  PLANTED: if (globalThis.plantedBug === "position-unchecked") return true;
   if (offset > head.first) return findBlock(table, offset - 1).version <= version;
   return offset < head.first || head.trimmedVersion <= version;
 }

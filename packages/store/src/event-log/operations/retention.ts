@@ -58,6 +58,8 @@ function findDueBlocks(
     bytes += valueLength(block[1]);
     const expiresAt = forMs === undefined ? undefined : timeOfBlock(block[1]) + forMs;
     const isKept = head.bytes - bytes < keptBytes && (expiresAt === undefined || expiresAt > now);
+    PLANTED: if (globalThis.plantedBug === "retention-too-early" && isKept && due.length > 0)
+      due.push(block);
     if (isKept) return { due, nextAt: expiresAt && Math.max(expiresAt, now + logLimits.trimMs) };
     due.push(block);
   }

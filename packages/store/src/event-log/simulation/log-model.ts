@@ -110,8 +110,9 @@ function* checkReading({ journal }: Stage, reading: Reading): Generator<string> 
   }
   if (reading.isComplete && passed.to < nextOffset) yield `ended before ${nextOffset}`;
   if (start === "first") return;
+  // A reader from the present or from a time knows no offset at first, so its first gap has all removed events.
   if (start === "latest") {
-    if (passed.from < nextOffset) yield `began before ${nextOffset}`;
+    if (passed.from < nextOffset && !reading.beginsWithGap) yield `began before ${nextOffset}`;
     const skipped = journal.events.find(
       (event) =>
         event.process === process &&
@@ -122,7 +123,6 @@ function* checkReading({ journal }: Stage, reading: Reading): Generator<string> 
   } else if ("sinceMs" in start) {
     const [before, first] = [passed.from - 1, passed.from].map((at) => journal.log.get(at)?.atMs);
     if (before !== undefined && before >= start.sinceMs) yield "began too late";
-    // A reader from a time is told of all removed events, because nothing says which of them it has asked for.
     if (!reading.beginsWithGap && first !== undefined && first < start.sinceMs)
       yield "began too early";
   } else if (passed.from !== ("after" in start ? start.after.offset + 1 : start.offset))

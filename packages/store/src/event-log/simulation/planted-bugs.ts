@@ -12,11 +12,27 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the retention removes events that are running, of which the group has no copy",
     needs: hasRetention,
   },
+  {
+    name: "retention-too-early",
+    bug: "the retention removes one block too many",
+    needs: hasRetention,
+  },
+  {
+    name: "position-unchecked",
+    bug: "a reader goes on although a restore has replaced the events that it has read",
+    needs: (plan, { faults }) => faults.includes("restore") && !hasRetention(plan),
+    seed: 97,
+  },
   { name: "loan-holds-no-key", bug: "the first run of an event does not hold its key" },
   {
     name: "acknowledged-runs-again",
     bug: "an event runs again if its run fails after run.acknowledge",
     needs: ({ behaviours }) => behaviours.some((one) => one.startsWith("acknowledges")),
+  },
+  {
+    name: "no-suspects",
+    bug: "an event that crashes its workers keeps running beside the same neighbours",
+    needs: ({ behaviours }, { faults }) => faults.length === 0 && behaviours.includes("kills"),
   },
   {
     name: "prefetch-hoards",

@@ -83,7 +83,7 @@ class Story implements WorkloadRun {
   async act(): Promise<void> {
     this.#acting.resolve();
     const log = await this.#open(this.#process);
-    await Promise.all([this.#deploy(), this.#move(log), this.#retryDeadLetters(log)]);
+    await Promise.all([this.#deploy(), this.#move(log), this.#operate(log)]);
   }
 
   async settle(): Promise<void> {
@@ -179,9 +179,11 @@ class Story implements WorkloadRun {
     move.to = sim.now + settings.leaseMs;
   }
 
-  async #retryDeadLetters(log: EventLog<Value>): Promise<void> {
+  /** Watches what the retention removes, and retries some dead letters. */
+  async #operate(log: EventLog<Value>): Promise<void> {
     const { sim, journal } = this.#stage;
     for (; sim.isStormy; await sim.sleep(300)) {
+      journal.seeRemoval((await insist(sim, () => log.status())).firstOffset);
       const name = this.#dice.pick(groupNames);
       // Each retry of a killer would cost five more processes.
       const offsets = this.#dice
