@@ -137,7 +137,7 @@ export interface ConsumerGroupStatus {
   readonly name: string;
   /** The offset of the next event that the group takes from the log. */
   readonly nextOffset: number;
-  /** The number of events that it still has to handle, including those that are running or pending. */
+  /** The number of events that it still has to handle, including those that are running or pending. A gap counts as one. */
   readonly lag: number;
   /** The number of events that workers hold. */
   readonly running: number;

@@ -66,7 +66,8 @@ export function consumerGroupStatus(
 ): ConsumerGroupStatus {
   const { cursor, missed, running, pending, deadLetters, workers } = progress;
   const nextOffset = Math.max(cursor, log.first);
-  const lag = Math.max(0, log.next - nextOffset) + running + pending;
+  // A gap counts like an event, also before it has become a job.
+  const lag = Math.max(0, log.next - nextOffset) + running + pending + Number(cursor < log.first);
   return {
     name,
     nextOffset,

@@ -203,7 +203,7 @@ describe("a group that the retention overtakes", () => {
       await append(log, [2, 3, 4]);
       await cluster.sleep(10_000);
       await log.append(5);
-      expect(await log.group("g").status()).toMatchObject({ missed: 3, lag: 1 });
+      expect(await log.group("g").status()).toMatchObject({ missed: 3, lag: 2 });
       const seen: (number | EventGap)[] = [];
       log.work("g", (value) => seen.push(value), { onGap: (gap) => seen.push(gap) });
       log.work("careless", () => {});
