@@ -2,6 +2,7 @@ import type { Catalog, Discovery, PeerInfo } from "@mosaik/discovery";
 import {
   checkDefinition,
   checkOptions,
+  checkType,
   decodeId,
   MosaikError,
   OncePerTurn,
@@ -42,6 +43,7 @@ import { FanOut } from "./producer/fan-out.ts";
 import { checkProduceOptions, type ProduceOptions } from "./producer/produce-options.ts";
 import { Producer } from "./producer/producer.ts";
 import { createSendBuffers, QueueMemory, TurnEnd } from "./producer/shared-resources.ts";
+import type { Recorder, RecordingLog, RecordOptions } from "./record.ts";
 import { checkStart, type StreamStart } from "./start.ts";
 import { version } from "./version.ts";
 import { type StreamLink, StreamProtocol, type Subscribe } from "./wire.ts";
@@ -281,6 +283,42 @@ export class Streams implements Service {
     });
     this.#workers.add(worker);
     return worker;
+  }
+
+  /**
+   * Records a stream into an event log, beginning with the `recent` items of each producer. The
+   * stream's `partitionBy` gives the keys of the events. Each item is appended at most once and in
+   * its producer's order, even if several nodes record the stream or a recorder restarts.
+   *
+   * While the log accepts nothing, the recorder keeps trying and falls behind like any consumer.
+   * **A resolved `send()` does not mean that the item is stored.** If it must be, append it to the
+   * log yourself.
+   *
+   * @param log - An event log that `node.open` has returned.
+   * @throws `CLOSED` if the node is closed, and `TypeError` if an argument is invalid.
+   * @example
+   * ```ts
+   * import { defineEventLog, defineStream } from "mosaik";
+   * import { z } from "zod";
+   *
+   * const Readings = defineStream("readings", { schema: z.number() });
+   * const log = await node.open(defineEventLog("readings", { schema: z.number() }));
+   * node.streams.record(Readings, log, { onGap: ({ count }) => console.warn("missed", count) });
+   * ```
+   */
+  record<Item>(
+    definition: StreamDefinition<Item, never>,
+    log: RecordingLog<NoInfer<Item>>,
+    options: RecordOptions = {},
+  ): Recorder {
+    const isLog = typeof log?.["~record"] === "function";
+    checkType("the log of record()", "an event log that node.open() has returned", log, isLog);
+    checkOptions("record()", options, { peers: true, onGap: true });
+    const { onGap, ...choice } = options;
+    checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
+    const consumer = this.consume(definition, { ...choice, start: "first" });
+    const ownPosition = () => this.#producers.get(definition.id)?.fanOut.position;
+    return log["~record"]({ consumer, onGap, ownPosition });
   }
 
   #addConsumer(

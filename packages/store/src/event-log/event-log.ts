@@ -1,4 +1,5 @@
 import { checkOptions, checkType, inBatches, inSpan, waitOptions } from "@mosaik/primitives";
+import type { Recorder, Recording } from "@mosaik/streams";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import type { JobWorker } from "../jobs/worker/worker-api.ts";
@@ -19,6 +20,7 @@ import { consumerGroupStatus, getProgress } from "./operations/group-operations.
 import { logLimits } from "./operations/limits.ts";
 import { bytesOfEvent, type LogRetention } from "./operations/log-layout.ts";
 import { type Appended, appendEvents, getLog, setRetention } from "./operations/log-operations.ts";
+import { StreamRecorder } from "./recorder.ts";
 
 const appendOptions = { ...eventOptions, ...waitOptions };
 const eventWithValue = { value: true, ...eventOptions };
@@ -198,6 +200,13 @@ export class EventLog<Value, Input = Value> {
     );
     const { first, next, bytes } = head;
     return { firstOffset: first, nextOffset: next, bytes, groups: groups.flat() };
+  }
+
+  /** Use `node.streams.record` instead. */
+  "~record"(recording: Recording<Input>): Recorder {
+    return new StreamRecorder(this.#client, this.#log, this.#format, recording, (first) =>
+      this.#restoreRetention(first),
+    );
   }
 
   /** A first event may have created the log again after it was dropped or lost. If this fails, the next `open` does it. */

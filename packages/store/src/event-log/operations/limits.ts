@@ -8,6 +8,8 @@ export const logLimits = {
   blockBytes: (32 * KiB) as number,
   /** The most consumer groups of one log. Each append offers its events to all of them. */
   groups: 128,
+  /** How long a log remembers how far it has recorded a producer that sends nothing more, in milliseconds. */
+  sourceMs: (90 * 86_400_000) as number,
   /** How often the retention by age runs at most, in milliseconds. */
   trimMs: 1_000,
   /** How far a loan may fall behind the cursor of its group, in events, and the largest value of a loan, in bytes. */

@@ -6,6 +6,7 @@
  * | `h` | the {@link LogHead}; readers follow it to learn of new events |
  * | `b` last offset | a {@link Block} |
  * | `i` id | the offset of the event with that id; it expires when the duplicate window ends |
+ * | `s` run | how far a run of a stream's producer is recorded; it expires long after its last item |
  * | `g` name | nothing: a consumer group |
  * | `t` | nothing: it expires when the retention next has something to do |
  *
@@ -31,7 +32,14 @@ import { counterLayout, durationLayout } from "../../jobs/queue/operations/field
 import { logLimits } from "./limits.ts";
 
 /** The keys and key prefixes of a log. */
-export const logKeys = { head: "h", block: "b", id: "i", group: "g", timer: "t" } as const;
+export const logKeys = {
+  head: "h",
+  block: "b",
+  id: "i",
+  source: "s",
+  group: "g",
+  timer: "t",
+} as const;
 
 /** How much a log keeps. It keeps everything unless a limit is set. */
 export interface LogRetention {

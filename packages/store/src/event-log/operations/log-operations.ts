@@ -13,7 +13,7 @@ import {
   type WriteOperation,
 } from "../../engine/operation.ts";
 import { need } from "../../engine/rights.ts";
-import { counterKey, prefixRange, type Table, take } from "../../engine/table.ts";
+import { counterKey, type Key, prefixRange, type Table, take } from "../../engine/table.ts";
 import { change } from "../../jobs/queue/operations/change.ts";
 import {
   counterLayout,
@@ -68,6 +68,8 @@ const newEventLayout: Layout<NewEvent> = layout.struct({
   duplicateWindowMs: layout.optional(durationLayout),
 });
 
+const appendedLayout = layout.struct({ offset: counterLayout, isNew: layout.flag });
+
 const blockLimits = {
   itemsMax: logLimits.batchEvents,
   bytesMax: logLimits.blockBytes,
@@ -79,7 +81,7 @@ export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended
   name: "log.append",
   needs: "add",
   input: layout.list(newEventLayout, logLimits.batchEvents),
-  output: layout.list(layout.struct({ offset: counterLayout, isNew: layout.flag })),
+  output: layout.list(appendedLayout),
   run: (table, events, context, log) => {
     const head = readLogHead(table);
     const fresh: NewEvent[] = [];
@@ -135,6 +137,69 @@ function offerToGroups(
     else amendGroup(group, context, (queue) => queue.wakeBy(context.now));
   }
 }
+
+/** Successive items of one run of a producer. */
+export interface RecordedItems {
+  /** Names the run. */
+  readonly source: Key;
+  /** The number of the first item in that run. */
+  readonly sequence: number;
+  readonly events: readonly NewEvent[];
+}
+
+/** What a write of a recorder has done. */
+interface Recorded {
+  /** How many items are missing right before its first item, and whether this write has found that gap. */
+  readonly missed: number;
+  readonly isNewGap: boolean;
+  /** The first event that it has appended, if any. */
+  readonly first?: Appended | undefined;
+}
+
+/** How far a run is recorded, and its latest gap: the `missed` items before the item `gapEnd`. */
+const markLayout = layout.struct({
+  next: counterLayout,
+  gapEnd: counterLayout,
+  missed: counterLayout,
+});
+
+/**
+ * Appends those items that come after all recorded items of their run. Unlike ids, one mark for each run also keeps the
+ * order, and does not end with the duplicate window.
+ */
+export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite({
+  name: "log.record",
+  needs: "add",
+  input: layout.struct({
+    source: encodedText(queueLimits.idLength),
+    sequence: counterLayout,
+    events: appendEvents.input,
+  }),
+  output: layout.struct({
+    missed: counterLayout,
+    isNewGap: layout.flag,
+    first: layout.optional(appendedLayout),
+  }),
+  run: (table, { source, sequence, events }, context, log) => {
+    let stored = table.get(logKeys.source + source)?.value;
+    PLANTED: if (globalThis.plantedBug === "recorded-twice") stored = undefined;
+    const mark = stored ? layout.decode(markLayout, stored) : { next: 0, gapEnd: 0, missed: 0 };
+    const gap = sequence > mark.next ? { gapEnd: sequence, missed: sequence - mark.next } : mark;
+    const next = sequence + events.length;
+    const fresh = events.slice(Math.max(0, mark.next - sequence));
+    const [first] = appendEvents.run(table, fresh, context, log);
+    if (next > mark.next) {
+      const value = layout.encode(markLayout, { ...gap, next });
+      table.put(logKeys.source + source, value, context.now + logLimits.sourceMs);
+    }
+    // The gap is stored, so that a recorder which repeats a write after an unknown outcome still learns of it.
+    return {
+      missed: gap.gapEnd === sequence ? gap.missed : 0,
+      isNewGap: sequence > mark.next,
+      first,
+    };
+  },
+});
 
 /** Stores the retention of a log. Unless it `replaces`, a retention that the log has already stays. */
 export const setRetention: WriteOperation<
@@ -208,7 +273,7 @@ export const eventLogKind: Kind = {
   name: "event-log",
   // The cost of an append depends on the groups and the retention of the log, which its client cannot influence.
   boundsOwnWork: true,
-  operations: [appendEvents, setRetention, getRetention, getLog, readEvents],
+  operations: [appendEvents, recordEvents, setRetention, getRetention, getLog, readEvents],
   isTimer: (key) => key === logKeys.timer,
   expired: (table, _key, _entry, context, log) =>
     applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),

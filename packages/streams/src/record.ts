@@ -1,0 +1,41 @@
+import type { PeerId } from "@mosaik/primitives";
+import type { Consumer } from "./consumer/consumer.ts";
+import type { ConsumeOptions } from "./consumer/raw-consumer.ts";
+import type { ProducerPosition } from "./start.ts";
+
+/** Items of a producer that are missing in a recording. */
+export interface RecordingGap {
+  readonly producer: PeerId;
+  /** Their exact number. It is `undefined` if the producer has restarted, and may have sent items that did not arrive. */
+  readonly count: number | undefined;
+}
+
+/** Options of {@link Streams.record}. */
+export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
+  /**
+   * Is told of items that the log will never have, because their producer no longer had them or the
+   * log did not accept them. A gap can be reported more than once. Default: a warning is logged.
+   */
+  readonly onGap?: ((gap: RecordingGap) => unknown) | undefined;
+}
+
+/** Records a stream into an event log. Created by {@link Streams.record}. */
+export interface Recorder extends AsyncDisposable {
+  /**
+   * Appends the items that have arrived, for at most 25 seconds, and stops. `node.close()` calls
+   * this method for you. It is safe to call more than once.
+   */
+  close(): Promise<void>;
+}
+
+/** What an event log needs to record a stream. */
+export interface Recording<Item> extends Pick<RecordOptions, "onGap"> {
+  readonly consumer: Consumer<Item>;
+  /** Returns the position of this node's own producer of the stream, if it has one. */
+  ownPosition(): ProducerPosition | undefined;
+}
+
+/** An event log, as `node.open` returns it. This package cannot import its type. */
+export interface RecordingLog<Item> {
+  readonly "~record": (recording: Recording<Item>) => Recorder;
+}
