@@ -21,8 +21,10 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "position-unchecked",
     bug: "a reader goes on although a restore has replaced the events that it has read",
     needs: (plan, { faults }) => faults.includes("restore") && !hasRetention(plan),
-    seed: 97,
+    seed: 259,
   },
+  { name: "view-folds-twice", bug: "a view folds the last event of its checkpoint again" },
+  { name: "recorded-twice", bug: "a recorder appends items that another one has appended" },
   { name: "loan-holds-no-key", bug: "the first run of an event does not hold its key" },
   {
     name: "acknowledged-runs-again",
@@ -33,6 +35,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "no-suspects",
     bug: "an event that crashes its workers keeps running beside the same neighbours",
     needs: ({ behaviours }, { faults }) => faults.length === 0 && behaviours.includes("kills"),
+    seed: 132,
   },
   {
     name: "prefetch-hoards",

@@ -18,13 +18,15 @@ import { type GroupName, groupNames, type Plan, planOf, type Release, settings }
 import { plantedBugs } from "./planted-bugs.ts";
 import { Producer } from "./producer.ts";
 import { Bookmark, Reader } from "./reader.ts";
+import { checkRecording, produceAndRecord } from "./recording.ts";
+import { Viewer } from "./viewer.ts";
 import { WorkerProcess } from "./worker-process.ts";
 
 /** How long the groups and the readers may take to reach the end after the last fault, in milliseconds. */
 const endingMsMax = 300_000;
 
 /**
- * Runs an event log through its public API, with producers, readers and consumer groups whose handlers misbehave. In the
+ * Runs an event log through its public API, with producers, readers, views and consumer groups whose handlers misbehave. In the
  * end, all of them must have reached the end of the log, and the journal must fit the models.
  */
 export const events: Workload<Plan> = {
@@ -96,6 +98,8 @@ class Story implements WorkloadRun {
     await sim.sleep(settings.hangMs);
     await this.#untilDone(log);
     const kept = await insist(sim, () => new Reader(this.#stage, this.#process, log).replay());
+    await new Viewer(this.#stage, this.#process).lookOnce(kept);
+    await checkRecording(this.#stage, this.#process);
     const end = await insist(sim, () => log.status());
     journal.seeRemoval(end.firstOffset);
     const read = async (definition: typeof Commits) =>
@@ -145,7 +149,12 @@ class Story implements WorkloadRun {
     const reader = new Reader(this.#stage, process, log);
     const producer = new Producer(this.#stage, process, log);
     this.#producing.push(inProcess(process, () => producer.run()));
-    await Promise.all([reader.follow(bookmark), reader.browse()]);
+    await Promise.all([
+      reader.follow(bookmark),
+      reader.browse(),
+      new Viewer(this.#stage, process).run(),
+      produceAndRecord(this.#stage, process),
+    ]);
   }
 
   /** Rolls each release out to one worker after the other, so that releases run side by side. */
