@@ -180,8 +180,8 @@ export type {
   WorkOptions,
 } from "@mosaik/store/jobs";
 export {
-  type CheckpointStorage,
-  type Position,
+  type LogViewDefinition,
+  type StreamViewDefinition,
   type ViewChange,
   type Views,
   views,
@@ -193,6 +193,9 @@ export {
   type ItemRun,
   type LagChoice,
   type LagOptions,
+  type Recorder,
+  type RecordingGap,
+  type RecordOptions,
   type SendOutcome,
   type StreamFilter,
   type StreamPosition,
@@ -271,7 +274,7 @@ export {
   libp2pTransport,
 } from "@mosaik/transport/libp2p";
 export { createMemoryNetwork } from "@mosaik/transport/memory";
-export { checkpointFiles, fileStorage, openDataFolder, sqliteEngine } from "#platform";
+export { fileStorage, openDataFolder, sqliteEngine } from "#platform";
 export type { DataTuning } from "./data-node.ts";
 export type { CloseOnSignalsOptions, NodeTuning } from "./node.ts";
 export type { DataFolder, StandardServices } from "./standard-services.ts";

@@ -27,11 +27,6 @@ export function fileStorage(): never {
 }
 
 /** @throws TypeError always. */
-export function checkpointFiles(): never {
-  return needsFiles("checkpointFiles()", 'storage: "memory", or fold the view on a server');
-}
-
-/** @throws TypeError always. */
 export async function sqliteEngine(): Promise<never> {
   return needsFiles("sqliteEngine", "a data node without an engine");
 }

@@ -8,8 +8,8 @@ import { noMachine } from "./advanced.ts";
 import {
   createGroupKey,
   createNode,
+  defineEventLog,
   defineMap,
-  defineStream,
   defineView,
   type Logger,
   lanTimings,
@@ -19,10 +19,10 @@ import {
 import { fileStorage } from "./node/index.ts";
 import { issueRevocation } from "./tickets.ts";
 
-const Price = defineStream<number>("price");
 const Prices = defineMap("prices", { schema: z.number() });
+const Changes = defineEventLog("changes", { schema: z.number() });
 const Latest = defineView("latest", {
-  from: Price,
+  from: Changes,
   key: () => "price",
   initial: () => 0,
   reduce: (_, price) => price,
@@ -83,8 +83,7 @@ test("a node with a folder is the same one after a restart, with its collections
   const before = await start();
   await (await before.open(Prices)).set("nail", 3);
   const view = before.views.fold(Latest);
-  const producer = before.streams.produce(Price);
-  await producer.send(4);
+  await (await before.open(Changes)).append(4);
   await expect.poll(() => view.get("price")).toBe(4);
   await before.close();
 

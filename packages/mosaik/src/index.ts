@@ -112,8 +112,8 @@ export {
 } from "@mosaik/store/jobs";
 export {
   defineView,
+  type LogView,
   type View,
-  type ViewDefinition,
 } from "@mosaik/store/views";
 export {
   type ConsumeOptions,

@@ -62,9 +62,9 @@ export interface NodeOptions
   /**
    * A folder that belongs to this node alone (Node.js only). Unless `data` says otherwise, it makes
    * the node a **data node**, which stores the network's collections, queues, locks and schedules.
-   * The folder also holds the node's identity, the addresses of its peers, the logs of its groups,
-   * and the checkpoints of views. Default: none, so the node stores nothing
-   * on disk, and is a client unless `data` is `"memory"`.
+   * The folder also holds the node's identity, the addresses of its peers and the logs of its
+   * groups. Default: none, so the node stores nothing on disk, and is a client unless `data` is
+   * `"memory"`.
    *
    * **Never start a node on a copy of the folder**: two nodes with the same identity can cause data
    * loss in groups.

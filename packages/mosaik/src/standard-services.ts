@@ -9,7 +9,7 @@ import { type Functions, type FunctionsTuning, functions } from "@mosaik/functio
 import { type Groups, groups, type LogStorage } from "@mosaik/groups";
 import type { StoredIdentity } from "@mosaik/primitives";
 import { type DataNode, type KeyspaceServices, keyspaceClient } from "@mosaik/store";
-import { type CheckpointStorage, type Views, views } from "@mosaik/store/views";
+import { type Views, views } from "@mosaik/store/views";
 import { type Streams, type StreamsTuning, streams } from "@mosaik/streams";
 import {
   type Presence,
@@ -40,7 +40,7 @@ export interface StandardServices extends KeyspaceServices {
   readonly functions: Functions;
   /** Runs your own state machines, replicated with Raft. */
   readonly groups: Groups;
-  /** Folds the items of a stream into local state. */
+  /** Folds an event log or a stream into local state. */
   readonly views: Views;
   /** Reads the diagnostics of this node and of its peers. */
   readonly diagnostics: DiagnosticsService;
@@ -70,8 +70,6 @@ export interface DataFolder extends StoredIdentity {
   readonly addressBook: AddressBook;
   /** The logs of groups. Pass it to `groups({ storage })`. */
   readonly groups: LogStorage;
-  /** The checkpoints of views. Pass it to `views({ storage })`. */
-  readonly views: CheckpointStorage;
   /**
    * The size of the folder's disk in bytes, if the file system reports it. It determines the
    * default quota of a data node.
@@ -95,7 +93,7 @@ export function standardServices(
     groups: groups(data && { storage: data.groups }),
     ...(dataNode && { dataNode }),
     ...keyspaceClient(),
-    views: views(data && { storage: data.views }),
+    views: views(),
     diagnostics: diagnostics({ localKey, ...options }),
   };
 }

@@ -134,7 +134,6 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => streams({ tuning: wrong }),
       (wrong) => functions(wrong),
       (wrong) => functions({ tuning: wrong }),
-      (wrong) => views(wrong),
       (wrong) => zones(wrong),
 
       (wrong) => node.streams.produce(Other, wrong),
@@ -159,10 +158,7 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => node.streams.consume(Other, { start: wrong }),
       (wrong) => consumer.when.caughtUp(wrong),
       (wrong) => node.views.fold(OtherSum, wrong),
-      (wrong) => node.views.fold(OtherSum, { peers: wrong }),
       (wrong) => view.when.ready(wrong),
-      (wrong) => view.when.complete(wrong),
-      (wrong) => view.when.reaches(new Map(), wrong),
       (wrong) => view.watch(wrong),
       (wrong) => view.entries(wrong),
 

@@ -36,10 +36,10 @@ const start = (network: SimulatedNetwork, founders: "this-node" | "another-node"
     discovery: discovery(),
     streams: streams(),
     functions: functions(),
-    views: views(),
     groups: groups(),
     dataNode: dataNode({ founders }),
     ...keyspaceClient(),
+    views: views(),
     zones: zones(),
   });
 type TestNode = Awaited<ReturnType<typeof start>>;
@@ -97,7 +97,7 @@ it("consumers, filters, keys, late consumers and views of a stream see items con
     expect(await take(initial, 1)).toEqual([{ price: 900 }]);
     const total = bank.views.fold(Total);
     await network.sleep(10_000);
-    expect(total.get("all")).toBe(1_100);
+    expect(total.get("all")).toBe(900); // the initial state stands for both items
   }));
 
 it("inputs, outputs, items and errors of a function are converted once", () =>

@@ -47,15 +47,6 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
     "packages/primitives/src/codec/cbor.ts",
     "packages/primitives/src/codec/codec.ts",
   ],
-  "packages/store/src/view/position.ts": [],
-  "packages/store/src/view/fold.ts": ["@mosaik/primitives"],
-  "packages/store/src/view/view-state.ts": [
-    "@mosaik/primitives",
-    "@mosaik/primitives/msgpack",
-    "@mosaik/primitives/sorted-tree",
-    "@mosaik/transport",
-    "@mosaik/transport/advanced",
-  ],
   "packages/transport/src/connections/coordinates.ts": ["@mosaik/primitives"],
   "packages/transport/src/connections/half-open.ts": [],
   "packages/transport/src/connections/handshake.ts": ["@mosaik/primitives"],
@@ -101,7 +92,6 @@ export const adapters: readonly string[] = [
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/mosaik/src/operations/serve/",
   "packages/primitives/src/system/",
-  "packages/store/src/view/checkpoint-files.ts",
   "packages/primitives/src/storage/memory/",
   "packages/primitives/src/storage/node/",
   "packages/testing/src/node/",

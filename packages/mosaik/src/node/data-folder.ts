@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { fileStorage } from "@mosaik/groups/node";
 import { MosaikError } from "@mosaik/primitives";
 import { openIdentity, unusable } from "@mosaik/primitives/storage/node";
-import { checkpointFiles } from "@mosaik/store/views/node";
 import { checkNetworkName } from "@mosaik/transport/advanced";
 import type { DataFolder } from "../standard-services.ts";
 import { addressFile } from "./address-file.ts";
@@ -54,7 +53,6 @@ export async function openDataFolder(
     diskBytes: await sizeOfDisk(path),
     addressBook: addressFile(join(path, "peers.json")),
     groups: fileStorage(join(path, "groups")),
-    views: checkpointFiles(join(path, "views")),
   };
 }
 

@@ -2,7 +2,6 @@
 export { fileStorage } from "@mosaik/groups/node";
 export { localKey } from "@mosaik/primitives/storage/node";
 export { sqliteEngine } from "@mosaik/store/node";
-export { checkpointFiles } from "@mosaik/store/views/node";
 export { openDataFolder } from "./data-folder.ts";
 export { joinRule } from "./join-rule.ts";
 export { registerDataNode } from "./local-data-nodes.ts";

@@ -3,7 +3,6 @@ import { functionMetrics } from "@mosaik/functions";
 import { groupsMetrics } from "@mosaik/groups";
 import type { Infer, Metric } from "@mosaik/primitives";
 import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store";
-import { viewMetrics } from "@mosaik/store/views";
 import { streamsMetrics } from "@mosaik/streams";
 import { topicsMetrics } from "@mosaik/streams/topics";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
@@ -21,7 +20,6 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     "Shared data": Object.values(keyspaceMetrics),
     "Event logs": Object.values(logMetrics),
     Queues: Object.values(queueMetrics),
-    Views: Object.values(viewMetrics),
   };
 }
 

@@ -1,5 +1,5 @@
 import { createNode, lanTimings, type Node, parseGroupKey } from "mosaik";
-import { checkpointFiles, fileStorage, memoryStorage } from "mosaik/advanced";
+import { fileStorage, memoryStorage } from "mosaik/advanced";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
 import {
@@ -127,9 +127,9 @@ describe("a page in a network of processes", () => {
   });
 
   it("is told to use a server when it asks for durable storage", () => {
-    for (const storage of [fileStorage, checkpointFiles]) {
-      expect(() => storage("data")).toThrow(/needs files, which a browser does not have.* server/);
-    }
+    expect(() => fileStorage("data")).toThrow(
+      /needs files, which a browser does not have.* server/,
+    );
   });
 
   it("sees that another leads the group it observes", async () => {

@@ -1,32 +1,14 @@
-/** Largest number of producers per view in diagnostics. */
-export const reportedProducersMax = 256;
+/** The longest name of a view, in characters. It is a part of the name of the map that holds the checkpoint. */
+export const viewNameLengthMax = 100;
 
-/** Largest number of producer runs in a view; the oldest are forgotten beyond it. */
-export const producerRunsMax = 4_096;
-
-/** Longest key of a view in bytes of UTF-8. */
-export const viewKeyBytesMax = 1_024;
-
-/** Size of the chunks in which a checkpoint is stored. */
-export const viewChunkBytes = 64 * 1024;
-
-/** Time after which a view is ready although its replay is not live, as happens without a producer. */
-export const readyWaitMs = 2_000;
-
-/** How long a view stops folding, so that a state with fewer missing items can catch up with it. */
-export const repairPauseMs = 2_000;
-
-/**
- * How long a view that looks for missing items waits for a node's answer. The view already has a
- * state, so it can afford to wait for slow nodes.
- */
-export const repairGapTimeoutMs = 30_000;
-
-/**
- * The time between a change to a fold and its checkpoint. After a crash, this much is folded again.
- * If it is too short, a large state is written continuously.
- */
-export const checkpointDelayMs = 10_000;
-
-/** Largest number of changed keys that wait for a watcher; beyond it, the watcher gets a resync. */
+/** The most changed keys that wait for a watcher. Beyond that, the watcher gets a resync. */
 export const watchedKeysMax = 65_536;
+
+/** The shortest time between two checkpoints, in milliseconds. A node that starts folds the events of this time again. */
+export const checkpointIntervalMs = 10_000;
+
+/** A large view is saved less often, so that on average it costs the data nodes this many bytes per millisecond. */
+export const checkpointBytesPerMs = 100;
+
+/** The size of a chunk of a checkpoint, in bytes. A chunk is one write, and is encoded in one turn of the event loop. */
+export const chunkBytes: number = 128 * 1_024;

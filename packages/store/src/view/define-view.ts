@@ -2,78 +2,70 @@ import {
   type Codec,
   checkDefineArguments,
   checkInteger,
-  type Digest,
-  digest,
+  checkType,
   type OptionNames,
   type PeerId,
   superjsonCodec,
 } from "@mosaik/primitives";
 import type { StreamDefinition } from "@mosaik/streams";
+import type { EventLogDefinition } from "../event-log/define-event-log.ts";
+import type { EventInfo } from "../event-log/event-api.ts";
+import { viewNameLengthMax } from "./config.ts";
 
-/** The origin of the item that `key` or `reduce` is called with. */
-export interface FoldContext {
+/** The origin of an item that a view of a live stream folds. */
+export interface ItemOrigin {
   /** The node that sent the item. */
   readonly producer: PeerId;
-  /** The id of the producer's run. Later runs have greater ids. */
-  readonly incarnation: string;
-  /** The number of the item in that run, counted from 0. */
-  readonly sequence: number;
 }
 
-/** Describes how to reduce a stream to one value per key. Created by {@link defineView}. */
-export interface ViewDefinition<Item, Value> {
-  /** The name of the view. */
-  readonly name: string;
-  /** The stream that the view is computed from. */
-  readonly from: StreamDefinition<Item, never>;
+/** Options of {@link defineView}. `Info` is what the functions are told about an event apart from its value. */
+export interface ViewOptions<From, Event, Value, Info> {
+  /** The definition of the event log or of the stream that the view is computed from. */
+  readonly from: From;
   /**
-   * A hash of the view's name, version and codec, and of its stream's name. A fold continues only
-   * from a checkpoint with this id. The id does not depend on the version of the stream.
+   * Returns the key of the entry that an event belongs to, or `undefined` to ignore the event.
+   * Default: all events go into one entry, whose key is the empty string.
    */
-  readonly id: Digest;
-  /** The version of the view's functions. */
-  readonly version: number;
-  /** Returns the key of the entry that an item belongs to, or `undefined` to ignore the item. */
-  readonly key: (item: Item, context: FoldContext) => string | undefined;
-  /** Returns the value of an entry before its first item. */
-  readonly initial: (key: string) => Value;
-  /** Returns the value of an entry after an item, or `undefined` to remove the entry. */
-  readonly reduce: (value: Value, item: Item, context: FoldContext) => Value | undefined;
-  /** The codec for values that are saved in checkpoints. */
-  readonly codec: Codec<Value>;
-}
-
-/** Options of {@link defineView}. */
-export interface ViewOptions<Item, Value> {
-  /** The stream to compute the view from. */
-  readonly from: StreamDefinition<Item, never>;
-  /**
-   * Returns the key of the entry that an item belongs to, or `undefined` to ignore the item. If the
-   * key exceeds 1,024 bytes of UTF-8 or contains half of a surrogate pair, that counts as an error
-   * in this function, and the item changes no entry. Default: all items go into one entry, whose
-   * key is the empty string.
-   */
-  readonly key?: (item: Item, context: FoldContext) => string | undefined;
-  /** Returns the value of an entry before its first item. */
+  readonly key?: (event: Event, info: Info) => string | undefined;
+  /** Returns the value of an entry before its first event. */
   readonly initial: (key: string) => Value;
   /**
-   * Returns the value of an entry after an item, or `undefined` to remove the entry. The function
-   * must be deterministic, and must not change the old value.
+   * Returns the value of an entry after an event, or `undefined` to remove the entry. The result
+   * must depend on nothing but the arguments.
    */
-  readonly reduce: (value: Value, item: Item, context: FoldContext) => Value | undefined;
+  readonly reduce: (value: Value, event: Event, info: Info) => Value | undefined;
   /**
-   * The version of the view, from 0 to 65,535. Increase it whenever `key`, `initial` or `reduce`
-   * produce different keys or values, so that nodes fold the stream again. Default: 1.
-   *
-   * A new version of the stream keeps the view's state. **If the view's values contain items, and
-   * so change with the stream, increase this version too.**
+   * The version of the view, from 0 to 65,535. Each version has its own checkpoint, so increase it
+   * whenever `key`, `initial` or `reduce` produce different keys or values. Default: 1.
    */
   readonly version?: number;
-  /** The codec for values that are saved in checkpoints. Default: `superjsonCodec`. */
+  /** The codec for the values in checkpoints. Default: superjson. */
   readonly codec?: Codec<Value>;
 }
 
-const viewOptions: OptionNames<ViewOptions<never, never>> = {
+/** Describes how to reduce events to one value per key. Created by {@link defineView}. */
+export interface ViewDefinition<From, Event, Value, Info>
+  extends Required<ViewOptions<From, Event, Value, Info>> {
+  readonly name: string;
+}
+
+/** The definition of a view of an event log. */
+export type LogViewDefinition<Event, Value> = ViewDefinition<
+  EventLogDefinition<Event, never>,
+  Event,
+  Value,
+  EventInfo
+>;
+
+/** The definition of a view of a live stream. */
+export type StreamViewDefinition<Item, Value> = ViewDefinition<
+  StreamDefinition<Item, never>,
+  Item,
+  Value,
+  ItemOrigin
+>;
+
+const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
   from: true,
   key: true,
   initial: true,
@@ -83,18 +75,12 @@ const viewOptions: OptionNames<ViewOptions<never, never>> = {
 };
 
 /**
- * Defines a materialized view, which reduces a stream to one value per key. A definition starts
- * nothing: pass it to {@link Views.fold}.
+ * Defines a materialized view, which reduces an event log to one value per key. A definition starts
+ * nothing: pass it to {@link Views.fold}. The view is the same on every node at the same offset.
  *
- * Each producer's items are folded in order, but items from different producers are folded in order
- * of arrival. All nodes get the same result only if `reduce` does not depend on that order, as with
- * counts, sums, maxima, or one key per producer. `reduce` must be deterministic, and must return a
- * new value instead of changing the old one.
- *
- * @param name - The name that identifies the view in the network, 1 to 128 characters.
- * @throws `TypeError` if an option is unknown.
- * @throws `RangeError` if the name is empty or too long, or if the version is not an integer from 0
- * to 65,535.
+ * @param name - The name that identifies the view in the network, 1 to 100 characters.
+ * @throws `TypeError` if an option is unknown or missing, and `RangeError` if the name or the
+ * version is out of range.
  * @example
  * ```ts
  * const LargestSale = defineView("largest-sale", {
@@ -107,18 +93,43 @@ const viewOptions: OptionNames<ViewOptions<never, never>> = {
  * const largestSale = node.views.fold(LargestSale);
  * ```
  */
+export function defineView<Event, Value>(
+  name: string,
+  options: ViewOptions<EventLogDefinition<Event, never>, Event, Value, EventInfo>,
+): LogViewDefinition<Event, Value>;
+/**
+ * Defines a view of a live stream, which needs no data node. The items of different producers are
+ * folded in order of arrival, so nodes agree only if `reduce` does not depend on that order.
+ */
 export function defineView<Item, Value>(
   name: string,
-  options: ViewOptions<Item, Value>,
-): ViewDefinition<Item, Value> {
+  options: ViewOptions<StreamDefinition<Item, never>, Item, Value, ItemOrigin>,
+): StreamViewDefinition<Item, Value>;
+export function defineView<From, Event, Value, Info>(
+  name: string,
+  options: ViewOptions<From, Event, Value, Info>,
+): ViewDefinition<From, Event, Value, Info> {
   checkDefineArguments("defineView", name, options, viewOptions);
-  const { from, key = () => "", initial, reduce, version = 1 } = options;
-  if (name.length === 0 || name.length > 128) {
-    throw new RangeError(`the name of a view must have 1 to 128 characters, got ${name.length}`);
+  if (name.length === 0 || name.length > viewNameLengthMax || !name.isWellFormed()) {
+    throw new RangeError(
+      `the name of a view must be well-formed text of 1 to ${viewNameLengthMax} characters, got ${name.length}`,
+    );
   }
+  const { from, key = () => "", initial, reduce, version = 1 } = options;
+  const expected = "a definition made by defineEventLog() or defineStream()";
+  checkType(`from of the view "${name}"`, expected, from, isEventLog(from) || isStream(from));
+  for (const [option, value] of Object.entries({ key, initial, reduce }))
+    checkType(`${option} of the view "${name}"`, "a function", value, typeof value === "function");
   checkInteger("the version of a view", version, 0, 0xffff);
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
-  const parts = [name, `${version}`, codec.id, from.id];
-  const id = digest("mosaik/view", ...parts);
-  return { name, from, id, version, key, initial, reduce, codec };
+  return { name, from, version, key, initial, reduce, codec };
+}
+
+/** Whether a value is the definition of an event log. */
+export function isEventLog(from: unknown): boolean {
+  return typeof from === "object" && from !== null && "kind" in from && from.kind === "event-log";
+}
+
+function isStream(from: unknown): boolean {
+  return typeof from === "object" && from !== null && "previous" in from;
 }

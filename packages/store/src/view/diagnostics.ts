@@ -1,4 +1,3 @@
-import { defineMetric } from "@mosaik/primitives";
 import { defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 
@@ -7,32 +6,20 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const view = v.object({
   name: text,
-  stream: text,
+  version: count,
+  /** The name of its event log or stream. */
+  from: text,
   ready: v.boolean(),
   entries: count,
   missed: count,
-  /** Number of items that are known to have been sent and are not folded yet. */
-  lag: v.optional(count),
-  producers: count,
-  /** The offset of the next item, for the first 256 producers. */
-  version: v.record(text, v.object({ incarnation: text, sequence: count })),
+  /** For a view of an event log, the offset of the next event that it folds. */
+  nextOffset: v.optional(count),
+  /** The code of the error that has stopped it. */
+  error: v.optional(text),
 });
 
 /** A view as {@link ViewsSection} reports it. */
 export type ReportedView = v.InferOutput<typeof view>;
 
-/** The diagnostics section that lists the views that a node folds, by their ids. */
-export const ViewsSection = defineSection("views", {
-  version: 1,
-  value: v.record(text, view),
-});
-
-/** The metrics of views. */
-export const viewMetrics = {
-  storageErrors: defineMetric("mosaik_view_storage_errors_total", {
-    kind: "counter",
-    help: "Failures of the storage of views, by kind: corrupt (damaged files) or io.",
-    unit: "errors",
-    label: "failure",
-  }),
-} as const;
+/** The diagnostics section that lists the views that a node folds. */
+export const ViewsSection = defineSection("views", { version: 1, value: v.array(view) });

@@ -1,19 +1,20 @@
 /**
- * Materialized views. {@link Views}, which is `node.views`, reduces a stream to one value per key,
- * as described with {@link defineView}.
+ * Materialized views. {@link Views}, which is `node.views`, reduces an event log or a live stream to
+ * one value per key, as described with {@link defineView}.
  *
  * @module
  */
 
-export type { CheckpointStorage, StoredCheckpoint } from "./checkpoint-storage.ts";
 export {
   defineView,
-  type FoldContext,
+  type ItemOrigin,
+  type LogViewDefinition,
+  type StreamViewDefinition,
   type ViewDefinition,
   type ViewOptions,
 } from "./define-view.ts";
-export { type ReportedView, ViewsSection, viewMetrics } from "./diagnostics.ts";
-export type { FoldOptions } from "./folded-view.ts";
-export { type Offset, type Position, reaches } from "./position.ts";
-export type { View, ViewChange } from "./view.ts";
-export { type Views, type ViewsOptions, views } from "./views.ts";
+export { type ReportedView, ViewsSection } from "./diagnostics.ts";
+export type { LogView, LogViewConditions } from "./log-view.ts";
+export type { FoldOptions } from "./stream-view.ts";
+export type { View, ViewChange, ViewConditions } from "./view.ts";
+export { type Views, views } from "./views.ts";

@@ -2,85 +2,84 @@ import {
   type Condition,
   checkOptions,
   condition,
+  type MosaikError,
+  OncePerTurn,
   WatchSource,
   waitOptions,
 } from "@mosaik/primitives";
 import type { KeyRange } from "@mosaik/primitives/sorted-tree";
-import { reportedProducersMax, watchedKeysMax } from "./config.ts";
-import type { ViewDefinition } from "./define-view.ts";
-import type { ReportedView } from "./diagnostics.ts";
-import { type Position, reaches } from "./position.ts";
-import { hashEntries, newEntries, type ViewState } from "./view-state.ts";
+import type { ServiceContext } from "@mosaik/transport";
+import type { WaitOptions } from "../client/client.ts";
+import { watchedKeysMax } from "./config.ts";
+import { type Entries, newEntries } from "./entries.ts";
 
-/**
- * What {@link View.watch} yields: the changes since the previous iteration. Several changes to one
- * entry are combined.
- */
+/** What {@link View.watch} yields: the changes since the previous iteration. */
 export interface ViewChange<Value> {
-  /** The position in the stream that the view has reached with these changes. */
-  readonly version: Position;
   /** The changed entries with their current values. A removed entry has the value `undefined`. */
   readonly changed: ReadonlyMap<string, Value | undefined>;
   /**
-   * True if any entry may have changed, because the view was restored or repaired, or the watcher
-   * was too slow. Read all entries again in that case.
+   * True if any entry may have changed, because the view was loaded from a checkpoint or has begun
+   * again, or because the watcher was too slow. Read all entries again in that case.
    */
   readonly isResync: boolean;
 }
 
-interface Watcher {
-  add(changed: ReadonlySet<string>, isResync: boolean): void;
-  end(): void;
+/**
+ * The conditions of a view. Awaiting one rejects with the view's `error` if the view has stopped,
+ * with `CLOSED` if it is closed, and with the reason of `signal` if that aborts.
+ */
+export interface ViewConditions {
+  /** Met once the view has folded what its log, or the producers of its stream, had when it began. */
+  ready(options?: WaitOptions): Condition;
 }
 
-/** The properties of a definition that do not depend on the type of its items. */
-type ViewIdentity<Value> = Pick<ViewDefinition<never, Value>, "id" | "name" | "codec"> & {
-  readonly from: { readonly name: string };
-};
+/** The changes that one watcher has not seen yet. */
+interface Unseen {
+  readonly keys: Set<string>;
+  isResync: boolean;
+}
 
 /**
- * A materialized view, created by {@link Views.fold}. Its entries are in this node's memory, so
- * you read them synchronously.
+ * A materialized view, created by {@link Views.fold}. Its entries are in this node's memory, so you
+ * read them synchronously. Do not change the values that it returns.
  */
 export abstract class View<Value> {
-  readonly #definition: ViewIdentity<Value>;
-  readonly #state: WatchSource<ViewState<Value>>;
-  readonly #ready = new WatchSource(false);
-  readonly #watchers = new Set<Watcher>();
+  #entries = newEntries<Value>();
+  #isReady = false;
+  #stopped: { readonly error: MosaikError; readonly problem: Disposable } | undefined;
+  readonly #watchers = new Set<Unseen>();
+  /** Counts the turns of the event loop in which something has changed. */
+  readonly #turns = new WatchSource(0);
+  readonly #nextTurn: OncePerTurn;
+  readonly #ended = new AbortController();
+  readonly #context: ServiceContext;
+  readonly #onClose: () => void;
 
-  constructor(definition: ViewIdentity<Value>) {
-    this.#definition = definition;
-    this.#state = new WatchSource<ViewState<Value>>({
-      entries: newEntries<Value>(),
-      version: new Map(),
-      missed: 0,
-    });
+  constructor(context: ServiceContext, onClose: () => void) {
+    this.#context = context;
+    this.#onClose = onClose;
+    this.#nextTurn = new OncePerTurn(context.clock, () => this.#turns.set(this.#turns.value + 1));
   }
 
-  /** The position in the stream up to which the view includes items. */
-  get version(): Position {
-    return this.state.version;
-  }
+  /** The number of events that the view lacks, because they were gone when it needed them. */
+  abstract readonly missed: number;
 
-  /**
-   * The number of items that are known to be missing, because no node had them when the view needed
-   * them.
-   */
-  get missed(): number {
-    return this.state.missed;
-  }
-
-  /**
-   * True if items are known to be {@link missed}. The view may then differ from other views at the
-   * same version. It repairs itself when a node appears that retains the missing items.
-   */
+  /** True if events are {@link missed}. The view may then differ from the same view on other nodes. */
   get partial(): boolean {
     return this.missed > 0;
   }
 
+  /**
+   * Why the view has stopped, or `undefined` if it has not. A stopped view keeps its entries, but
+   * folds nothing more. The error is also logged, and is a problem in `node.status`.
+   */
+  get error(): MosaikError | undefined {
+    return this.#stopped?.error;
+  }
+
   /** The number of entries. */
   get size(): number {
-    return this.state.entries.size;
+    return this.#entries.size;
   }
 
   /**
@@ -93,7 +92,7 @@ export abstract class View<Value> {
    * ```
    */
   get(key = ""): Value | undefined {
-    return this.state.entries.get(key);
+    return this.#entries.get(key);
   }
 
   /**
@@ -105,12 +104,12 @@ export abstract class View<Value> {
    * ```
    */
   has(key: string): boolean {
-    return this.state.entries.has(key);
+    return this.#entries.has(key);
   }
 
   /**
-   * Iterates over the `[key, value]` pairs, sorted by key. Changes made after the call do not
-   * affect the iteration.
+   * Iterates over the `[key, value]` pairs, sorted by key. Later events do not affect the iteration,
+   * unless `reduce` changes values in place.
    *
    * @param range - Limits the iteration to a range of keys. Default: all entries.
    * @example
@@ -119,61 +118,19 @@ export abstract class View<Value> {
    * ```
    */
   entries(range?: KeyRange<string>): IterableIterator<[string, Value]> {
-    return this.state.entries.entries(range);
+    return this.#entries.entries(range);
   }
 
-  /**
-   * Returns a hash of all entries. Compare it between nodes to check that views at the same
-   * {@link version} agree. It takes time proportional to the number of entries.
-   */
-  hash(): string {
-    return hashEntries(this.state.entries, this.#definition.codec);
-  }
-
-  /**
-   * Conditions that you can await. Awaiting a condition rejects with the reason of `signal` if that
-   * aborts.
-   *
-   * @example
-   * ```ts
-   * // Read your own write.
-   * const sales = node.streams.produce(Sales);
-   * await node.history.retain(Sales);
-   * const view = node.views.fold(Revenue);
-   *
-   * await sales.send({ city: "Bonn", amount: 30 });
-   * await view.when.reaches(new Map([[node.peer, sales.position]]));
-   * console.log(view.get("Bonn")); // 30
-   * ```
-   */
-  get when(): {
-    /** Met once the view has folded the history. */
-    ready(options?: { readonly signal?: AbortSignal }): Condition;
-    /** Met while the view is ready and not `partial`. */
-    complete(options?: { readonly signal?: AbortSignal }): Condition;
-    /** Met once the view has processed every item before a position. */
-    reaches(version: Position, options?: { readonly signal?: AbortSignal }): Condition;
-  } {
-    return {
-      ready: (options) => {
-        checkOptions("when.ready()", options, waitOptions);
-        return condition(this.#ready, (isReady) => isReady, options);
-      },
-      complete: (options) => {
-        checkOptions("when.complete()", options, waitOptions);
-        return condition(this.#state, () => this.#ready.value && !this.partial, options);
-      },
-      reaches: (version, options) => {
-        checkOptions("when.reaches()", options, waitOptions);
-        return condition(this.#state, (state) => reaches(state.version, version), options);
-      },
-    };
+  /** Conditions that you can await, such as `await view.when.ready()`. */
+  get when(): ViewConditions {
+    return { ready: (options) => this.until(() => this.#isReady, options) };
   }
 
   /**
    * Iterates over the changes from now on, in order. Changes are combined if your loop is slow. The
    * loop ends when the view is closed or `signal` aborts.
    *
+   * @throws The view's {@link error} if it stops.
    * @example
    * ```ts
    * async function showRevenue(signal: AbortSignal) {
@@ -185,104 +142,104 @@ export abstract class View<Value> {
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ViewChange<Value>> {
     checkOptions("watch()", options, waitOptions);
-    return this.#changes(options.signal);
+    return this.#changes(options);
   }
 
-  async *#changes(signal: AbortSignal | undefined): AsyncGenerator<ViewChange<Value>> {
-    let keys = new Set<string>();
-    let isResync = false;
-    let isOver = signal?.aborted === true;
-    let wake = (): void => {};
-    const watcher: Watcher = {
-      add: (changed, resync) => {
-        for (const key of changed) keys.add(key);
-        isResync ||= resync || keys.size > watchedKeysMax;
-        if (isResync) keys.clear();
-        wake();
-      },
-      end: () => {
-        isOver = true;
-        wake();
-      },
-    };
-    this.#watchers.add(watcher);
-    signal?.addEventListener("abort", watcher.end, { once: true });
+  async *#changes(options: { readonly signal?: AbortSignal }): AsyncGenerator<ViewChange<Value>> {
+    const unseen: Unseen = { keys: new Set(), isResync: false };
+    this.#watchers.add(unseen);
     try {
-      while (!isOver) {
+      for await (const _ of this.#turns.changes(options)) {
+        const { keys, isResync } = unseen;
         if (keys.size > 0 || isResync) {
-          const { entries, version } = this.state;
-          const changed = new Map([...keys].map((key) => [key, entries.get(key)]));
-          const change = { version, changed, isResync };
-          keys = new Set();
-          isResync = false;
-          yield change;
-        } else {
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-          });
+          const changed = new Map(isResync ? [] : [...keys].map((key) => [key, this.get(key)]));
+          keys.clear();
+          unseen.isResync = false;
+          yield { changed, isResync };
         }
+        if (this.error !== undefined) throw this.error;
       }
     } finally {
-      this.#watchers.delete(watcher);
-      signal?.removeEventListener("abort", watcher.end);
+      this.#watchers.delete(unseen);
     }
   }
 
-  /**
-   * Stops updating the view and ends its watchers. A fold with a storage writes a last checkpoint.
-   * It is safe to call more than once.
-   */
-  abstract close(): Promise<void>;
+  /** Stops updating the view, and ends its watchers. It is safe to call more than once. */
+  async close(): Promise<void> {
+    this.#ended.abort();
+    this.#stopped?.problem[Symbol.dispose]();
+    this.#nextTurn.flush();
+    this.#turns.close();
+    this.#onClose();
+  }
 
   /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  /** Returns the key and the value of this view in the node's diagnostics. */
-  describe(): readonly [id: string, view: ReportedView] {
-    const { lag } = this;
-    const { id, name, from } = this.#definition;
-    const { entries, missed, version } = this.state;
-    const view = {
-      name,
-      stream: from.name,
-      ready: this.#ready.value,
-      entries: entries.size,
-      missed,
-      ...(lag !== undefined && { lag }),
-      producers: version.size,
-      version: Object.fromEntries([...version].slice(0, reportedProducersMax)),
-    };
-    return [id, view];
+  /** Aborts when the view stops or is closed. */
+  protected get ended(): AbortSignal {
+    return this.#ended.signal;
   }
 
-  /** Number of items that are known to have been sent and are not folded yet. */
-  protected abstract readonly lag: number | undefined;
-
-  protected get state(): ViewState<Value> {
-    return this.#state.value;
+  protected get isReady(): boolean {
+    return this.#isReady;
   }
 
-  /** Sets the next state. `changed` has the keys that differ, or is `all` if they are not known. */
-  protected publish(state: ViewState<Value>, changed: ReadonlySet<string> | "all"): void {
-    this.#state.set(state);
-    for (const watcher of [...this.#watchers]) {
-      watcher.add(changed === "all" ? new Set() : changed, changed === "all");
+  protected setReady(isReady: boolean): void {
+    this.#isReady = isReady;
+    this.changed();
+  }
+
+  /** A copy of the entries, which costs nothing until they change. */
+  protected snapshot(): Entries<Value> {
+    return this.#entries.clone();
+  }
+
+  /** Sets an entry, or removes it if the value is `undefined`. */
+  protected put(key: string, value: Value | undefined): void {
+    if (value === undefined) this.#entries.delete(key);
+    else this.#entries.set(key, value);
+    for (const unseen of this.#watchers) {
+      if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
+      else unseen.isResync = true;
     }
+    this.changed();
   }
 
-  /** Marks the state as ready to be read. */
-  protected setReady(): void {
-    if (this.#ready.value) return;
-    this.#ready.set(true);
-    this.#state.set({ ...this.state }); // `complete` depends on both
+  protected replace(entries: Entries<Value>): void {
+    this.#entries = entries;
+    for (const unseen of this.#watchers) unseen.isResync = true;
+    this.changed();
   }
 
-  /** Ends all watchers and conditions. */
-  protected end(): void {
-    for (const watcher of [...this.#watchers]) watcher.end();
-    this.#state.close();
-    this.#ready.close();
+  /** Wakes the watchers and the conditions, once for all changes of this turn. */
+  protected changed(): void {
+    this.#nextTurn.schedule();
+  }
+
+  protected until(test: () => boolean, options: WaitOptions | undefined): Condition {
+    // Awaiting it must reject with the error, but reading `met` must not throw.
+    const awaited = condition(
+      this.#turns,
+      () => {
+        if (this.error !== undefined) throw this.error;
+        return test();
+      },
+      options,
+    );
+    const read = condition(this.#turns, () => this.error === undefined && test(), options);
+    const { then, catch: onFailed, finally: onSettled } = awaited;
+    return Object.assign(read, { then, catch: onFailed, finally: onSettled });
+  }
+
+  protected stop(view: string, error: MosaikError): void {
+    const message = `the view "${view}" has stopped and is out of date: ${error.message}`;
+    this.#context.log.error(message, { view, error });
+    const problem = this.#context.diagnostics.addProblem("view.stopped", message, { view });
+    this.#stopped = { error, problem };
+    this.#ended.abort();
+    this.changed();
   }
 }

@@ -1,73 +1,60 @@
-import type { Discovery } from "@mosaik/discovery";
-import { checkDefinition, checkOptions, type Digest, MosaikError } from "@mosaik/primitives";
-import type { Service, ServiceFactory } from "@mosaik/transport";
-import type { History } from "../history/history.ts";
+import { checkDefinition, checkOptions, MosaikError } from "@mosaik/primitives";
+import type { Streams } from "@mosaik/streams";
+import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { KeyspaceClient } from "../client/client.ts";
+import type { Keyspace } from "../client/keyspace.ts";
 import { version } from "../version.ts";
-import type { CheckpointStorage } from "./checkpoint-storage.ts";
-import type { ViewDefinition } from "./define-view.ts";
-import { ViewsSection } from "./diagnostics.ts";
-import { type FoldEnvironment, FoldedView, type FoldOptions, foldOptions } from "./folded-view.ts";
-import { peersByRole } from "./peers.ts";
+import { isEventLog, type LogViewDefinition, type StreamViewDefinition } from "./define-view.ts";
+import { type ReportedView, ViewsSection } from "./diagnostics.ts";
+import { LogView } from "./log-view.ts";
+import { type FoldOptions, StreamView } from "./stream-view.ts";
 import type { View } from "./view.ts";
 
-/** Options of {@link views}. */
-export interface ViewsOptions {
-  /**
-   * The checkpoint storage for folds that have no `storage` option of their own. Default: no
-   * checkpoints are written.
-   */
-  readonly storage?: CheckpointStorage;
-}
-
 /**
- * Creates the views service, for a node that you assemble with `composeNode`. The service needs
- * `discovery` and `history`. A node from `createNode` already has it as `node.views`.
+ * Creates the views service, for a node that you assemble with `composeNode`. A node from
+ * `createNode` already has it as `node.views`.
  *
- * @throws `TypeError` if an option is unknown.
  * @example
  * ```ts
- * import { views } from "@mosaik/store/views";
- * import { checkpointFiles } from "@mosaik/store/views/node";
+ * import { discovery, keyspaceClient, streams, views } from "mosaik/advanced";
  *
- * // Pass these to composeNode() together with discovery, streams and history.
- * const services = { views: views({ storage: checkpointFiles("./checkpoints") }) };
+ * const services = { discovery: discovery(), streams: streams(), ...keyspaceClient(), views: views() };
  * ```
  */
-export function views(
-  options: ViewsOptions = {},
-): ServiceFactory<Views, { discovery: Discovery; history: History }> {
-  checkOptions("views()", options, { storage: true });
+export function views(): ServiceFactory<Views, { streams: Streams; data: Keyspace }> {
   return {
     package: { name: "@mosaik/store", version },
-    dependencies: ["discovery", "streams"],
-    create: (context, { discovery, history }) =>
-      new Views({ context, discovery, history }, options),
+    dependencies: ["streams", "data"],
+    create: (context, { streams, data }) => new Views(context, streams, data.client),
   };
+}
+
+interface Folded {
+  readonly view: View<unknown>;
+  readonly identity: Pick<ReportedView, "name" | "version" | "from">;
 }
 
 /** Computes materialized views. Available as `node.views`. */
 export class Views implements Service {
-  readonly #environment: FoldEnvironment;
-  readonly #options: ViewsOptions;
-  readonly #folded = new Map<Digest, Pick<View<unknown>, "describe" | "close">>();
-  #closing: Promise<void> | undefined;
+  readonly #context: ServiceContext;
+  readonly #streams: Streams;
+  readonly #client: KeyspaceClient;
+  readonly #folded = new Map<string, Folded>();
+  #isClosed = false;
 
-  constructor(environment: FoldEnvironment, options: ViewsOptions = {}) {
-    this.#environment = environment;
-    this.#options = options;
-    environment.context.diagnostics.addSection(ViewsSection, () =>
-      Object.fromEntries([...this.#folded.values()].map((view) => view.describe())),
-    );
+  constructor(context: ServiceContext, streams: Streams, client: KeyspaceClient) {
+    this.#context = context;
+    this.#streams = streams;
+    this.#client = client;
+    context.diagnostics.addSection(ViewsSection, () => [...this.#folded.values()].map(report));
   }
 
   /**
-   * Computes a view on this node and keeps it up to date. The fold continues from its checkpoint if
-   * it has one. Otherwise it starts from the first retained item.
+   * Computes a view of an event log on this node, and keeps it up to date. It continues from the
+   * checkpoint that the nodes share in the key space, and outlasts outages of the data nodes.
    *
-   * @returns The view, which is empty until `when.ready()` is met.
-   * @throws `ALREADY_EXISTS` if this node already folds the view.
-   * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` if an option is invalid.
+   * @returns The view, which is incomplete until `when.ready()` is met.
+   * @throws `ALREADY_EXISTS` if this node already folds the view, and `CLOSED` if the node is closed.
    * @example
    * ```ts
    * const view = node.views.fold(Revenue);
@@ -78,42 +65,60 @@ export class Views implements Service {
    * }
    * ```
    */
+  fold<Event, Value>(definition: LogViewDefinition<Event, Value>): LogView<Value>;
+  /**
+   * Computes a view of a live stream. It begins with the initial state and the recent items of each
+   * producer, and needs no data node.
+   */
   fold<Item, Value>(
-    definition: ViewDefinition<Item, Value>,
+    definition: StreamViewDefinition<Item, Value>,
+    options?: FoldOptions,
+  ): View<Value>;
+  fold(
+    definition: LogViewDefinition<unknown, unknown> | StreamViewDefinition<unknown, unknown>,
     options: FoldOptions = {},
-  ): View<Value> {
-    this.#checkOpen();
+  ): View<unknown> {
+    if (this.#isClosed) throw new MosaikError("CLOSED", "the views service is closed");
     checkDefinition(definition, "defineView");
-    const { id, name } = definition;
-    // A reloaded module may have changed the fold's functions, so the view starts again.
-    if (this.#environment.context.lifecycle.hasHotReloads) void this.#folded.get(id)?.close();
+    checkOptions("fold()", options, isOfLog(definition) ? {} : { peers: true });
+    const { name, version, from } = definition;
+    const id = `${version} ${name}`;
+    // A reloaded module may have changed the view's functions.
+    if (this.#context.lifecycle.hasHotReloads) void this.#folded.get(id)?.view.close();
     if (this.#folded.has(id)) {
       const message = `this node already folds the view "${name}"; use that one or close it first`;
       throw new MosaikError("ALREADY_EXISTS", message);
     }
-    checkOptions("fold()", options, foldOptions);
-    const peers = peersByRole(options.peers, this.#environment.context.log.child(name));
-    const safe = { ...this.#options, ...options, peers };
-    const view = new FoldedView(this.#environment, definition, safe, () => this.#folded.delete(id));
-    this.#folded.set(id, view);
+    const onClose = (): void => {
+      if (this.#folded.get(id)?.view === view) this.#folded.delete(id);
+    };
+    const view: View<unknown> = isOfLog(definition)
+      ? new LogView(this.#client, definition, onClose)
+      : new StreamView(this.#context, this.#streams, definition, options, onClose);
+    this.#folded.set(id, { view, identity: { name, version, from: from.name } });
     return view;
   }
 
-  /**
-   * Closes all views. `node.close()` calls this method for you. It is safe to call more than once.
-   */
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+  /** Closes all views. `node.close()` calls this method for you. It is safe to call more than once. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([...this.#folded.values()].map(({ view }) => view.close()));
   }
+}
 
-  async #close(): Promise<void> {
-    await Promise.all([...this.#folded.values()].map((view) => view.close()));
-  }
+function isOfLog(definition: {
+  readonly from: unknown;
+}): definition is LogViewDefinition<unknown, unknown> {
+  return isEventLog(definition.from);
+}
 
-  #checkOpen(): void {
-    if (this.#closing !== undefined) {
-      throw new MosaikError("CLOSED", "the views service is closed");
-    }
-  }
+function report({ view, identity }: Folded): ReportedView {
+  return {
+    ...identity,
+    ready: view.when.ready().met,
+    entries: view.size,
+    missed: view.missed,
+    ...(view instanceof LogView && { nextOffset: view.nextOffset }),
+    ...(view.error && { error: view.error.code }),
+  };
 }

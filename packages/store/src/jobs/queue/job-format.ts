@@ -244,6 +244,7 @@ export function decodeJobId(key: Key): string {
   return decodeKey(key) as string; // data nodes accept no other ids
 }
 
-function messageOf(error: unknown): string {
+/** The message of anything that was thrown. */
+export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

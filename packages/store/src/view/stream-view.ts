@@ -1,0 +1,145 @@
+import type { PeerId } from "@mosaik/primitives";
+import type { ConsumeOptions, ConsumerFrom, Streams } from "@mosaik/streams";
+import type { ServiceContext } from "@mosaik/transport";
+import type { StreamViewDefinition } from "./define-view.ts";
+import { type Entries, newEntries, reduceEvent } from "./entries.ts";
+import { View } from "./view.ts";
+
+/** Options of {@link Views.fold} for a view of a live stream. */
+export type FoldOptions = Pick<ConsumeOptions, "peers">;
+
+/** What one consumer has folded. */
+interface Pass<Value> {
+  readonly consumer: ConsumerFrom<unknown, "initial-state">;
+  readonly entries: Entries<Value>;
+  /** The producers whose initial state it has folded. */
+  readonly withState: Set<PeerId>;
+  missed: number;
+  /** True if a producer has restarted, and nobody can tell whether its last items arrived. */
+  isUncertain: boolean;
+}
+
+/**
+ * A view of a live stream.
+ *
+ * A producer's state stands for all that it has sent, and `reduce` cannot take items out again. So once such a producer
+ * is gone, a new pass folds what the producers offer then, and replaces the entries when it has caught up. That also
+ * covers a producer that comes back with another identity.
+ */
+export class StreamView<Value> extends View<Value> {
+  readonly #context: ServiceContext;
+  readonly #consume: () => Pass<Value>["consumer"];
+  readonly #definition: StreamViewDefinition<unknown, Value>;
+  #shown: Pass<Value>;
+  #next: Pass<Value> | undefined;
+  #hasFailed = false;
+
+  constructor(
+    context: ServiceContext,
+    streams: Streams,
+    definition: StreamViewDefinition<unknown, Value>,
+    options: FoldOptions,
+    onClose: () => void,
+  ) {
+    super(context, onClose);
+    this.#context = context;
+    this.#definition = definition;
+    this.#consume = () => streams.consume(definition.from, { ...options, start: "initial-state" });
+    this.#shown = this.#startPass();
+    this.replace(this.#shown.entries);
+  }
+
+  /** The number of items that the producers no longer had, that this node could not read, or on which `reduce` threw. */
+  override get missed(): number {
+    return this.#shown.missed;
+  }
+
+  override get partial(): boolean {
+    return this.missed > 0 || this.#shown.isUncertain;
+  }
+
+  override async close(): Promise<void> {
+    await Promise.all([super.close(), this.#shown.consumer.close(), this.#next?.consumer.close()]);
+  }
+
+  #startPass(): Pass<Value> {
+    const pass: Pass<Value> = {
+      consumer: this.#consume(),
+      entries: newEntries(),
+      withState: new Set(),
+      missed: 0,
+      isUncertain: false,
+    };
+    void this.#read(pass);
+    void pass.consumer.when.caughtUp().then(() => this.#show(pass));
+    return pass;
+  }
+
+  #show(pass: Pass<Value>): void {
+    if (pass === this.#next) {
+      void this.#shown.consumer.close();
+      this.#shown = pass;
+      this.#next = undefined;
+      this.replace(pass.entries);
+    }
+    if (pass === this.#shown && this.#next === undefined) this.setReady(true);
+  }
+
+  /** Begins again, unless a later pass has begun already. */
+  #outdate(pass: Pass<Value>): void {
+    if (this.ended.aborted || pass !== (this.#next ?? this.#shown)) return;
+    void this.#next?.consumer.close();
+    this.#next = this.#startPass();
+  }
+
+  async #read(pass: Pass<Value>): Promise<void> {
+    const { consumer, withState } = pass;
+    /** The producers whose further items follow a state that this pass has left out. */
+    const ignored = new Set<PeerId>();
+    for await (const delivery of consumer.deliveries()) {
+      if (this.ended.aborted || (pass !== this.#shown && pass !== this.#next)) return;
+      const { producer } = delivery;
+      if (ignored.has(producer)) continue;
+      if (delivery.kind === "item") this.#foldItem(pass, delivery.item, producer);
+      else if (delivery.kind === "gap") this.#countGap(pass, producer, delivery.count);
+      else {
+        if (withState.has(producer)) this.#outdate(pass);
+        if (pass !== (this.#next ?? this.#shown)) ignored.add(producer);
+        else this.#foldState(pass, delivery.items, producer);
+      }
+    }
+  }
+
+  #foldState(pass: Pass<Value>, items: readonly unknown[], producer: PeerId): void {
+    pass.withState.add(producer);
+    for (const item of items) this.#foldItem(pass, item, producer);
+    const subscribed = pass.consumer.when.subscribed({ peers: ({ peer }) => peer === producer });
+    void subscribed.inverse().then(() => this.#outdate(pass));
+  }
+
+  #countGap(pass: Pass<Value>, producer: PeerId, count: number | undefined): void {
+    if (count !== undefined) pass.missed += count;
+    else if (!pass.withState.has(producer)) {
+      pass.isUncertain = true;
+      pass.missed += pass.consumer.position.get(producer)?.sequence ?? 0; // those of the new run
+    }
+  }
+
+  #foldItem(pass: Pass<Value>, item: unknown, producer: PeerId): void {
+    const { entries } = pass;
+    try {
+      const entry = reduceEvent(this.#definition, (key) => entries.get(key), item, { producer });
+      if (entry === undefined) return;
+      if (pass === this.#shown) this.put(entry.key, entry.value);
+      else if (entry.value === undefined) entries.delete(entry.key);
+      else entries.set(entry.key, entry.value);
+    } catch (error) {
+      // Unlike an event of a log, the item could not be folded later by a corrected release, so stopping would gain nothing.
+      pass.missed++;
+      if (this.#hasFailed) return;
+      this.#hasFailed = true;
+      const message = "the functions of a view threw on an item; such items count as missed";
+      this.#context.log.error(message, { view: this.#definition.name, error });
+    }
+  }
+}
