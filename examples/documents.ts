@@ -1,15 +1,15 @@
 // notes.mts — npm install mosaik yjs
 import { createInterface } from "node:readline";
 import { createNode, defineStream, rawCodec } from "mosaik";
-import { applyUpdate, Doc } from "yjs";
+import { applyUpdate, Doc, encodeStateAsUpdate } from "yjs";
 
 const Edits = defineStream("edits", { codec: rawCodec });
 const node = await createNode({ network: "notes", seeds: process.argv.slice(2) });
-await node.history.retain(Edits); // lets late joiners get the earlier edits from this node
-const edits = node.streams.produce(Edits);
 
 const notes = new Doc();
 const lines = notes.getArray<string>("lines");
+// A node that joins late, or was disconnected, first gets the whole document.
+const edits = node.streams.produce(Edits, { initialState: () => [encodeStateAsUpdate(notes)] });
 notes.on("update", (edit: Uint8Array, origin: unknown) => {
   if (origin === node)
     console.log(`${lines.length} lines, the last one: ${lines.get(lines.length - 1)}`);
@@ -20,5 +20,5 @@ console.log(`others join with: node notes.mts ${node.invite()}`);
 createInterface({ input: process.stdin })
   .on("line", (line) => lines.push([line]))
   .on("close", () => node.close());
-for await (const edit of node.history.consume(Edits, { start: "first", own: false }))
+for await (const edit of node.streams.consume(Edits, { start: "initial-state", own: false }))
   applyUpdate(notes, edit, node);

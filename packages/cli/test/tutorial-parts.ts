@@ -30,14 +30,11 @@ const texts: Readonly<Record<string, TestText>> = {
   }`,
   ],
   documents: [
-    "who joins later gets all edits",
+    "who joins later gets the document",
     "",
     `
-  await one.history.retain(Edits);
-  const edits = one.streams.produce(Edits);
-  await edits.when.subscribed(); // by the history
-  await edits.send(Uint8Array.of(1));
-  for await (const edit of other.history.consume(Edits, { start: "first" })) {
+  one.streams.produce(Edits, { initialState: () => [Uint8Array.of(1)] });
+  for await (const edit of other.streams.consume(Edits, { start: "initial-state" })) {
     assert.deepEqual([...edit], [1]);
     break;
   }`,
@@ -129,15 +126,12 @@ const texts: Readonly<Record<string, TestText>> = {
   assert.equal(await here.get("ann"), undefined);`,
   ],
   telemetry: [
-    "a chart that starts later gets the history",
+    "a chart that starts later gets the earlier readings",
     "",
     `
-  await one.history.retain(Reading);
-  const readings = one.streams.produce(Reading);
-  await readings.when.subscribed(); // by the history
-  await readings.send({ celsius: 21.5, at: new Date(0) });
-  for await (const { celsius } of other.history.consume(Reading, { start: "first" })) {
-    assert.equal(celsius, 21.5);
+  await (await one.open(Readings)).append({ celsius: 21.5, at: new Date(0) });
+  for await (const { value } of (await other.open(Readings)).read({ start: "first" })) {
+    assert.equal(value.celsius, 21.5);
     break;
   }`,
   ],
