@@ -57,7 +57,7 @@ export class ClusterView {
   readonly #changes = new WatchSource(0);
   readonly #acknowledged = new Map<string, Ranges>();
   #ledger: LedgerView | undefined;
-  readonly #totals = new Map<string, TotalsState>();
+  readonly #totals = new Map<number, TotalsState>();
   readonly #shares = new Map<number, NonNullable<Status["latest"]>>();
   #forgottenItems = 0;
 
@@ -158,14 +158,14 @@ export class ClusterView {
     this.#changed();
   }
 
-  /** The states of the view of the summaries on this node, by version; the newest is last. */
-  get totals(): ReadonlyMap<string, TotalsState> {
+  /** The states of the view of the summaries on this node, by offset; the newest is last. */
+  get totals(): ReadonlyMap<number, TotalsState> {
     return this.#totals;
   }
 
   /** The view of the summaries changed on this node. */
   folded(totals: TotalsState): void {
-    remember(this.#totals, totals.version, totals);
+    remember(this.#totals, totals.nextOffset, totals);
     this.#changed();
   }
 

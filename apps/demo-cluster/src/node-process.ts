@@ -42,7 +42,7 @@ async function run(): Promise<void> {
     seeds: values.seed,
     tags: values.tag,
     ...(values.data === undefined ? {} : { dir: values.data }),
-    // Aggregators are the data nodes. Recorders have a folder only for their identity and their history.
+    // Aggregators are the data nodes. Recorders have a folder only for their identity.
     ...(role === "aggregator" ? { founders: dataFounders } : { data: false }),
     transport: cutBy(partition, libp2pTransport({ listen: [values.listen] })),
     log: stderrLog(values.log),

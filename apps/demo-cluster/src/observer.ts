@@ -2,9 +2,9 @@ import {
   createNode,
   type GroupKey,
   type Logger,
+  type LogView,
   type Node,
   type PeerEntry,
-  type View,
 } from "mosaik";
 import { ClusterView } from "./cluster-view.ts";
 import { anyOf, flowOf, Statuses, Summaries, tagsOf } from "./contract.ts";
@@ -72,7 +72,7 @@ export async function createObserver(init: {
 }
 
 /** Records the states of its own view, with which the story compares those of the recorders. */
-async function followTotals(totals: View<Total>, view: ClusterView): Promise<void> {
+async function followTotals(totals: LogView<Total>, view: ClusterView): Promise<void> {
   for await (const _ of totals.watch()) view.folded(stateOf(totals));
 }
 

@@ -1,4 +1,4 @@
-import type { Consumer, Node, StreamDefinition, StreamWorker, View } from "mosaik";
+import type { Consumer, LogView, Node, StreamDefinition, StreamWorker } from "mosaik";
 import type { Catalog, PeerPredicate, SubscriptionInfo } from "mosaik/advanced";
 import { Audit, sumOf } from "./audit.ts";
 import type { Status } from "./contract.ts";
@@ -10,9 +10,6 @@ import { stateOf, type Total } from "./totals.ts";
 const intervalMs = 500;
 /** Interval between two checks for changes, which limits the precision of the story's figures. */
 const checkIntervalMs = 50;
-
-/** Numbers of recorded items that are reported of each producer. */
-const recordedMax = 100;
 
 /** Anything that is stamped with the wall-clock time of its making. */
 interface Stamped {
@@ -30,13 +27,11 @@ export class Reporter {
   readonly #node: Node;
   readonly #consumers = new Map<Consumer<Stamped> | StreamWorker, Audit>();
   readonly #producers = new Set<Sending>();
-  /** The numbers of the newest items that this node recorded of a shared stream, by producer. */
-  readonly #recorded = new Map<string, number[]>();
   /** Sums of lags since the last status, by stream and producer. */
   readonly #lags = new Map<string, { sumMs: number; count: number }>();
 
   #offered = 0;
-  #totals: View<Total> | undefined;
+  #totals: LogView<Total> | undefined;
   #ledger: (() => Status["ledger"]) | undefined;
   #latest: LatestState | undefined;
 
@@ -67,7 +62,7 @@ export class Reporter {
   }
 
   /** Reports on a view from now on. */
-  folds(totals: View<Total>): void {
+  folds(totals: LogView<Total>): void {
     this.#totals = totals;
   }
 
@@ -95,26 +90,19 @@ export class Reporter {
     }
   }
 
-  /** Joins a consumer group. This node gets only some of the items, and records the number of each. */
-  record<Item extends Stamped>(
+  /** Joins a consumer group of a stream, so that this node gets only some of the items. */
+  share<Item extends Stamped>(
     stream: StreamDefinition<Item, never>,
     take: (item: Item) => void,
     options: { readonly group: string; readonly peers: PeerPredicate },
   ): void {
     const worker = this.#node.streams.work(
       stream,
-      (item, { producer, sequence }) => {
+      (item, { producer }) => {
         this.#late(stream.name + producer, Date.now() - item.at);
         take(item);
-        const numbers = [...(this.#recorded.get(producer) ?? []), sequence];
-        this.#recorded.set(producer, numbers.slice(-recordedMax));
       },
-      {
-        ...options,
-        onGap: ({ producer, count }) => {
-          if (count === undefined) this.#recorded.delete(producer); // it counts from 0 again
-        },
-      },
+      options,
     );
     this.#consumers.set(worker, new Audit());
   }
@@ -158,7 +146,6 @@ export class Reporter {
       ),
       offered: this.#offered,
       audit: sumOf([...this.#consumers.values()].map((audit) => audit.figures)),
-      ...(this.#recorded.size === 0 ? {} : { recorded: Object.fromEntries(this.#recorded) }),
       ...(ledger === undefined ? {} : { ledger }),
       ...(latest === undefined ? {} : { latest }),
       ...(this.#totals === undefined ? {} : { totals: stateOf(this.#totals) }),

@@ -1,5 +1,6 @@
-import { defineView, type View } from "mosaik";
-import { Summaries } from "./contract.ts";
+import { digest } from "@mosaik/primitives";
+import { defineView, type LogView } from "mosaik";
+import { SummaryLog } from "./archive.ts";
 
 /** Totals of one aggregator's summaries. */
 export interface Total {
@@ -9,8 +10,9 @@ export interface Total {
 
 /** The number of readings in all summaries of each aggregator, with one entry per peer. */
 export const Totals = defineView("demo.totals", {
-  from: Summaries,
-  key: (_, { producer }) => producer,
+  from: SummaryLog,
+  // The id of a recorded event begins with its producer.
+  key: (_, { id }) => id?.split(":")[0],
   initial: (): Total => ({ windows: 0, readings: 0 }),
   reduce: ({ windows, readings }, summary): Total => ({
     windows: windows + 1,
@@ -18,18 +20,15 @@ export const Totals = defineView("demo.totals", {
   }),
 });
 
-/** The state of a view, for comparison: equal if version and entries are equal. */
+/** The state of a view, for comparing it with other views at the same offset. */
 export interface TotalsState {
-  /** How many items of each producer are in it. */
-  readonly version: string;
+  readonly nextOffset: number;
   readonly size: number;
   readonly hash: string;
 }
 
 /** The state of a view. */
-export function stateOf(view: View<Total>): TotalsState {
-  const offsets = [...view.version]
-    .filter(([, { sequence }]) => sequence > 0)
-    .map(([peer, { incarnation, sequence }]) => `${peer.slice(0, 8)} ${incarnation} ${sequence}`);
-  return { version: offsets.sort().join(", "), size: view.size, hash: view.hash() };
+export function stateOf(view: LogView<Total>): TotalsState {
+  const hash = digest("demo.totals", JSON.stringify([...view.entries()])).slice(0, 16);
+  return { nextOffset: view.nextOffset, size: view.size, hash };
 }

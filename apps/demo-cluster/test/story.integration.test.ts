@@ -23,6 +23,7 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  no acknowledged entry was lost");
   expect(demo.stderr()).toContain("pass  every transaction was applied completely");
   expect(demo.stderr()).toContain("pass  the job is completed exactly once");
+  expect(demo.stderr()).toContain("pass  the event log has each summary once");
   expect(demo.stderr()).toContain("pass  its presence entry disappears with it");
   expect(demo.stderr()).toContain("pass  a new process finishes the workflow");
   expect(demo.stderr()).toContain("pass  all nodes reconnect when the partition ends");
@@ -53,7 +54,7 @@ async function scraped({ network, stderr }: ReturnType<typeof start>): Promise<v
   expect(names(await scrape(), /(?<=^# TYPE )mosaik_[a-z_]+/gm)).toEqual(named);
 }
 
-/** Metrics that appear only after a failure, with a label for the reason, at a relay, or with topics. */
+/** Metrics that appear only after a failure, with a label for the reason, at a relay, or with topics or schedules. */
 const rareMetrics = new Set([
   "mosaik_connections_closed_total",
   "mosaik_connections_refused_total",
@@ -61,7 +62,10 @@ const rareMetrics = new Set([
   "mosaik_function_call_errors_total",
   "mosaik_function_refused_total",
   "mosaik_group_storage_errors_total",
+  "mosaik_queue_failures_total",
   "mosaik_relayed_bytes_total",
+  "mosaik_schedule_last_run_timestamp_seconds",
+  "mosaik_schedule_next_run_timestamp_seconds",
   "mosaik_stream_items_returned_total",
   "mosaik_discovery_gossip_dropped_total",
   "mosaik_discovery_peers_departed_total",

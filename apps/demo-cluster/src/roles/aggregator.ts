@@ -34,9 +34,11 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
     window.add(sensor, reading);
     bookkeeper.add();
   });
-  const summaries = node.streams.produce(Summaries, { allow: anyOf(flowOf(Summaries).to) });
+  const summaries = node.streams.produce(Summaries, {
+    allow: anyOf(flowOf(Summaries).to),
+    recent: { items: 600 }, // for recorders that start late or are cut off
+  });
   reporter.produces(summaries);
-  inBackground(node, node.history.retain(Summaries, { peers: "own" }));
   let latest: SharedMap<string, Summary> | undefined;
   let reports: Queue<Span, Report> | undefined;
   const timers = [

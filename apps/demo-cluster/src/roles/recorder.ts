@@ -1,4 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { archive, SummaryLog } from "../archive.ts";
 import { anyOf, flowOf, type Reading, Summaries, type Summary, Telemetry } from "../contract.ts";
 import { Digests, writeDigest } from "../digests.ts";
 import { followLatest } from "../latest.ts";
@@ -14,20 +15,24 @@ const keptMax = 10_000;
 /** Writing a report takes this long. */
 const writingMs = 1_500;
 
-/** Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Writes reports and digests. */
+/**
+ * Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Records the summaries into an
+ * event log, archives its share of them, and writes reports and digests.
+ */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
   const summaries: Summary[] = [];
   const raw = node.streams.consume(Telemetry, { peers: anyOf(flowOf(Telemetry).from) });
   void reporter.follow(raw, (reading) => keep(readings, reading));
-  reporter.record(Summaries, (summary) => keep(summaries, summary), {
-    peers: anyOf(flowOf(Summaries).from),
+  const aggregators = { peers: anyOf(flowOf(Summaries).from) };
+  reporter.share(Summaries, (summary) => keep(summaries, summary), {
+    ...aggregators,
     group: "recorders",
   });
-  inBackground(
-    node,
-    node.history.retain(Summaries, { peers: { produce: anyOf(flowOf(Summaries).from) } }),
-  );
+  whenOpen(node, SummaryLog, (log) => {
+    node.streams.record(Summaries, log, aggregators);
+    log.work("archive", archive, { concurrency: 4 });
+  });
   reporter.folds(node.views.fold(Totals));
   inBackground(
     node,

@@ -11,14 +11,14 @@ function notTheSame({ cluster }: Stage, peer: string): string[] {
   return here.hash === latest.hash ? [] : [`at version ${latest.version} its state differs`];
 }
 
-/** Differences between a node's view and the one that the dashboard folded at the same version. */
+/** Differences between a node's view and the one that the dashboard folded at the same offset. */
 function notTheSameView({ cluster }: Stage, peer: string): string[] {
   const { view } = cluster.observer;
   const node = view.nodes.get(peer);
   const totals = node?.status?.totals;
   if (totals === undefined || totals.size === 0) return ["it has folded nothing yet"];
-  const here = view.totals.get(totals.version);
-  if (here === undefined) return [`what it folded is not here yet: ${totals.version}`];
+  const here = view.totals.get(totals.nextOffset);
+  if (here === undefined) return [`offset ${totals.nextOffset} is not here yet`];
   return here.hash === totals.hash ? [] : ["it computed a different state from the same summaries"];
 }
 
@@ -40,7 +40,7 @@ export const lateReader: Act = {
       },
     });
     await stage.checks.holds({
-      name: "its view of the stream's history matches the other nodes' views",
+      name: "its view of the event log matches the other nodes' views",
       since: late.state.at,
       targetMs: 5_000,
       missing: () => notTheSameView(stage, late.state.peer),

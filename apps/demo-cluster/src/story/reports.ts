@@ -1,36 +1,29 @@
+import type { Node } from "mosaik";
+import { Archived, SummaryLog } from "../archive.ts";
 import { Reports } from "../reports.ts";
 import { patiently } from "../shared-data.ts";
-import { type Act, memberOf, type Stage } from "./act.ts";
+import { type Act, memberOf } from "./act.ts";
 import { poll } from "./polling.ts";
 
-/** Summaries of each aggregator, made after the death of a recorder, that others must have recorded. */
-const summariesMin = 2;
+/** Summaries that are appended after the death of a recorder, and that the others must have archived. */
+const laterSummaries = 6;
 
-/** The numbers of the summaries that recorders have, by aggregator, each as often as it was recorded. */
-function recorded({ cluster }: Stage): ReadonlyMap<string, readonly number[]> {
-  const all = new Map<string, number[]>();
-  for (const node of cluster.observer.view.nodes.values()) {
-    for (const [aggregator, numbers] of Object.entries(node.status?.recorded ?? {})) {
-      all.set(aggregator, [...(all.get(aggregator) ?? []), ...numbers]);
-    }
+/** Reads the log, and returns what is wrong with the events before an offset. */
+async function auditLog(node: Node, end: number): Promise<string[]> {
+  const [log, archived] = await Promise.all([node.open(SummaryLog), node.open(Archived)]);
+  const counts = await archived.getMany(Array.from({ length: end }, (_, offset) => offset));
+  const wrong = counts.flatMap((times = 0, offset) =>
+    times === 1 ? [] : [`the summary at offset ${offset} was archived ${times} times`],
+  );
+  const numbers = new Map<string, number>();
+  for await (const { id = "" } of log.read({ follow: false })) {
+    const [producer, run, number] = id.split(":");
+    const expected = numbers.get(`${producer}:${run}`) ?? 0;
+    if (Number(number) !== expected)
+      wrong.push(`summary ${number} is recorded in place of ${expected}`);
+    numbers.set(`${producer}:${run}`, Number(number) + 1);
   }
-  return all;
-}
-
-/**
- * The first summaries of each aggregator that no recorder has, or that two have. `firsts`: the number of the
- * first one that was made after a recorder had died. Earlier ones may have been recorded by it without a report.
- */
-function notShared(stage: Stage, firsts: ReadonlyMap<string, number>): string[] {
-  const now = recorded(stage);
-  return [...stage.cluster.observer.view.summaries.keys()].flatMap((aggregator) => {
-    const first = firsts.get(aggregator);
-    if (first === undefined) return ["an aggregator made no summary since"];
-    return Array.from({ length: summariesMin }, (_, index) => first + index).flatMap((number) => {
-      const times = now.get(aggregator)?.filter((one) => one === number).length ?? 0;
-      return times === 1 ? [] : [`summary ${number} was recorded ${times} times`];
-    });
-  });
+  return wrong;
 }
 
 /** A recorder is killed while it writes a report. */
@@ -54,8 +47,9 @@ export const workerDies: Act = {
     const victim = memberOf(stage, String(progress));
     const killedAt = performance.now();
     await supervisor.kill(victim.name);
-    const diedAt = Date.now();
-    const firsts = new Map<string, number>();
+    const log = await patiently(() => observer.node.open(SummaryLog));
+    const end = (await patiently(() => log.status())).nextOffset + laterSummaries;
+    using audit = poll(() => auditLog(observer.node, end));
     await stage.checks.holds({
       name: "the job runs again on another recorder",
       since: killedAt,
@@ -67,16 +61,11 @@ export const workerDies: Act = {
       },
     });
     await stage.checks.holds({
-      name: "the consumer group delivers each new summary to exactly one recorder",
+      name: "the event log has each summary once, and its consumer group handles each exactly once",
       since: killedAt,
       targetMs: 5_000,
-      missing: () => {
-        for (const [aggregator, { at, number }] of observer.view.summaries) {
-          if (at > diedAt && !firsts.has(aggregator)) firsts.set(aggregator, number);
-        }
-        return notShared(stage, firsts);
-      },
-      detail: () => `${firsts.size} aggregators`,
+      missing: () => audit.value ?? ["the log has not been read yet"],
+      detail: () => `${end} summaries`,
     });
     await stage.checks.holds({
       name: "the job is completed exactly once",
