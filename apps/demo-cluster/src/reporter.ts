@@ -1,5 +1,11 @@
-import type { Consumer, LogView, Node, StreamDefinition, StreamWorker } from "mosaik";
-import type { Catalog, PeerPredicate, SubscriptionInfo } from "mosaik/advanced";
+import type { Consumer, Node, StreamDefinition } from "mosaik";
+import type {
+  Catalog,
+  LogView,
+  PeerPredicate,
+  StreamWorker,
+  SubscriptionInfo,
+} from "mosaik/advanced";
 import { Audit, sumOf } from "./audit.ts";
 import type { Status } from "./contract.ts";
 import type { LatestState } from "./latest.ts";

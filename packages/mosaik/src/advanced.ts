@@ -146,6 +146,7 @@ export type {
   EventOptions,
   EventPosition,
   EventStart,
+  LoggedEvent,
   ReadEventsOptions,
   TransactionEventLog,
   WorkEventsOptions,
@@ -180,6 +181,7 @@ export type {
   WorkOptions,
 } from "@mosaik/store/jobs";
 export {
+  type LogView,
   type LogViewDefinition,
   type StreamViewDefinition,
   type ViewChange,
@@ -204,6 +206,7 @@ export {
   type Streams,
   type StreamsOptions,
   type StreamsTuning,
+  type StreamWorker,
   type StreamWorkOptions,
   type SubscriptionCount,
   type SubscriptionInfo,

@@ -98,7 +98,6 @@ export {
   defineEventLog,
   type EventLog,
   type EventRun,
-  type LoggedEvent,
 } from "@mosaik/store/event-log";
 export {
   defineQueue,
@@ -112,7 +111,6 @@ export {
 } from "@mosaik/store/jobs";
 export {
   defineView,
-  type LogView,
   type View,
 } from "@mosaik/store/views";
 export {
@@ -123,7 +121,6 @@ export {
   type ProduceOptions,
   type Producer,
   type StreamDefinition,
-  type StreamWorker,
 } from "@mosaik/streams";
 export { definePresence, defineTopic } from "@mosaik/streams/topics";
 export type { NodeStatus } from "@mosaik/transport";
