@@ -81,8 +81,10 @@ export class Replay {
     run: JobRun,
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
+    // A copy would keep its token when the run continues after a pause.
+    const replayed = Object.assign(run, this.#forHandler({ ...run }));
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
-    new Promise((resolve) => resolve(handle({ ...run, ...this.#forHandler(run) }))).then(
+    new Promise((resolve) => resolve(handle(replayed))).then(
       () => {
         if (!this.#isOver) this.#end = "final";
       },

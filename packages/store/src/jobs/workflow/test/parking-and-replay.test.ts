@@ -401,3 +401,16 @@ it("one retry runs all children again that had failed before their parent got to
     await queue.retry(job.id);
     expect(await queue.waitFor(job.id)).toBe("done");
   }));
+
+it("the token rises when a compensation continues after a backoff", () =>
+  withQueue({}, async (queue, cluster) => {
+    const tokens: number[] = [];
+    queue.work(async (_, run) => {
+      await run.step("charge", () => {}, {
+        compensate: (_, step) => tokens.push(run.token) && failOnce(step),
+      });
+      refuse();
+    });
+    await untilState(queue, cluster, (await queue.add(1)).id, "failed");
+    expect(tokens[1]).toBeGreaterThan(tokens[0] ?? Number.NaN);
+  }));
