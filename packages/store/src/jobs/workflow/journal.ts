@@ -89,6 +89,8 @@ export class Journal {
   #latestEndingWait: Key | undefined;
   /** The value of `handedOut` when the handler last did nothing for a long time. */
   #quietAt: number | undefined;
+  /** Runs from the moment at which the run begins to wait for that, until the handler gets another outcome. */
+  #quietTimer: Timer | undefined;
   #callsAfterEnd = 0;
   /** The time of the key space minus the monotonic time, as of the latest read. */
   #clockOffsetMs = 0;
@@ -427,6 +429,7 @@ export class Journal {
     if (this.#end !== undefined) return;
     this.#end = { reason, dropsWaits };
     this.#timer?.cancel();
+    this.#quietTimer?.cancel();
     this.#init.scope.onUnlock = undefined;
     // The handler may have called a helper function that it does not await yet.
     ignoreRejectionsWith(reason);
@@ -468,9 +471,10 @@ export class Journal {
       this.#outcomes.isAsked("step") ||
       this.#outcomes.isAskedFor(this.#latestEndingWait) ||
       this.#init.scope.lock !== undefined;
-    const ready = this.signals.nextOffer(false);
+    const ready = this.signals.nextOffer(next, false);
     // The signals that were held back come last, when the handler can only be waiting for them.
-    const heldBack = ready !== undefined || isOccupied ? undefined : this.signals.nextOffer(true);
+    const heldBack =
+      ready !== undefined || isOccupied ? undefined : this.signals.nextOffer(next, true);
     if (heldBack !== undefined && this.#quietAt !== this.handedOut) return this.#awaitQuiet();
     const offer = ready ?? heldBack;
     const isOfferNext =
@@ -482,19 +486,24 @@ export class Journal {
       // It is rejected only if the run has ended.
       this.holding(offer.take()).catch(() => {});
     } else if (next !== undefined) {
+      this.#quietTimer?.cancel();
+      this.#quietTimer = undefined;
       this.handedOut++;
       this.handedSequence = Math.max(this.handedSequence, next.sequence);
       this.handedKind = next.kind;
       this.isReacting = true;
       this.#outcomes.handOutNext();
       this.#turn.schedule();
-    } else if (this.signals.isProbing) this.#timer = this.signals.endProbeLater();
-    else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
+    } else if (this.signals.isProbing) {
+      // The handler has got all other outcomes. Unless it goes on soon, it is waiting for a signal that is withheld.
+      if (this.#quietAt === this.handedOut) this.signals.endProbe();
+      else this.#awaitQuiet();
+    } else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
   }
 
-  /** Gives a handler that may be busy with its own work the time to go on. */
+  /** Gives a handler that may be busy with its own work the time to go on. Signals that arrive do not extend it. */
   #awaitQuiet(): void {
-    this.#timer = this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
+    this.#quietTimer ??= this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
       this.#quietAt = this.handedOut;
       this.#turn.schedule();
     });

@@ -1,4 +1,3 @@
-import type { Timer } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { decodeKey } from "../../encoding/key-format.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
@@ -36,7 +35,6 @@ interface SignalsInit {
   readonly client: KeyspaceClient;
   readonly queue: CollectionRef;
   readonly id: Key;
-  readonly replayWaitMs: number;
   readonly journal: SignalJournal;
 }
 
@@ -215,13 +213,6 @@ export class Signals {
     return this.#replay("confirm", this.#doubted.splice(0));
   }
 
-  /** The handler has got all other outcomes. Unless it goes on soon, it is waiting for a signal that is withheld. */
-  endProbeLater(): Timer {
-    return this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
-      if (this.isProbing) this.endProbe();
-    });
-  }
-
   /** Notes that the handler listens to a wait, perhaps once more. */
   listened(wait: SignalWait): void {
     if (wait.isReplaced) {
@@ -271,8 +262,8 @@ export class Signals {
     this.#open.clear();
   }
 
-  /** The earliest signal that a wait can receive. With `isIdle`, that includes the signals that were held back. */
-  nextOffer(isIdle: boolean): SignalOffer | undefined {
+  /** The earliest signal that a wait can receive, given the `next` outcome. With `isIdle`, that includes those that were held back. */
+  nextOffer(next: SeenRecord | undefined, isIdle: boolean): SignalOffer | undefined {
     const journal = this.#journal;
     if (journal.ending !== undefined || this.isProbing) return undefined;
     let first: { readonly signal: SeenRecord; readonly wait: SignalWait } | undefined;
@@ -280,14 +271,13 @@ export class Signals {
       if (signal === undefined || signal.sequence > journal.sequence) continue;
       if (first !== undefined && first.signal.arrival < signal.arrival) continue;
       const open = this.#open.get(name) ?? [];
-      const isWanting = (wait: SignalWait): boolean => {
-        const timedOutAt = journal.get(wait.name)?.sequence || Number.POSITIVE_INFINITY;
-        return wait.listenedAt !== undefined && signal.sequence < timedOutAt;
-      };
+      const isWanting = (wait: SignalWait): boolean =>
+        wait.listenedAt !== undefined && isInTime(signal, journal.get(wait.name));
       const newest = open.findLast(isWanting);
       // Waits that were begun together, as in `Promise.all`, get their signals in their own order.
       const wait = open.find((wait) => wait.begunAt === newest?.begunAt && isWanting(wait));
-      if (wait !== undefined && !this.#holdsBack(signal, wait, isIdle)) first = { signal, wait };
+      if (wait !== undefined && !this.#holdsBack(signal, wait, next, isIdle))
+        first = { signal, wait };
     }
     if (first === undefined) return undefined;
     const { signal, wait } = first;
@@ -296,35 +286,42 @@ export class Signals {
   }
 
   /** Whether a wait must not get a signal yet, because the handler would get its signals out of order. */
-  #holdsBack(signal: SeenRecord, wait: SignalWait, isIdle: boolean): boolean {
+  #holdsBack(
+    signal: SeenRecord,
+    wait: SignalWait,
+    next: SeenRecord | undefined,
+    isIdle: boolean,
+  ): boolean {
     const journal = this.#journal;
-    const isEarlier = (other: SeenRecord | undefined): other is SeenRecord =>
-      other !== undefined &&
+    const isEarlier = (other: SeenRecord | undefined): boolean =>
+      (other?.state === "completed" || other?.state === "unreceived") &&
       other.arrival > 0 &&
       other.arrival < signal.arrival &&
       this.#awaited.has(other.signals[0] ?? "");
-    const kept = [...this.#inbox.values()].map(([other]) => other).filter(isEarlier);
-    // An earlier signal that has been given to a wait comes first, in this run and in every replay.
-    let isBehind = kept.some((other) => other.sequence > other.arrival);
-    let hasSuccessor = false;
-    for (const [name, record] of journal.records()) {
-      isBehind ||= isEarlier(record) && !this.#handed.has(name);
-      hasSuccessor ||=
-        record.state === "waiting" &&
-        record.signals.includes(signal.signals[0] ?? "") &&
-        !this.#begun.has(name);
-    }
     // Until the handler goes on, a wait that another wait has overtaken may have lost as well.
     const isOvertaken =
       this.#watched.has(wait) &&
       wait.listenedAt !== journal.handedOut &&
       journal.handedKind !== "step";
-    if (!wait.hasLost && !isOvertaken) return isBehind && !isIdle;
+    // An earlier signal that has been given to a wait comes first, in this run and in every replay.
+    if (!wait.hasLost && !isOvertaken) return isEarlier(next);
     PLANTED: if (globalThis.plantedBug === "loser-overtakes") return false;
+    // The signal has come in time, so signals that no wait may ever take must not let its wait time out.
+    const isTimingOut = !wait.hasLost && next !== undefined && next === journal.get(wait.name);
+    let isBehind = !isTimingOut && [...this.#inbox.values()].some(([other]) => isEarlier(other));
+    let hasSuccessor = false;
+    for (const [name, record] of journal.records()) {
+      isBehind ||= isEarlier(record) && !this.#handed.has(name);
+      hasSuccessor ||=
+        (record.state === "waiting" || record.state === "timed-out") &&
+        isInTime(signal, record) &&
+        record.signals.includes(signal.signals[0] ?? "") &&
+        !this.#begun.has(name);
+    }
     // An earlier run has begun a newer wait for this signal, and this run will get there too.
-    if (hasSuccessor && wait.hasLost) return true;
+    if (hasSuccessor && (wait.hasLost || !isIdle)) return true;
     const isUnheard = [...this.#passed].some(({ name }) => isEarlier(journal.get(name)));
-    return (isBehind || isUnheard || kept.length > 0) && !isIdle;
+    return (isBehind || isUnheard) && !isIdle;
   }
 
   async #take(signal: SeenRecord, wait: SignalWait): Promise<void> {
@@ -383,6 +380,11 @@ export class Signals {
   #amend(action: "doubt" | "confirm" | "abandon", waits: readonly SignalWait[]): Promise<unknown> {
     return Promise.all(waits.map(({ name }) => this.#journal.store({ action, name })));
   }
+}
+
+/** Whether a signal has arrived before a wait has timed out. */
+function isInTime(signal: SeenRecord, wait: SeenRecord | undefined): boolean {
+  return signal.sequence < (wait?.sequence || Number.POSITIVE_INFINITY);
 }
 
 function listIn<Item>(lists: Map<string, Item[]>, name: string): Item[] {
