@@ -141,7 +141,7 @@ export class Children {
   waitFor<Result>(child: ChildJob<Result>): Promise<Result> {
     this.#init.steps.refuseInStep("run.waitForChild()");
     const started = this.#find(child);
-    started.result ??= this.#init.steps.follow(true, undefined, (listening) =>
+    started.result ??= this.#init.steps.follow(started.key, undefined, (listening) =>
       listening.then(() => this.#resultOf(child, started)),
     );
     return started.result as Promise<Result>; // it is decoded with the schema that has given the child its type

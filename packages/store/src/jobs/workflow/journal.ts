@@ -17,9 +17,9 @@ import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
 import type { JournalChange, StepChange, StepReceipt } from "./operations/step-report.ts";
-import { comesBefore, Outcomes, type SeenRecord } from "./outcomes.ts";
+import { comesBefore, type OutcomePlace, Outcomes, type SeenRecord } from "./outcomes.ts";
 import { Signals } from "./signals.ts";
-import { never } from "./step-promise.ts";
+import { never, type StepPromise } from "./step-promise.ts";
 
 /**
  * Why a run gives up its slot.
@@ -31,6 +31,9 @@ import { never } from "./step-promise.ts";
  * - `hand-over`: another run is to continue at once.
  */
 export type Pause = "wait" | "lull" | "backoff" | "hand-over";
+
+/** Stands for the sequence of a record that has not ended. */
+const unended = Number.MAX_SAFE_INTEGER;
 
 /** What a {@link Journal} needs of its run. */
 export interface JournalInit {
@@ -59,15 +62,16 @@ export interface JournalInit {
  * 1. Outcomes are handed to the handler in the order of their sequences, one in each turn of the event loop. The handler
  *    has then reacted to one before it gets the next, so every run sees the same winner of a race.
  * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
- * 3. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
+ * 3. A wait gets neither a signal nor its outcome while it is known to have lost all of its races.
+ * 4. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
  */
 export class Journal {
   readonly signals: Signals;
   /** The number of outcomes that the handler has got, and the highest sequence among them. */
   handedOut = 0;
   handedSequence = 0;
-  /** What the latest of those outcomes belongs to. */
-  handedKind: StepKind | undefined;
+  /** The highest sequence at which any run has given a signal to a wait. */
+  receivedSequence = 0;
   /** Whether the handler got an outcome in this turn of the event loop. */
   isReacting = false;
   readonly #init: JournalInit;
@@ -85,8 +89,8 @@ export class Journal {
   #hasAwaitedEvents = false;
   /** When the latest known record has ended, by the clock of the key space. */
   #lastEndedAt = 0;
-  /** The latest wait that the handler has listened to, if that ends without a signal. */
-  #latestEndingWait: Key | undefined;
+  /** The records of earlier runs that the handler may not have reached yet, with the earliest at the end. */
+  #ahead: (OutcomePlace & { readonly name: Key })[] = [];
   /** The value of `handedOut` when the handler last did nothing for a long time. */
   #quietAt: number | undefined;
   /** Runs from the moment at which the run begins to wait for that, until the handler gets another outcome. */
@@ -161,10 +165,16 @@ export class Journal {
       // A step must not run after its fallback.
       return sequence >= first || wasThrown;
     });
-    if (failures.length === 0) return;
-    await Promise.all(failures.map(([name]) => this.store({ action: "reset", name })));
-    await this.#readUntilCurrent("all");
-    this.throwIfEnded();
+    if (failures.length > 0) {
+      await Promise.all(failures.map(([name]) => this.store({ action: "reset", name })));
+      await this.#readUntilCurrent("all");
+      this.throwIfEnded();
+    }
+    if (this.ending !== undefined) return;
+    this.#ahead = [...this.records()]
+      .filter(([, { kind, state }]) => kind !== "signal" || state !== "failed") // a dropped signal
+      .map(([name, { sequence, arrival }]) => ({ name, sequence: sequence || unended, arrival }))
+      .sort((a, b) => (comesBefore(a, b) ? 1 : -1));
   }
 
   /** Reads the outcomes that this run has not seen yet. It keeps trying, and resolves early if the run ends. */
@@ -219,6 +229,8 @@ export class Journal {
   /** Notes what the data nodes have stored for a record. */
   learn(name: Key, record: SeenRecord): void {
     if (record.state === "unreceived") return this.signals.arrived(record);
+    if (record.kind === "signal" && record.state === "completed")
+      this.receivedSequence = Math.max(this.receivedSequence, record.sequence);
     // A read that was under way while the wait received its signal is out of date.
     if (record.state === "timed-out" && this.get(name)?.state === "completed") return;
     this.#outcomes.learn(name, record);
@@ -268,7 +280,6 @@ export class Journal {
     const waking = this.awake()?.catch(() => {});
     if (waking !== undefined) return waking.then(() => this.waitOutcome(name, kind));
     this.#hasAwaitedEvents ||= kind !== "sleep";
-    this.#latestEndingWait = kind === "signal" ? undefined : name;
     const { lock } = this.#init.scope;
     if (lock !== undefined && !this.get(name)?.sequence) {
       this.fail(
@@ -276,12 +287,24 @@ export class Journal {
           "cannot keep a lock; release the lock first, or give the jobs a key, which a job keeps while it sleeps",
       );
     }
-    this.listened();
+    this.listened(name);
     return this.#outcomes.ask(name, "wait");
   }
 
+  /** Notes the promise that the handler has got for a wait. */
+  beginWait(name: Key, promise: StepPromise<unknown>): void {
+    this.#outcomes.waits.set(name, promise);
+  }
+
+  /** Whether it is known that nobody listens to a wait, because it has lost all of its races. */
+  isLost(name: Key): boolean {
+    return this.#outcomes.waits.get(name)?.isLost === true;
+  }
+
   /** Notes that the handler listens to a wait, perhaps once more. */
-  listened(): void {
+  listened(name: Key): void {
+    if (this.#outcomes.waits.has(name)) this.#outcomes.revive(name);
+    else this.signals.passAll();
     this.#listenedAt = this.handedOut;
     this.awake()?.catch(() => {});
     this.#turn.schedule();
@@ -456,7 +479,6 @@ export class Journal {
 
   /** Hands out the earliest outcome that the handler has asked for. If there is none, it suspends the run if it can. */
   #advance(): void {
-    if (this.isReacting) this.signals.turnEnded();
     this.isReacting = false;
     if (this.#end !== undefined || this.#suspension !== undefined || this.#holds > 0) return;
     this.#timer?.cancel();
@@ -465,32 +487,18 @@ export class Journal {
     const isAtBoundary = this.#isAtBoundary || (this.#isLeaving && this.ending !== undefined);
     if (isAtBoundary && isIdle) return this.#suspend("hand-over");
     const next = this.#outcomes.next(this.#sequence);
-    const isOccupied =
-      !isIdle ||
-      next !== undefined ||
-      this.#outcomes.isAsked("step") ||
-      this.#outcomes.isAskedFor(this.#latestEndingWait) ||
-      this.#init.scope.lock !== undefined;
-    const ready = this.signals.nextOffer(next, false);
-    // The signals that were held back come last, when the handler can only be waiting for them.
-    const heldBack =
-      ready !== undefined || isOccupied ? undefined : this.signals.nextOffer(next, true);
-    if (heldBack !== undefined && this.#quietAt !== this.handedOut) return this.#awaitQuiet();
-    const offer = ready ?? heldBack;
-    const isOfferNext =
-      offer !== undefined && (next === undefined || comesBefore(offer.place, next));
+    const offer = this.signals.nextOffer(next);
+    if ((offer ?? next) && this.#isCatchingUp(offer ? undefined : next)) return this.#awaitQuiet();
     // The handler can no longer begin the waits that would race with these outcomes, so they are left to the next run.
-    if (this.#isAtBoundary && (isOfferNext || next?.kind === "signal" || next?.kind === "sleep"))
-      return;
-    if (isOfferNext) {
+    if (this.#isAtBoundary && (offer || next?.kind === "signal" || next?.kind === "sleep")) return;
+    if (offer !== undefined) {
       // It is rejected only if the run has ended.
-      this.holding(offer.take()).catch(() => {});
+      this.holding(offer()).catch(() => {});
     } else if (next !== undefined) {
       this.#quietTimer?.cancel();
       this.#quietTimer = undefined;
       this.handedOut++;
       this.handedSequence = Math.max(this.handedSequence, next.sequence);
-      this.handedKind = next.kind;
       this.isReacting = true;
       this.#outcomes.handOutNext();
       this.#turn.schedule();
@@ -499,6 +507,21 @@ export class Journal {
       if (this.#quietAt === this.handedOut) this.signals.endProbe();
       else this.#awaitQuiet();
     } else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
+  }
+
+  /**
+   * Whether a replayed handler is busy on its way to a record that comes before an outcome, or before a new signal. A
+   * wait that has lost a race without our knowledge would otherwise settle earlier than it did in the first run.
+   */
+  #isCatchingUp(outcome: SeenRecord | undefined): boolean {
+    // A release may have removed the record, so a run waits in vain only once.
+    if (this.#quietAt === this.handedOut) this.#ahead = [];
+    for (let first = this.#ahead.at(-1); first !== undefined; first = this.#ahead.at(-1)) {
+      if (this.#claimed.has(first.name) || first.sequence < this.handedSequence) this.#ahead.pop();
+      else if (this.signals.hasGoneOn || this.#outcomes.isAsked("step")) return false;
+      else return outcome === undefined || comesBefore(first, outcome);
+    }
+    return false;
   }
 
   /** Gives a handler that may be busy with its own work the time to go on. Signals that arrive do not extend it. */

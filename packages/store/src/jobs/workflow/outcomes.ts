@@ -1,6 +1,7 @@
 import { invariant } from "@mosaik/primitives";
 import type { Key } from "../../engine/table.ts";
 import type { StepRecord } from "./operations/step-layout.ts";
+import type { StepPromise } from "./step-promise.ts";
 
 /** What a run needs to know of a record. */
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt">;
@@ -18,10 +19,14 @@ type Asker = "step" | "wait";
 /** The records that a run knows, and the outcomes that its handler has asked for. No call looks at all of them. */
 export class Outcomes {
   readonly records: Map<Key, SeenRecord> = new Map();
+  /** The promises of the waits whose outcomes the handler has not got. */
+  readonly waits: Map<Key, StepPromise<unknown>> = new Map();
   readonly #asked: Record<Asker, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
     step: new Map(),
     wait: new Map(),
   };
+  /** The waits that were found to have lost all their races. They do not count as asked for until they are revived. */
+  readonly #lost = new Map<Key, PromiseWithResolvers<SeenRecord>>();
   /** The outcomes that are known and asked for, with the earliest at the end. Some may be out of date. */
   #ready: { readonly name: Key; readonly record: SeenRecord }[] = [];
   #isSorted = true;
@@ -39,12 +44,18 @@ export class Outcomes {
     return outcome.promise;
   }
 
-  isAsked(asker: Asker): boolean {
-    return this.#asked[asker].size > 0;
+  /** Asks for the outcome of a wait again, if it had lost its races. */
+  revive(name: Key): void {
+    const outcome = this.#lost.get(name);
+    if (outcome === undefined) return;
+    this.#lost.delete(name);
+    this.#asked.wait.set(name, outcome);
+    this.#noteIfEnded(name);
   }
 
-  isAskedFor(name: Key | undefined): boolean {
-    return name !== undefined && this.#askerOf(name) !== undefined;
+  isAsked(asker: Asker): boolean {
+    for (const name of this.#asked[asker].keys()) if (this.#askerOf(name)) return true;
+    return false;
   }
 
   /** The earliest outcome that was asked for, unless its sequence is above a limit. */
@@ -67,19 +78,26 @@ export class Outcomes {
     invariant(next !== undefined && asked !== undefined, "the next outcome was asked for");
     asked.get(next.name)?.resolve(next.record);
     asked.delete(next.name);
+    this.waits.delete(next.name);
   }
 
   /** Forgets what was asked for, and returns the functions that reject those promises. */
   drop(asker: Asker): ((reason: unknown) => void)[] {
-    const rejections = [...this.#asked[asker].values()].map(({ reject }) => reject);
-    this.#asked[asker].clear();
+    const maps = asker === "wait" ? [this.#asked.wait, this.#lost] : [this.#asked.step];
+    const rejections = maps.flatMap((map) => [...map.values()].map(({ reject }) => reject));
+    for (const map of maps) map.clear();
     return rejections;
   }
 
   #askerOf(name: Key) {
     const { step, wait } = this.#asked;
     if (step.has(name)) return step;
-    return wait.has(name) ? wait : undefined;
+    const outcome = wait.get(name);
+    if (outcome === undefined) return undefined;
+    if (!this.waits.get(name)?.isLost) return wait;
+    wait.delete(name);
+    this.#lost.set(name, outcome);
+    return undefined;
   }
 
   #noteIfEnded(name: Key): void {

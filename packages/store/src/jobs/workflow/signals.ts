@@ -5,9 +5,8 @@ import type { Key } from "../../engine/table.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { StepValues } from "./define-signal.ts";
 import type { Ending } from "./operations/compensation.ts";
-import type { StepKind } from "./operations/step-layout.ts";
 import type { JournalChange } from "./operations/step-report.ts";
-import type { OutcomePlace, SeenRecord } from "./outcomes.ts";
+import { comesBefore, type SeenRecord } from "./outcomes.ts";
 
 /** What {@link Signals} need of their journal. */
 interface SignalJournal {
@@ -15,10 +14,10 @@ interface SignalJournal {
   readonly sequence: number;
   readonly handedOut: number;
   readonly handedSequence: number;
-  readonly handedKind: StepKind | undefined;
+  readonly receivedSequence: number;
   readonly isReacting: boolean;
   get(name: Key): SeenRecord | undefined;
-  records(): ReadonlyMap<Key, SeenRecord>;
+  isLost(name: Key): boolean;
   learn(name: Key, record: SeenRecord): void;
   store(change: JournalChange): Promise<void>;
   refresh(): Promise<void>;
@@ -50,16 +49,8 @@ export interface SignalWait {
   /** How many outcomes the handler had got when it last listened to this wait, and when it got that of this wait. */
   listenedAt?: number;
   handedAt?: number;
-  /** Whether it seems to have lost a race to another wait. */
-  hasLost?: boolean;
-  /** Whether it was abandoned, and the handler has since begun the wait that took over its signal. */
+  /** Whether it has lost a race, and a later wait has taken over its signal. */
   isReplaced?: boolean;
-}
-
-/** A signal that a wait can receive. `take` stores it as the outcome of that wait. */
-export interface SignalOffer {
-  readonly place: OutcomePlace;
-  take(): Promise<void>;
 }
 
 /** A signal that a wait has received. */
@@ -72,14 +63,12 @@ export interface Received {
  * The signals of a job, and the waits of one run for them. The earliest signal goes to the newest wait for it that the
  * handler listens to. A signal that no such wait wants stays with the data nodes.
  *
- * A wait that has lost a plain `Promise.race` still has a listener, and JavaScript does not say that it has lost. So it
- * may receive a signal that nobody hears. That matters once the handler begins a new wait for the same signal. If the
- * handler had gone on past the old wait, and did not react to its signal, the run finds out the truth with a **probe**:
- * the job is replayed without that signal. If the handler reaches the new wait all the same, the old wait has lost, and
- * the new wait takes over its signal. Otherwise the old wait keeps it, and the job is replayed once more.
- *
- * The handler may also use the old wait in its next race, which a wait that has settled would win at once. So a wait
- * that has lost gets no signal while an earlier signal is left for other waits, unless the handler has nothing else to do.
+ * A wait that is known to have lost its races has no listener. But nothing is known of a wait inside an async function,
+ * or of a race that another kind of promise has won. Such a wait may receive a signal that nobody hears. That matters
+ * once the handler begins a new wait for the same signal. If the handler had gone on past the old wait, and did not react
+ * to its signal, the run finds out the truth with a **probe**: the job is replayed without that signal. If the handler
+ * reaches the new wait all the same, the new wait takes over its signal. Otherwise the old wait keeps it, and the job is
+ * replayed once more.
  */
 export class Signals {
   readonly #init: SignalsInit;
@@ -97,14 +86,7 @@ export class Signals {
   /** The waits whose signals this run withholds as a probe, and those that earlier probes have found to be lost. */
   #doubted: SignalWait[] = [];
   readonly #abandoned = new Set<SignalWait>();
-  /** The names of the signals for which the handler has begun a wait. */
-  readonly #awaited = new Set<string>();
-  /** The waits that the handler has begun, and those whose outcomes it has got. */
-  readonly #begun = new Set<Key>();
-  readonly #handed = new Set<Key>();
   #wentOnAt = 0;
-  /** Whether a wait has ended without a reaction of the handler, so that it can win a later race at once. */
-  #hasSettledWait = false;
 
   constructor(init: SignalsInit) {
     this.#init = init;
@@ -115,18 +97,35 @@ export class Signals {
     return this.#doubted.length > 0;
   }
 
-  /** The name of each signal that no wait has received. */
-  unreceived(): string[] {
-    return [...this.#inbox].flatMap(([name, kept]) => kept.map(() => name));
+  /** Whether the handler has begun or listened to anything since it got its latest outcome. */
+  get hasGoneOn(): boolean {
+    return this.#wentOnAt === this.#journal.handedOut;
   }
 
-  /** The name of each signal that went to a wait which may have lost a race, and to which the handler has not reacted. */
+  /** The name of each signal that no wait has received, except for those that {@link unheard} lists. */
+  unreceived(): string[] {
+    return this.#kept().filter((name) => !this.#hasLoser(name));
+  }
+
+  /** The name of each signal to which the handler has not reacted, because its wait has or may have lost a race. */
   unheard(): string[] {
     this.wentOn();
-    return [...this.#passed].flatMap(({ name }) => {
+    const taken = [...this.#passed].flatMap(({ name }) => {
       const { state, isVerified, signals = [] } = this.#journal.get(name) ?? {};
       return state === "completed" && !isVerified ? signals : [];
     });
+    return [...taken, ...this.#kept().filter((name) => this.#hasLoser(name))];
+  }
+
+  #kept(): string[] {
+    return [...this.#inbox].flatMap(([name, kept]) => kept.map(() => name));
+  }
+
+  #hasLoser(signal: string): boolean {
+    this.wentOn();
+    for (const { name, readers, isReplaced } of this.#passed)
+      if (readers.has(signal) && !isReplaced && this.#journal.isLost(name)) return true;
+    return false;
   }
 
   /** Notes a signal that no wait has received. */
@@ -140,7 +139,7 @@ export class Signals {
 
   /** Notes that the handler begins or listens to a step or a wait, and so has gone on from its earlier waits. */
   wentOn(): void {
-    const { handedOut, handedKind, isReacting } = this.#journal;
+    const { handedOut, isReacting } = this.#journal;
     if (handedOut === this.#wentOnAt) return;
     this.#wentOnAt = handedOut;
     for (const wait of this.#watched) {
@@ -150,30 +149,15 @@ export class Signals {
       // The winner of a race is the first outcome after the race began. After `Promise.all`, the handler goes on as soon
       // as it gets the last outcome, and has had all others by then.
       const isHeard = handedAt === listenedAt + 1 || (handedAt !== undefined && isReacting);
-      if (isHeard) continue;
-      this.#passed.add(wait);
-      // After a step, it is more likely to be listening in the background.
-      wait.hasLost = handedKind !== "step";
+      if (!isHeard) this.#passed.add(wait);
     }
     if (!isReacting) return;
     for (const wait of this.#passed) if (wait.handedAt === handedOut) this.#passed.delete(wait);
   }
 
-  /** Notes that the handler has had its turn to react to its latest outcome. */
-  turnEnded(): void {
-    const { handedOut, handedKind } = this.#journal;
-    if (handedKind !== "step" && handedOut !== this.#wentOnAt) this.#hasSettledWait = true;
-  }
-
-  /** Notes that the handler begins a step. Its latest race may have been won at once, without any new outcome. */
-  beginsStep(): void {
-    this.wentOn();
-    if (!this.#hasSettledWait) return;
-    for (const wait of this.#watched) {
-      this.#passed.add(wait);
-      wait.hasLost = true;
-    }
-    this.#watched.clear();
+  /** Notes that the handler listens to a wait that has ended, which wins a race at once and without a new outcome. */
+  passAll(): void {
+    for (const wait of this.#watched) if (wait.handedAt === undefined) this.#passed.add(wait);
   }
 
   /**
@@ -198,7 +182,7 @@ export class Signals {
     for (const wait of this.#abandoned)
       wait.isReplaced ||= wait.listenedAt !== undefined && holdsOne(wait);
     const unheard = [...this.#passed].filter(
-      (wait) => wait.handedAt !== undefined && holdsOne(wait),
+      (wait) => holdsOne(wait) && (wait.handedAt !== undefined || journal.isLost(wait.name)),
     );
     for (const wait of unheard) this.#passed.delete(wait);
     const doubted = unheard.filter((wait) => {
@@ -225,7 +209,6 @@ export class Signals {
         .catch(() => {});
     }
     wait.listenedAt = this.#journal.handedOut;
-    wait.hasLost = false;
     this.#passed.delete(wait);
     if (wait.handedAt === undefined) this.#watched.add(wait);
   }
@@ -234,8 +217,6 @@ export class Signals {
   async receive(wait: SignalWait, listening: Promise<void>): Promise<Received | undefined> {
     const journal = this.#journal;
     const { state, isInDoubt } = journal.get(wait.name) ?? {};
-    this.#begun.add(wait.name);
-    for (const signal of wait.readers.keys()) this.#awaited.add(signal);
     if (state === "abandoned") this.#abandoned.add(wait);
     else if (isInDoubt && journal.ending === undefined) this.#doubted.push(wait);
     if (this.#abandoned.has(wait) || this.#doubted.includes(wait)) return journal.afterEnd("wait");
@@ -244,9 +225,16 @@ export class Signals {
     await listening;
     const record = await journal.waitOutcome(wait.name, "signal");
     wait.handedAt = journal.handedOut;
-    this.#handed.add(wait.name);
     this.#close(wait);
     if (record.state === "timed-out") return undefined;
+    // The signal was there before this wait, so it was meant for an earlier wait that has lost a race.
+    if (record.arrival <= wait.after)
+      for (const loser of [...(this.#open.get(record.signals[0] ?? "") ?? [])]) {
+        if (loser.begunAt >= wait.begunAt) break;
+        if (!journal.isLost(loser.name) || journal.get(loser.name)?.sequence) continue;
+        loser.isReplaced = true;
+        this.#close(loser);
+      }
     try {
       return this.#read(wait, record);
     } catch (error) {
@@ -262,66 +250,34 @@ export class Signals {
     this.#open.clear();
   }
 
-  /** The earliest signal that a wait can receive, given the `next` outcome. With `isIdle`, that includes those that were held back. */
-  nextOffer(next: SeenRecord | undefined, isIdle: boolean): SignalOffer | undefined {
+  /** If a signal comes before the `next` outcome, returns a function that stores it as the outcome of its wait. */
+  nextOffer(next: SeenRecord | undefined): (() => Promise<void>) | undefined {
     const journal = this.#journal;
     if (journal.ending !== undefined || this.isProbing) return undefined;
     let first: { readonly signal: SeenRecord; readonly wait: SignalWait } | undefined;
+    let isTimeoutVoid = false;
     for (const [name, [signal]] of this.#inbox) {
       if (signal === undefined || signal.sequence > journal.sequence) continue;
+      isTimeoutVoid ||=
+        next?.state === "timed-out" && next.signals.includes(name) && isInTime(signal, next);
       if (first !== undefined && first.signal.arrival < signal.arrival) continue;
       const open = this.#open.get(name) ?? [];
-      const isWanting = (wait: SignalWait): boolean =>
-        wait.listenedAt !== undefined && isInTime(signal, journal.get(wait.name));
+      const isWanting = ({ name, listenedAt }: SignalWait): boolean =>
+        listenedAt !== undefined && isInTime(signal, journal.get(name)) && !journal.isLost(name);
       const newest = open.findLast(isWanting);
       // Waits that were begun together, as in `Promise.all`, get their signals in their own order.
       const wait = open.find((wait) => wait.begunAt === newest?.begunAt && isWanting(wait));
-      if (wait !== undefined && !this.#holdsBack(signal, wait, next, isIdle))
-        first = { signal, wait };
+      if (wait !== undefined) first = { signal, wait };
     }
     if (first === undefined) return undefined;
     const { signal, wait } = first;
-    // A signal that has come back has a later sequence than its arrival, so it overtakes nothing that was handed out meanwhile.
-    return { place: signal, take: () => this.#take(signal, wait) };
-  }
-
-  /** Whether a wait must not get a signal yet, because the handler would get its signals out of order. */
-  #holdsBack(
-    signal: SeenRecord,
-    wait: SignalWait,
-    next: SeenRecord | undefined,
-    isIdle: boolean,
-  ): boolean {
-    const journal = this.#journal;
-    const isEarlier = (other: SeenRecord | undefined): boolean =>
-      (other?.state === "completed" || other?.state === "unreceived") &&
-      other.arrival > 0 &&
-      other.arrival < signal.arrival &&
-      this.#awaited.has(other.signals[0] ?? "");
-    // Until the handler goes on, a wait that another wait has overtaken may have lost as well.
-    const isOvertaken =
-      this.#watched.has(wait) &&
-      wait.listenedAt !== journal.handedOut &&
-      journal.handedKind !== "step";
-    // An earlier signal that has been given to a wait comes first, in this run and in every replay.
-    if (!wait.hasLost && !isOvertaken) return isEarlier(next);
-    PLANTED: if (globalThis.plantedBug === "loser-overtakes") return false;
-    // The signal has come in time, so signals that no wait may ever take must not let its wait time out.
-    const isTimingOut = !wait.hasLost && next !== undefined && next === journal.get(wait.name);
-    let isBehind = !isTimingOut && [...this.#inbox.values()].some(([other]) => isEarlier(other));
-    let hasSuccessor = false;
-    for (const [name, record] of journal.records()) {
-      isBehind ||= isEarlier(record) && !this.#handed.has(name);
-      hasSuccessor ||=
-        (record.state === "waiting" || record.state === "timed-out") &&
-        isInTime(signal, record) &&
-        record.signals.includes(signal.signals[0] ?? "") &&
-        !this.#begun.has(name);
-    }
-    // An earlier run has begun a newer wait for this signal, and this run will get there too.
-    if (hasSuccessor && (wait.hasLost || !isIdle)) return true;
-    const isUnheard = [...this.#passed].some(({ name }) => isEarlier(journal.get(name)));
-    return (isBehind || isUnheard) && !isIdle;
+    // It overtakes nothing that a run has handed out. A signal that has come back has a later sequence than its arrival.
+    const sequence = Math.max(signal.sequence, journal.handedSequence, journal.receivedSequence);
+    const isNext =
+      next === undefined ||
+      isTimeoutVoid ||
+      comesBefore({ sequence, arrival: signal.arrival }, next);
+    return isNext ? () => this.#take(signal, wait) : undefined;
   }
 
   async #take(signal: SeenRecord, wait: SignalWait): Promise<void> {

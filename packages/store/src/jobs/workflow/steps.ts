@@ -16,7 +16,7 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { callAs, currentCaller, type RunScope } from "../../client/run-scope.ts";
-import { decodeKey } from "../../encoding/key-format.ts";
+import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import {
@@ -200,7 +200,6 @@ export class Steps {
       step.isListenedTo = true;
       this.#unheard.delete(step);
     };
-    if (this.callingStep === undefined) this.#journal.signals.beginsStep();
     return this.begin({ name, kind, onListen }, (key) => this.#runStep(step, key));
   }
 
@@ -219,29 +218,31 @@ export class Steps {
     beginning: Beginning,
     work: (key: Key, listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
-    const { kind, onListen } = beginning;
+    const { name, kind, onListen } = beginning;
     const isWait = kind === "sleep" || kind === "signal";
-    return this.follow(isWait, onListen, (listening) => {
+    return this.follow(isWait ? encodeKey(name) : undefined, onListen, (listening) => {
       const start = () => this.#start(beginning, isWait, (key) => work(key, listening));
       return this.#journal.awake()?.then(start) ?? start();
     });
   }
 
-  /** Gives the handler a promise of some work, and notes whenever the handler listens to it. */
+  /** Gives the handler a promise of some work, and notes whenever the handler listens to it. A wait passes its name. */
   follow<Value>(
-    isWait: boolean,
+    wait: Key | undefined,
     onListen: (() => void) | undefined,
     work: (listening: Promise<void>) => Promise<Value>,
   ): Promise<Value> {
     const journal = this.#journal;
     const listening = Promise.withResolvers<void>();
     journal.signals.wentOn();
-    return StepPromise.of(work(listening.promise), () => {
+    const promise = StepPromise.of(work(listening.promise), () => {
       journal.signals.wentOn();
       listening.resolve();
       onListen?.();
-      if (isWait) journal.listened();
+      if (wait !== undefined) journal.listened(wait);
     });
+    if (wait !== undefined) journal.beginWait(wait, promise);
+    return promise;
   }
 
   /**

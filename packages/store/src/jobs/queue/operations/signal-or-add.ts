@@ -2,7 +2,7 @@ import { invariant, MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
 import { isCompensating } from "../../workflow/operations/compensation.ts";
-import { readUnreceived } from "../../workflow/operations/step-layout.ts";
+import { readUnreceived, type StepRecord } from "../../workflow/operations/step-layout.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "./adding.ts";
 import { change } from "./change.ts";
 import { outputLayout } from "./fields.ts";
@@ -44,7 +44,7 @@ export const signalOrAddJob: WriteOperation<
           signals: [name = ""],
           output,
           isVerified,
-        } of unreceived)
+        } of latestThatFit(unreceived, value))
           queue.journals.signal(job.id, name, output ?? noValue, isVerified);
       }
       const isSent = queue.journals.signal(job.id, signal, value, isValidated);
@@ -52,6 +52,18 @@ export const signalOrAddJob: WriteOperation<
       return { isNew, version: context.version };
     }),
 });
+
+/** The latest signals that leave room for one more. The others were reported as unreceived when their job completed. */
+function latestThatFit(signals: readonly StepRecord[], value: Uint8Array): StepRecord[] {
+  const latest = signals.slice(1 - queueLimits.keptSignals);
+  let bytes = value.byteLength;
+  const lastLeftOut = latest.findLastIndex(({ output }) => {
+    // The name of a signal and the key of its record count too.
+    bytes += (output?.byteLength ?? 0) + 2 * queueLimits.stepNameLength;
+    return bytes > queueLimits.journalBytes;
+  });
+  return latest.slice(lastLeftOut + 1);
+}
 
 /** @throws `REJECTED` if a job can neither receive a signal nor make way for a job that can. */
 function checkCanReceive(job: JobRecord): void {
