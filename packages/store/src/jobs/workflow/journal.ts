@@ -17,7 +17,7 @@ import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
 import type { JournalChange, StepChange, StepReceipt } from "./operations/step-report.ts";
-import { comesBefore, type OutcomePlace, Outcomes, type SeenRecord } from "./outcomes.ts";
+import { Outcomes, type SeenRecord } from "./outcomes.ts";
 import { Signals } from "./signals.ts";
 import { never, type StepPromise } from "./step-promise.ts";
 
@@ -90,7 +90,7 @@ export class Journal {
   /** When the latest known record has ended, by the clock of the key space. */
   #lastEndedAt = 0;
   /** The records of earlier runs that the handler may not have reached yet, with the earliest at the end. */
-  #ahead: (OutcomePlace & { readonly name: Key })[] = [];
+  #ahead: { readonly name: Key; readonly sequence: number }[] = [];
   /** The value of `handedOut` when the handler last did nothing for a long time. */
   #quietAt: number | undefined;
   /** Runs from the moment at which the run begins to wait for that, until the handler gets another outcome. */
@@ -145,9 +145,14 @@ export class Journal {
     return this.#end !== undefined;
   }
 
-  /** Whether the handler has asked for an outcome that is known, and will get it in one of the next turns. */
+  /** Whether the handler has asked for an outcome that is known, and will get it. */
   get isHandingOut(): boolean {
     return this.#end === undefined && this.#outcomes.next(this.#sequence) !== undefined;
+  }
+
+  /** Whether the run gives a handler that may be busy the time to go on. */
+  get isPatient(): boolean {
+    return this.#quietTimer !== undefined;
   }
 
   /** Reads the records of earlier runs, and applies a retry of the job. @throws the reason if the run ends first. */
@@ -170,11 +175,13 @@ export class Journal {
       await this.#readUntilCurrent("all");
       this.throwIfEnded();
     }
-    if (this.ending !== undefined) return;
     this.#ahead = [...this.records()]
-      .filter(([, { kind, state }]) => kind !== "signal" || state !== "failed") // a dropped signal
-      .map(([name, { sequence, arrival }]) => ({ name, sequence: sequence || unended, arrival }))
-      .sort((a, b) => (comesBefore(a, b) ? 1 : -1));
+      .filter(([, record]) => isOnPath(record))
+      .map(([name, { state, sequence }]) => ({
+        name,
+        sequence: state === "waiting" ? unended : sequence,
+      }))
+      .sort((a, b) => b.sequence - a.sequence);
   }
 
   /** Reads the outcomes that this run has not seen yet. It keeps trying, and resolves early if the run ends. */
@@ -519,7 +526,7 @@ export class Journal {
     for (let first = this.#ahead.at(-1); first !== undefined; first = this.#ahead.at(-1)) {
       if (this.#claimed.has(first.name) || first.sequence < this.handedSequence) this.#ahead.pop();
       else if (this.signals.hasGoneOn || this.#outcomes.isAsked("step")) return false;
-      else return outcome === undefined || comesBefore(first, outcome);
+      else return outcome === undefined || first.sequence < outcome.sequence;
     }
     return false;
   }
@@ -620,6 +627,11 @@ export class Journal {
     }
     this.#sequence = Math.max(this.#sequence, sequence ?? 0);
   }
+}
+
+/** Whether a replay claims a record. None claims a dropped signal, and one that compensates claims no child and no abandoned wait. */
+function isOnPath({ kind, state }: SeenRecord): boolean {
+  return kind === "signal" ? state !== "failed" && state !== "abandoned" : kind !== "child";
 }
 
 /** The record that the data nodes store for a change that ends a step. */

@@ -31,6 +31,9 @@ export interface ReplayInit {
   readonly waitMs: number;
 }
 
+/** How often a replay checks on a journal that waits for its handler, in milliseconds. */
+const pollMs = 100;
+
 const replayEnded = new MosaikError(
   "CLOSED",
   "the job is undoing its steps, so its handler goes no further",
@@ -220,11 +223,15 @@ export class Replay {
   #advance(): void {
     this.#timer?.cancel();
     if (this.#isOver) return;
-    if (this.#init.journal.isHandingOut) return this.#turn.schedule();
+    const { journal, clock } = this.#init;
+    if (journal.isHandingOut) {
+      if (journal.isPatient) this.#timer = clock.after(pollMs, () => this.#turn.schedule());
+      else this.#turn.schedule();
+      return;
+    }
     // A step that had not ended may have been added by a later release, before the steps that are still wanted.
     const skip = this.#skips.shift();
-    if (skip === undefined)
-      this.#timer = this.#init.clock.after(this.#init.waitMs, () => this.#stop());
+    if (skip === undefined) this.#timer = clock.after(this.#init.waitMs, () => this.#stop());
     else if (this.#seen.size > 2 * queueLimits.steps)
       this.#stop(); // a loop that only a real result would end
     else {

@@ -49,6 +49,8 @@ export interface SignalWait {
   /** How many outcomes the handler had got when it last listened to this wait, and when it got that of this wait. */
   listenedAt?: number;
   handedAt?: number;
+  /** The name of the signal that this run has given to it, even if that is not stored yet. */
+  taken?: string;
   /** Whether it has lost a race, and a later wait has taken over its signal. */
   isReplaced?: boolean;
 }
@@ -181,13 +183,13 @@ export class Signals {
     if (signals === undefined) return false;
     for (const wait of this.#abandoned)
       wait.isReplaced ||= wait.listenedAt !== undefined && holdsOne(wait);
-    const unheard = [...this.#passed].filter(
-      (wait) => holdsOne(wait) && (wait.handedAt !== undefined || journal.isLost(wait.name)),
+    const unheard = [...this.#passed].filter((wait) =>
+      wait.taken ? signals.has(wait.taken) : wait.handedAt !== undefined && holdsOne(wait),
     );
     for (const wait of unheard) this.#passed.delete(wait);
     const doubted = unheard.filter((wait) => {
       const { state, isVerified } = journal.get(wait.name) ?? {};
-      return isNew && state === "completed" && !isVerified;
+      return isNew && (wait.taken || (state === "completed" && !isVerified));
     });
     return doubted.length > 0 && this.#replay("doubt", doubted);
   }
@@ -255,11 +257,12 @@ export class Signals {
     const journal = this.#journal;
     if (journal.ending !== undefined || this.isProbing) return undefined;
     let first: { readonly signal: SeenRecord; readonly wait: SignalWait } | undefined;
-    let isTimeoutVoid = false;
+    let latest = Number.POSITIVE_INFINITY;
     for (const [name, [signal]] of this.#inbox) {
       if (signal === undefined || signal.sequence > journal.sequence) continue;
-      isTimeoutVoid ||=
-        next?.state === "timed-out" && next.signals.includes(name) && isInTime(signal, next);
+      // A wait does not time out if its signal has come in time, however late the handler listens to it.
+      if (next?.state === "timed-out" && next.signals.includes(name) && isInTime(signal, next))
+        latest = next.sequence - 1;
       if (first !== undefined && first.signal.arrival < signal.arrival) continue;
       const open = this.#open.get(name) ?? [];
       const isWanting = ({ name, listenedAt }: SignalWait): boolean =>
@@ -272,15 +275,14 @@ export class Signals {
     if (first === undefined) return undefined;
     const { signal, wait } = first;
     // It overtakes nothing that a run has handed out. A signal that has come back has a later sequence than its arrival.
-    const sequence = Math.max(signal.sequence, journal.handedSequence, journal.receivedSequence);
-    const isNext =
-      next === undefined ||
-      isTimeoutVoid ||
-      comesBefore({ sequence, arrival: signal.arrival }, next);
-    return isNext ? () => this.#take(signal, wait) : undefined;
+    const { arrival } = signal;
+    const sequence = Math.min(latest, Math.max(arrival, journal.handedSequence));
+    const turn = Math.min(latest, Math.max(sequence, signal.sequence, journal.receivedSequence));
+    if (next !== undefined && !comesBefore({ sequence: turn, arrival }, next)) return undefined;
+    return () => this.#take(signal, wait, sequence);
   }
 
-  async #take(signal: SeenRecord, wait: SignalWait): Promise<void> {
+  async #take(signal: SeenRecord, wait: SignalWait, sequence: number): Promise<void> {
     const journal = this.#journal;
     const { arrival } = signal;
     const [name = ""] = signal.signals;
@@ -302,7 +304,7 @@ export class Signals {
       return journal.store({ action: "drop", arrival, error: text });
     }
     this.#close(wait);
-    const sequence = Math.max(arrival, journal.handedSequence);
+    wait.taken = name;
     await journal.store({
       action: "receive",
       name: wait.name,

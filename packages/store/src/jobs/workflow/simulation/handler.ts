@@ -197,6 +197,7 @@ export class Handler {
       const outcome = typeof result === "object" ? outcomeOf(result) : (result ?? "slept");
       this.#note(name, outcome);
       await reach(serial, `after ${name}`);
+      if (loop.busyMs > 0) await sleep(this.#host.clock, loop.busyMs);
       const signal = typeof outcome === "number" ? journal.signals[outcome]?.signal : undefined;
       if (signal === loop.sends.at(-1)?.signal) return;
       if (signal === undefined) idleRounds++;

@@ -1,12 +1,6 @@
 // What workflows promise, stated over the journal of a seed. Nothing here looks inside the queue.
 import { stepAttempts } from "./handler.ts";
-import {
-  type Execution,
-  isEnd,
-  type Journal,
-  type Observation,
-  type SentSignal,
-} from "./journal.ts";
+import { type Execution, isEnd, type Journal, type SentSignal } from "./journal.ts";
 import { type Plan, partsOf, roundName, type StepCall, undoName, type Workflow } from "./plan.ts";
 
 /** The number of lost runs that makes a job a dead letter. */
@@ -211,19 +205,10 @@ function* checkLoops({ serial, instructions }: Workflow, journal: Journal): Gene
   for (const loop of instructions.filter((one) => one.kind === "loop")) {
     const isOwn = (sent: SentSignal): boolean =>
       sent.serial === serial && loop.racers.some(({ signal }) => signal === sent.signal);
-    // A run cannot see that the result of `then` enters a second race. It finds that out with a replay that withholds
-    // the signal, in which the loop takes another path. Such a replay must never get as far as running a step.
-    const mayBeProbed =
-      loop.style !== "run.race" &&
-      loop.racers.some(({ signal, use, isLabelled }) => signal && use === "reused" && isLabelled);
-    const isActedOn = ({ token, executions }: Observation): boolean =>
-      journal.executions.slice(executions).some((one) => one.token === token);
     const received = new Set<number>();
     for (let round = 0; ; round++) {
       const name = roundName(loop, round);
-      const all = journal.observationsOf(serial, name);
-      const counted = all.filter((seen) => !mayBeProbed || seen === all.at(-1) || isActedOn(seen));
-      const outcomes = new Set(counted.map(({ outcome }) => outcome));
+      const outcomes = new Set(journal.observationsOf(serial, name).map(({ outcome }) => outcome));
       const [outcome] = outcomes;
       if (outcome === undefined) break;
       if (outcomes.size > 1) yield `got both ${[...outcomes].join(" and ")} from the round ${name}`;
@@ -232,6 +217,9 @@ function* checkLoops({ serial, instructions }: Workflow, journal: Journal): Gene
       if (sent === undefined || !isOwn(sent)) return yield `got a wrong signal in ${name}`;
       if (received.has(outcome)) yield `got the signal ${outcome} twice`;
       received.add(outcome);
+      // A reused wait cannot know that an async function has won its race, so its signal may overtake others.
+      const { use } = loop.racers.find(({ signal }) => signal === sent.signal) ?? {};
+      if (loop.style === "helpers" && use !== "fresh") continue;
       // The signals of a loop are sent one after the other. A call that has failed may take effect at any time.
       const missed = journal.signals.findIndex(
         (other, value) =>

@@ -67,6 +67,8 @@ export interface Loop {
   readonly racers: readonly Racer[];
   /** The work of the step before each race, if there is such a step. */
   readonly work: Work | undefined;
+  /** How long the handler is busy after each race with work that is not a step. */
+  readonly busyMs: number;
   /** The application sends each signal so long after the previous one was accepted. */
   readonly sends: readonly { readonly signal: string; readonly afterMs: number }[];
 }
@@ -418,16 +420,19 @@ class Author {
     const sent = Array.from({ length: randomInteger(this.#random, 2, 7) }, () =>
       this.#pick(...items),
     );
+    const style = this.#pick("Promise.race", "Promise.race", "helpers", "run.race");
     return {
       kind: "loop",
       name,
-      style: this.#pick("Promise.race", "Promise.race", "helpers", "run.race"),
+      style,
       racers,
       work: this.#pick(undefined, "quick", "slow", "slow"),
       sends: [...sent, stop].map((signal) => ({
         signal,
         afterMs: this.#pick(0, 0, this.#ms(50), this.#ms(700)),
       })),
+      // A race with an async function has no guarantees if other work follows it.
+      busyMs: style === "helpers" ? 0 : this.#pick(0, this.#ms(150)),
     };
   }
 

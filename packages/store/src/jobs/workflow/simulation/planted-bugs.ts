@@ -16,7 +16,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   },
   {
     name: "loser-overtakes",
-    bug: "a wait that is used in every race gets its signal before the earlier signals of the others",
+    bug: "a wait gets its signal although it is known to have lost its races",
     needs: ({ kind }) => kind === "loops",
   },
   {
