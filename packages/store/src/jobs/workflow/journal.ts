@@ -17,9 +17,9 @@ import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";
 import { readSteps, type StepPage } from "./operations/step-operations.ts";
 import type { JournalChange, StepChange, StepReceipt } from "./operations/step-report.ts";
-import { comesBefore, Outcomes, type SeenRecord } from "./outcomes.ts";
+import { Outcomes, type SeenRecord } from "./outcomes.ts";
 import { Signals } from "./signals.ts";
-import { never } from "./step-promise.ts";
+import { never, type StepPromise } from "./step-promise.ts";
 
 /**
  * Why a run gives up its slot.
@@ -31,6 +31,9 @@ import { never } from "./step-promise.ts";
  * - `hand-over`: another run is to continue at once.
  */
 export type Pause = "wait" | "lull" | "backoff" | "hand-over";
+
+/** Stands for the sequence of a record that has not ended. */
+const unended = Number.MAX_SAFE_INTEGER;
 
 /** What a {@link Journal} needs of its run. */
 export interface JournalInit {
@@ -59,15 +62,16 @@ export interface JournalInit {
  * 1. Outcomes are handed to the handler in the order of their sequences, one in each turn of the event loop. The handler
  *    has then reacted to one before it gets the next, so every run sees the same winner of a race.
  * 2. An outcome is handed out only after all earlier ones are known, and so only after it has been stored.
- * 3. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
+ * 3. A wait gets neither a signal nor its outcome while it is known to have lost all of its races.
+ * 4. The run is suspended when nothing is under way, and the handler listens to a record that has not ended.
  */
 export class Journal {
   readonly signals: Signals;
   /** The number of outcomes that the handler has got, and the highest sequence among them. */
   handedOut = 0;
   handedSequence = 0;
-  /** What the latest of those outcomes belongs to. */
-  handedKind: StepKind | undefined;
+  /** The highest sequence at which any run has given a signal to a wait. */
+  receivedSequence = 0;
   /** Whether the handler got an outcome in this turn of the event loop. */
   isReacting = false;
   readonly #init: JournalInit;
@@ -85,10 +89,12 @@ export class Journal {
   #hasAwaitedEvents = false;
   /** When the latest known record has ended, by the clock of the key space. */
   #lastEndedAt = 0;
-  /** The latest wait that the handler has listened to, if that ends without a signal. */
-  #latestEndingWait: Key | undefined;
+  /** The records of earlier runs that the handler may not have reached yet, with the earliest at the end. */
+  #ahead: { readonly name: Key; readonly sequence: number }[] = [];
   /** The value of `handedOut` when the handler last did nothing for a long time. */
   #quietAt: number | undefined;
+  /** Runs from the moment at which the run begins to wait for that, until the handler gets another outcome. */
+  #quietTimer: Timer | undefined;
   #callsAfterEnd = 0;
   /** The time of the key space minus the monotonic time, as of the latest read. */
   #clockOffsetMs = 0;
@@ -139,9 +145,14 @@ export class Journal {
     return this.#end !== undefined;
   }
 
-  /** Whether the handler has asked for an outcome that is known, and will get it in one of the next turns. */
+  /** Whether the handler has asked for an outcome that is known, and will get it. */
   get isHandingOut(): boolean {
     return this.#end === undefined && this.#outcomes.next(this.#sequence) !== undefined;
+  }
+
+  /** Whether the run gives a handler that may be busy the time to go on. */
+  get isPatient(): boolean {
+    return this.#quietTimer !== undefined;
   }
 
   /** Reads the records of earlier runs, and applies a retry of the job. @throws the reason if the run ends first. */
@@ -159,10 +170,18 @@ export class Journal {
       // A step must not run after its fallback.
       return sequence >= first || wasThrown;
     });
-    if (failures.length === 0) return;
-    await Promise.all(failures.map(([name]) => this.store({ action: "reset", name })));
-    await this.#readUntilCurrent("all");
-    this.throwIfEnded();
+    if (failures.length > 0) {
+      await Promise.all(failures.map(([name]) => this.store({ action: "reset", name })));
+      await this.#readUntilCurrent("all");
+      this.throwIfEnded();
+    }
+    this.#ahead = [...this.records()]
+      .filter(([, record]) => isOnPath(record))
+      .map(([name, { state, sequence }]) => ({
+        name,
+        sequence: state === "waiting" ? unended : sequence,
+      }))
+      .sort((a, b) => b.sequence - a.sequence);
   }
 
   /** Reads the outcomes that this run has not seen yet. It keeps trying, and resolves early if the run ends. */
@@ -217,6 +236,8 @@ export class Journal {
   /** Notes what the data nodes have stored for a record. */
   learn(name: Key, record: SeenRecord): void {
     if (record.state === "unreceived") return this.signals.arrived(record);
+    if (record.kind === "signal" && record.state === "completed")
+      this.receivedSequence = Math.max(this.receivedSequence, record.sequence);
     // A read that was under way while the wait received its signal is out of date.
     if (record.state === "timed-out" && this.get(name)?.state === "completed") return;
     this.#outcomes.learn(name, record);
@@ -266,7 +287,6 @@ export class Journal {
     const waking = this.awake()?.catch(() => {});
     if (waking !== undefined) return waking.then(() => this.waitOutcome(name, kind));
     this.#hasAwaitedEvents ||= kind !== "sleep";
-    this.#latestEndingWait = kind === "signal" ? undefined : name;
     const { lock } = this.#init.scope;
     if (lock !== undefined && !this.get(name)?.sequence) {
       this.fail(
@@ -274,12 +294,24 @@ export class Journal {
           "cannot keep a lock; release the lock first, or give the jobs a key, which a job keeps while it sleeps",
       );
     }
-    this.listened();
+    this.listened(name);
     return this.#outcomes.ask(name, "wait");
   }
 
+  /** Notes the promise that the handler has got for a wait. */
+  beginWait(name: Key, promise: StepPromise<unknown>): void {
+    this.#outcomes.waits.set(name, promise);
+  }
+
+  /** Whether it is known that nobody listens to a wait, because it has lost all of its races. */
+  isLost(name: Key): boolean {
+    return this.#outcomes.waits.get(name)?.isLost === true;
+  }
+
   /** Notes that the handler listens to a wait, perhaps once more. */
-  listened(): void {
+  listened(name: Key): void {
+    if (this.#outcomes.waits.has(name)) this.#outcomes.revive(name);
+    else this.signals.passAll();
     this.#listenedAt = this.handedOut;
     this.awake()?.catch(() => {});
     this.#turn.schedule();
@@ -427,6 +459,7 @@ export class Journal {
     if (this.#end !== undefined) return;
     this.#end = { reason, dropsWaits };
     this.#timer?.cancel();
+    this.#quietTimer?.cancel();
     this.#init.scope.onUnlock = undefined;
     // The handler may have called a helper function that it does not await yet.
     ignoreRejectionsWith(reason);
@@ -453,7 +486,6 @@ export class Journal {
 
   /** Hands out the earliest outcome that the handler has asked for. If there is none, it suspends the run if it can. */
   #advance(): void {
-    if (this.isReacting) this.signals.turnEnded();
     this.isReacting = false;
     if (this.#end !== undefined || this.#suspension !== undefined || this.#holds > 0) return;
     this.#timer?.cancel();
@@ -462,39 +494,46 @@ export class Journal {
     const isAtBoundary = this.#isAtBoundary || (this.#isLeaving && this.ending !== undefined);
     if (isAtBoundary && isIdle) return this.#suspend("hand-over");
     const next = this.#outcomes.next(this.#sequence);
-    const isOccupied =
-      !isIdle ||
-      next !== undefined ||
-      this.#outcomes.isAsked("step") ||
-      this.#outcomes.isAskedFor(this.#latestEndingWait) ||
-      this.#init.scope.lock !== undefined;
-    const ready = this.signals.nextOffer(false);
-    // The signals that were held back come last, when the handler can only be waiting for them.
-    const heldBack = ready !== undefined || isOccupied ? undefined : this.signals.nextOffer(true);
-    if (heldBack !== undefined && this.#quietAt !== this.handedOut) return this.#awaitQuiet();
-    const offer = ready ?? heldBack;
-    const isOfferNext =
-      offer !== undefined && (next === undefined || comesBefore(offer.place, next));
+    const offer = this.signals.nextOffer(next);
+    if ((offer ?? next) && this.#isCatchingUp(offer ? undefined : next)) return this.#awaitQuiet();
     // The handler can no longer begin the waits that would race with these outcomes, so they are left to the next run.
-    if (this.#isAtBoundary && (isOfferNext || next?.kind === "signal" || next?.kind === "sleep"))
-      return;
-    if (isOfferNext) {
+    if (this.#isAtBoundary && (offer || next?.kind === "signal" || next?.kind === "sleep")) return;
+    if (offer !== undefined) {
       // It is rejected only if the run has ended.
-      this.holding(offer.take()).catch(() => {});
+      this.holding(offer()).catch(() => {});
     } else if (next !== undefined) {
+      this.#quietTimer?.cancel();
+      this.#quietTimer = undefined;
       this.handedOut++;
       this.handedSequence = Math.max(this.handedSequence, next.sequence);
-      this.handedKind = next.kind;
       this.isReacting = true;
       this.#outcomes.handOutNext();
       this.#turn.schedule();
-    } else if (this.signals.isProbing) this.#timer = this.signals.endProbeLater();
-    else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
+    } else if (this.signals.isProbing) {
+      // The handler has got all other outcomes. Unless it goes on soon, it is waiting for a signal that is withheld.
+      if (this.#quietAt === this.handedOut) this.signals.endProbe();
+      else this.#awaitQuiet();
+    } else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
   }
 
-  /** Gives a handler that may be busy with its own work the time to go on. */
+  /**
+   * Whether a replayed handler is busy on its way to a record that comes before an outcome, or before a new signal. A
+   * wait that has lost a race without our knowledge would otherwise settle earlier than it did in the first run.
+   */
+  #isCatchingUp(outcome: SeenRecord | undefined): boolean {
+    // A release may have removed the record, so a run waits in vain only once.
+    if (this.#quietAt === this.handedOut) this.#ahead = [];
+    for (let first = this.#ahead.at(-1); first !== undefined; first = this.#ahead.at(-1)) {
+      if (this.#claimed.has(first.name) || first.sequence < this.handedSequence) this.#ahead.pop();
+      else if (this.signals.hasGoneOn || this.#outcomes.isAsked("step")) return false;
+      else return outcome === undefined || first.sequence < outcome.sequence;
+    }
+    return false;
+  }
+
+  /** Gives a handler that may be busy with its own work the time to go on. Signals that arrive do not extend it. */
   #awaitQuiet(): void {
-    this.#timer = this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
+    this.#quietTimer ??= this.#init.client.context.clock.after(this.#init.replayWaitMs, () => {
       this.#quietAt = this.handedOut;
       this.#turn.schedule();
     });
@@ -588,6 +627,11 @@ export class Journal {
     }
     this.#sequence = Math.max(this.#sequence, sequence ?? 0);
   }
+}
+
+/** Whether a replay claims a record. None claims a dropped signal, and one that compensates claims no child and no abandoned wait. */
+function isOnPath({ kind, state }: SeenRecord): boolean {
+  return kind === "signal" ? state !== "failed" && state !== "abandoned" : kind !== "child";
 }
 
 /** The record that the data nodes store for a change that ends a step. */
