@@ -39,6 +39,8 @@ const withBullmq: NamedSide = { ...withRedis, name: "bullmq" };
 const withEverysec: NamedSide = { ...withRedis, name: "bullmqEverysec", start: redis("everysec") };
 const withEtcd: NamedSide = { name: "etcd", start: etcd, isInstalled: hasEtcd };
 const log = mosaik(3, { isLog: true });
+// A process handles only a few hundred single appends a second, so V8 needs longer to optimise their code.
+const longWarmUp = { fullWarmUpMs: 15_000 };
 const withJetStream: NamedSide[] = [
   { name: "jetstream", start: jetStream("always"), isInstalled: hasNats },
   { name: "jetstreamDefault", start: jetStream("default"), isInstalled: hasNats },
@@ -61,10 +63,15 @@ export const benchCases: readonly BenchCase[] = [
   compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withBullmq),
   compare("job-drain", inRounds(drain(100_000)), single, withBullmq),
   compare("job-latency", inRounds(jobs(1, { pauseMs: 5 })), single, withBullmq),
-  compare("append-1", inRounds(calls("add", 1, 0)), log, ...withJetStream),
-  compare("append-256", inRounds(calls("add", 256, 0)), log, ...withJetStream),
-  compare("events-256", inRounds(jobs(256)), log, ...withJetStream),
-  compare("events-with-keys", inRounds(jobs(256, { feature: "keys" })), log, ...withJetStream),
+  compare("append-1", inRounds(calls("add", 1, 0), longWarmUp), log, ...withJetStream),
+  compare("append-256", inRounds(calls("add", 256, 0), longWarmUp), log, ...withJetStream),
+  compare("events-256", inRounds(jobs(256), longWarmUp), log, ...withJetStream),
+  compare(
+    "events-with-keys",
+    inRounds(jobs(256, { feature: "keys" }), longWarmUp),
+    log,
+    ...withJetStream,
+  ),
   compare("with-keys", inRounds(jobs(64, { feature: "keys" })), single),
   compare("with-priorities", inRounds(jobs(64, { feature: "priorities" })), single),
   compare("with-delays", inRounds(jobs(64, { feature: "delays" })), single),
