@@ -134,7 +134,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
       .action(run(async () => (await import("./node/run-node.ts")).runRelay)),
 
     command("gateway", servingHttp, "expose functions, queues, maps, logs and streams over HTTP")
-      .argument("<module>", "module that exports arrays named functions, queues, maps, logs or streams")
+      .argument(
+        "<module>",
+        "module that exports arrays named functions, queues, maps, logs or streams",
+      )
       .addHelpText(
         "after",
         examples("mosaik gateway exposed.ts --token-file token.txt --http 127.0.0.1:8080"),
