@@ -313,6 +313,7 @@ export class Journal {
     if (this.#outcomes.waits.has(name)) this.#outcomes.revive(name);
     else this.signals.passAll();
     this.#listenedAt = this.handedOut;
+    this.#outcomes.listenedAt.set(name, this.handedOut);
     this.awake()?.catch(() => {});
     this.#turn.schedule();
   }
@@ -507,7 +508,8 @@ export class Journal {
       this.handedOut++;
       this.handedSequence = Math.max(this.handedSequence, next.sequence);
       this.isReacting = true;
-      this.#outcomes.handOutNext();
+      const racedAt = this.#outcomes.handOutNext();
+      if (racedAt !== undefined) this.signals.skipOutcome(racedAt);
       this.#turn.schedule();
     } else if (this.signals.isProbing) {
       // The handler has got all other outcomes. Unless it goes on soon, it is waiting for a signal that is withheld.

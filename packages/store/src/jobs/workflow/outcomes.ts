@@ -21,6 +21,8 @@ export class Outcomes {
   readonly records: Map<Key, SeenRecord> = new Map();
   /** The promises of the waits whose outcomes the handler has not got. */
   readonly waits: Map<Key, StepPromise<unknown>> = new Map();
+  /** How many outcomes the handler had got when it last listened to each of them. */
+  readonly listenedAt: Map<Key, number> = new Map();
   readonly #asked: Record<Asker, Map<Key, PromiseWithResolvers<SeenRecord>>> = {
     step: new Map(),
     wait: new Map(),
@@ -71,14 +73,22 @@ export class Outcomes {
     return undefined;
   }
 
-  /** Resolves the promise of the outcome that {@link next} has just returned. */
-  handOutNext(): void {
+  /**
+   * Resolves the promise of the outcome that {@link next} has just returned. If it ends a wait to which only races
+   * listen, the result is the entry of that wait in {@link listenedAt}.
+   */
+  handOutNext(): number | undefined {
     const next = this.#ready.pop();
     const asked = next && this.#askerOf(next.name);
     invariant(next !== undefined && asked !== undefined, "the next outcome was asked for");
     asked.get(next.name)?.resolve(next.record);
     asked.delete(next.name);
+    const racedAt = this.waits.get(next.name)?.isOnlyRaced
+      ? this.listenedAt.get(next.name)
+      : undefined;
     this.waits.delete(next.name);
+    this.listenedAt.delete(next.name);
+    return racedAt;
   }
 
   /** Forgets what was asked for, and returns the functions that reject those promises. */

@@ -49,6 +49,8 @@ export interface SignalWait {
   /** How many outcomes the handler had got when it last listened to this wait, and when it got that of this wait. */
   listenedAt?: number;
   handedAt?: number;
+  /** How many outcomes since `listenedAt` have gone to earlier races only. */
+  skipped: number;
   /** The name of the signal that this run has given to it, even if that is not stored yet. */
   taken?: string;
   /** Whether it has lost a race, and a later wait has taken over its signal. */
@@ -145,7 +147,8 @@ export class Signals {
     if (handedOut === this.#wentOnAt) return;
     this.#wentOnAt = handedOut;
     for (const wait of this.#watched) {
-      const { listenedAt = 0, handedAt } = wait;
+      const { handedAt } = wait;
+      const listenedAt = (wait.listenedAt ?? 0) + wait.skipped;
       if (listenedAt === handedOut) continue;
       this.#watched.delete(wait);
       // The winner of a race is the first outcome after the race began. After `Promise.all`, the handler goes on as soon
@@ -155,6 +158,15 @@ export class Signals {
     }
     if (!isReacting) return;
     for (const wait of this.#passed) if (wait.handedAt === handedOut) this.#passed.delete(wait);
+  }
+
+  /**
+   * Notes that only races have got the latest outcome, and when the last of them began. It cannot have beaten a wait
+   * that was listened to later, just as the time limit of one round of a loop cannot end the next round.
+   */
+  skipOutcome(racedAt: number): void {
+    for (const wait of this.#watched)
+      if (wait.handedAt === undefined && racedAt < (wait.listenedAt ?? 0)) wait.skipped++;
   }
 
   /** Notes that the handler listens to a wait that has ended, which wins a race at once and without a new outcome. */
@@ -211,6 +223,7 @@ export class Signals {
         .catch(() => {});
     }
     wait.listenedAt = this.#journal.handedOut;
+    wait.skipped = 0;
     this.#passed.delete(wait);
     if (wait.handedAt === undefined) this.#watched.add(wait);
   }

@@ -48,10 +48,15 @@ export class StepPromise<Value> extends Promise<Value> {
     return promise;
   }
 
+  /** Whether all of its listeners are races. */
+  get isOnlyRaced(): boolean {
+    return this.#others === 0;
+  }
+
   /** Whether all of its listeners are races that another of these promises has won. A new listener changes that. */
   get isLost(): boolean {
     PLANTED: if (globalThis.plantedBug === "loser-overtakes") return false;
-    if (this.#others > 0) return false;
+    if (!this.isOnlyRaced) return false;
     this.#races = this.#races?.filter((race) => !race.some((one) => calledResolvers.has(one)));
     return this.#races?.length === 0;
   }

@@ -119,6 +119,7 @@ export class Waits {
       readers,
       after: journal.handedSequence,
       begunAt: journal.handedOut,
+      skipped: 0,
     };
     const onListen = (): void => journal.signals.listened(wait);
     return this.#steps.begin(

@@ -55,6 +55,28 @@ it.each(Object.keys(entries) as Entry[])(
     }),
 );
 
+it.each(Object.keys(entries) as Entry[])(
+  "the limit of an earlier round does not make a loop get a signal twice, if its waits enter through %s",
+  (entry) =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        const got: unknown[] = [];
+        for (let round = 0; round < 4; round++) {
+          const wait = entries[entry](run.waitForSignal(Approval, { name: `wait:${round}` }));
+          got.push((await Promise.race([wait, run.sleep(`limit:${round}`, 5_000)]))?.value);
+          await cluster.sleep(100); // any call that is not a step
+        }
+        return got;
+      });
+      const job = await queue.add(1);
+      for (const name of ["ann", "bob", "cat", "dan"]) {
+        await cluster.sleep(3_000);
+        await queue.signal(job.id, Approval, name);
+      }
+      expect(await queue.waitFor(job)).toEqual(["ann", "bob", "cat", "dan"]);
+    }),
+);
+
 it.each<Entry>(["itself", "then()", "catch() and finally()"])(
   "a loop that is busy between its races gets its signals in order in every run, if its waits enter through %s",
   (entry) =>
