@@ -135,5 +135,5 @@ export {
   type Tracer,
   traceBytesMax,
 } from "./tracer.ts";
-export { copyValue, isPlainData, isSameValue } from "./value-tree.ts";
+export { copyValue, isPlainData, isSameValue, looksTheSame } from "./value-tree.ts";
 export { type Condition, condition, type Watch, WatchSource } from "./watch.ts";

@@ -11,7 +11,14 @@
  * @module
  */
 
-import { concatBytes, digest, inBatches, isMosaikError, MosaikError } from "@mosaik/primitives";
+import {
+  concatBytes,
+  digest,
+  inBatches,
+  isMosaikError,
+  looksTheSame,
+  MosaikError,
+} from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import { decodeKey, encodeKey } from "../encoding/key-format.ts";
@@ -180,8 +187,15 @@ export class ViewCheckpoints<Value> {
   }
 
   *#encode(entries: Entries<Value>): Generator<[Key, Uint8Array]> {
-    for (const [key, value] of entries.entries())
-      yield [encodeKey(key), this.#values.encode(value, key)];
+    for (const [key, value] of entries.entries()) {
+      const bytes = this.#values.encode(value, key);
+      // A node that continued from a changed value would come to another result than this one.
+      if (!looksTheSame(this.#values.decode(bytes), value)) {
+        const message = `the codec does not restore the value of "${key}" as it is; use plain data instead of a class, or give the view a codec that knows the class`;
+        throw new MosaikError("INVALID_VALUE", message);
+      }
+      yield [encodeKey(key), bytes];
+    }
   }
 
   async #delete(range: Range): Promise<void> {

@@ -39,7 +39,10 @@ export interface ViewOptions<From, Event, Value, Info> {
    * whenever `key`, `initial` or `reduce` produce different keys or values. Default: 1.
    */
   readonly version?: number;
-  /** The codec for the values in checkpoints. Default: superjson. */
+  /**
+   * The codec for the values in checkpoints. If it does not restore a value as it is, such as an
+   * instance of a class, the view logs a warning and saves no checkpoint. Default: superjson.
+   */
   readonly codec?: Codec<Value>;
 }
 

@@ -146,6 +146,28 @@ test("a view begins again if its log is dropped, and does not use the former che
     expect([last.get("odd"), folded]).toEqual([4, []]);
   }));
 
+test("a view whose values would lose their class in a checkpoint saves none, and is equal on all nodes", () =>
+  withLog({}, async (log, cluster) => {
+    class Money {
+      amount = 0;
+      get cents(): number {
+        return this.amount;
+      }
+    }
+    const Total = defineView("total", {
+      from: numbers(),
+      initial: () => new Money(),
+      reduce: (total, value) => Object.assign(new Money(), { amount: total.cents + value }),
+    });
+    await append(log, [1, 2]);
+    const first = (await viewer(cluster)).views.fold(Total);
+    await cluster.sleep(25_000);
+    const second = (await viewer(cluster)).views.fold(Total);
+    await append(log, [3]);
+    await Promise.all([first.catchUp(), second.catchUp()]);
+    expect([first.get()?.cents, second.get()?.cents]).toEqual([6, 6]);
+  }));
+
 test.for([
   ["UNREADABLE_VALUE", z.number().max(2)],
   ["HANDLER_FAILED", z.number()],
