@@ -9,6 +9,7 @@ import {
 } from "../config.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
+import { needsRoom } from "../event-log/operations/feed.ts";
 import { readDeclinedAge } from "../jobs/queue/operations/declining.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
@@ -99,7 +100,8 @@ export class QueueSurvey implements Disposable {
     if (queue === undefined) return undefined;
     // Handlers often need a moment to stop, and workers are away during a deployment.
     const table = this.#node.machine.view({ ...report, kind: "queue" });
-    const stuck = readQueueHead(table).longStuck;
+    const head = readQueueHead(table);
+    const stuck = head.longStuck;
     // Most of the backlog of a group is still in its log.
     const waitedMs = group?.oldestMs ?? queue.oldestWaitingMs;
     const isUnserved =
@@ -110,10 +112,27 @@ export class QueueSurvey implements Disposable {
     const isDeclining = readDeclinedAge(table, this.#node.status().now) >= queueDeclinedMs;
     const declined = isDeclining ? queue.counts.declined : 0;
     const isAtRisk = (group?.retentionUsed ?? 0) >= retentionUsedWarning;
+    const { usedBytes, limitBytes } = this.#node.machine.quota;
+    const isOutOfRoom =
+      group !== undefined &&
+      group.running === 0 &&
+      group.lag > group.pending &&
+      needsRoom(head) &&
+      usedBytes + (head.feed?.heldBytes ?? 0) > limitBytes;
     const isTroubled =
-      deadLetters + stuck + unserved + declined > 0 || isAtRisk || group?.isOvertaken;
+      deadLetters + stuck + unserved + declined > 0 ||
+      isAtRisk ||
+      isOutOfRoom ||
+      group?.isOvertaken;
     if (!isTroubled) return undefined;
-    return { name, deadLetters, stuck, unserved, declined, ...(group && { isAtRisk, group }) };
+    return {
+      name,
+      deadLetters,
+      stuck,
+      unserved,
+      declined,
+      ...(group && { isAtRisk, isOutOfRoom, group }),
+    };
   }
 
   #readingsOf({ name, size, bytes, queue, log, group }: CollectionReport): Reading[] {

@@ -97,6 +97,8 @@ const dataNode = v.object({
         declined: count,
         /** Whether it is a consumer group whose backlog takes up half of the retention. */
         isAtRisk: v.optional(v.boolean()),
+        /** Whether it is a consumer group that takes no further event until the key space has room. */
+        isOutOfRoom: v.optional(v.boolean()),
         group: v.optional(consumerGroup),
       }),
     ),

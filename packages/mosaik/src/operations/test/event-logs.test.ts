@@ -107,6 +107,26 @@ test("a slow group is warned of the retention by bytes before it misses an event
   expect(await orders.group("billing").status()).toMatchObject({ missed: 0 });
 });
 
+test("a group that a failing event has stopped in a full key space is reported", async () => {
+  await using node = await createTestNode({ quotaBytes: 200_000 });
+  await using tool = await node.diagnostics.inspect(node.peer);
+  const orders = await openLog(node);
+  while (await orders.append("x".repeat(2_000)).catch(() => false));
+  let isDown = true;
+  const handle = (_: string, { offset }: { offset: number }) => {
+    if (offset === 5 && isDown) throw new Error("not yet");
+  };
+  orders.work("billing", handle, { retry: { attempts: 2, backoffMs: 10 * minute } });
+  await untilMeasured(node);
+  const stopped = expect.objectContaining({ severity: "error", title: title("waits for room") });
+  expect(await problemsOf(tool)).toContainEqual(stopped);
+
+  isDown = false;
+  await node.advance(20 * minute);
+  expect(await orders.group("billing").status()).toMatchObject({ lag: 0 });
+  expect(await problemsOf(tool)).not.toContainEqual(stopped);
+});
+
 test("the gauges count events, and a group is not counted as a queue too", async () => {
   await using node = await createTestNode();
   await using tool = await node.diagnostics.inspect(node.peer);

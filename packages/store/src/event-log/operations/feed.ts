@@ -23,7 +23,7 @@ import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
 import { defaultQueueRules, queueLimits } from "../../jobs/queue/operations/limits.ts";
 import type { JobAssignment } from "../../jobs/queue/operations/mailbox.ts";
 import { newRecord } from "../../jobs/queue/operations/new-record.ts";
-import type { QueueRules } from "../../jobs/queue/operations/queue-head.ts";
+import type { QueueHead, QueueRules } from "../../jobs/queue/operations/queue-head.ts";
 import { noValue, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
 import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
@@ -58,6 +58,11 @@ export function jobIdOf(offset: number): Key {
 /** Returns the feed of a queue for one write, or `undefined` if the queue is not a consumer group. */
 export function feedOf(queue: QueueWrite): GroupFeed | undefined {
   return queue.head.feed === null ? undefined : new GroupFeed(queue, queue.head.feed);
+}
+
+/** Without room, a group still takes one event at a time, unless that could pile up pending events or dead letters. */
+export function needsRoom({ feed, counts }: QueueHead): boolean {
+  return (feed?.heldBytes ?? 0) + counts.failed > 0;
 }
 
 /** Changes a group without dealing out events. */
@@ -138,8 +143,7 @@ export class GroupFeed {
     const { payer } = workers.get(worker);
     if (context.peer === "") context.payer = payer;
     const hasRoom = context.hasRoom(heldBytes) && !(payer && context.isOverdrawn(payer));
-    // Without room, a group still takes one event at a time, unless that could pile up dead letters.
-    if (hasRoom || heldBytes + head.counts.failed === 0) return true;
+    if (hasRoom || !needsRoom(head)) return true;
     this.#queue.wakeBy(context.now + reserveRetryMs);
     return false;
   }

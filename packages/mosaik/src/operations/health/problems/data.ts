@@ -184,7 +184,8 @@ function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
 /** Finds the consumer groups of event logs that miss events, will soon miss some, or do not get on. */
 function ofConsumerGroups({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
   const problems: FoundProblem[] = [];
-  for (const { name, group, isAtRisk, stuck, unserved, declined } of report?.troubledQueues ?? []) {
+  for (const trouble of report?.troubledQueues ?? []) {
+    const { name, group, isAtRisk, isOutOfRoom, stuck, unserved, declined } = trouble;
     if (group === undefined) continue;
     const { log, lag, oldestMs, missed, deadLetters, workers } = group;
     const add = (
@@ -211,6 +212,11 @@ function ofConsumerGroups({ dataNodes: [report] }: NetworkSnapshot): FoundProble
       });
     } else if (unserved > 0)
       add("has events but no worker", { evidence: backlog, remedy: catchUp });
+    if (isOutOfRoom) {
+      const evidence = `${backlog}; it has pending events or dead letters, and the key space has no room for more of them`;
+      const remedy = `raise quotaBytes or delete other data, or mend or remove those events: \`mosaik queue jobs '${name}'\`; a shorter retention would remove events that the group still needs`;
+      add("waits for room", { evidence, remedy }, "error");
+    }
     if (deadLetters > 0) {
       add("has dead letters", {
         evidence: `it has ${countOf(deadLetters, "dead letter")}${missed > 0 ? `, and ${loss}` : ""}`,
