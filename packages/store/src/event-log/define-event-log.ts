@@ -169,6 +169,13 @@ async function storeRetention(
     }
   }
   const now = await read();
+  if (stored !== null && isOwn(now)) {
+    const facts = { log: log.name, before: stored, now };
+    client.context.log.warn(
+      "this node's definition has changed the retention of an event log",
+      facts,
+    );
+  }
   if (now === null || isOwn(now)) return;
   client.context.log.warn(
     `the event log keeps another retention than its definition has, because this node lacks the grant "manage:log:${log.name}"`,

@@ -60,7 +60,8 @@ export class Registration {
         {
           changes: (changes) => {
             for (const change of changes) {
-              if (change.kind === "cleared") this.lease.lose("the queue was dropped");
+              if (change.kind === "cleared")
+                this.lease.lose("its queue was dropped, or its consumer group was moved");
               else if (change.kind === "put") this.#see(change.entry);
               else if (change.key === mailboxPrefix(this.number))
                 this.lease.lose("the data nodes have ended it");
