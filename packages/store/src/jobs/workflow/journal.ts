@@ -310,10 +310,11 @@ export class Journal {
 
   /** Notes that the handler listens to a wait, perhaps once more. */
   listened(name: Key): void {
-    if (this.#outcomes.waits.has(name)) this.#outcomes.revive(name);
-    else this.signals.passAll();
+    if (this.#outcomes.waits.has(name)) {
+      this.#outcomes.revive(name);
+      this.#outcomes.listenedAt.set(name, this.handedOut);
+    } else this.signals.passAll();
     this.#listenedAt = this.handedOut;
-    this.#outcomes.listenedAt.set(name, this.handedOut);
     this.awake()?.catch(() => {});
     this.#turn.schedule();
   }

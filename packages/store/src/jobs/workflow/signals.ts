@@ -147,13 +147,13 @@ export class Signals {
     if (handedOut === this.#wentOnAt) return;
     this.#wentOnAt = handedOut;
     for (const wait of this.#watched) {
-      const { handedAt } = wait;
-      const listenedAt = (wait.listenedAt ?? 0) + wait.skipped;
+      const { listenedAt = 0, handedAt, skipped } = wait;
       if (listenedAt === handedOut) continue;
       this.#watched.delete(wait);
       // The winner of a race is the first outcome after the race began. After `Promise.all`, the handler goes on as soon
       // as it gets the last outcome, and has had all others by then.
-      const isHeard = handedAt === listenedAt + 1 || (handedAt !== undefined && isReacting);
+      const isHeard =
+        handedAt === listenedAt + skipped + 1 || (handedAt !== undefined && isReacting);
       if (!isHeard) this.#passed.add(wait);
     }
     if (!isReacting) return;
@@ -161,8 +161,8 @@ export class Signals {
   }
 
   /**
-   * Notes that only races have got the latest outcome, and when the last of them began. It cannot have beaten a wait
-   * that was listened to later, just as the time limit of one round of a loop cannot end the next round.
+   * Notes that only races have got the latest outcome, and when the last of them began. Unless the handler goes on
+   * from it, it has not beaten a later wait: the time limit of one round of a loop does not end the next round.
    */
   skipOutcome(racedAt: number): void {
     for (const wait of this.#watched)

@@ -77,6 +77,21 @@ it.each(Object.keys(entries) as Entry[])(
     }),
 );
 
+it("a signal is not lost to a wait that the promise of an earlier race has beaten", () =>
+  withQueue({}, async (queue, cluster) => {
+    queue.work(async (_, run) => {
+      const stop = Promise.race([run.sleep("deadline", 5_000), run.waitForSignal(Stop)]);
+      await run.step("ask", () => {});
+      await Promise.race([run.waitForSignal(Approval, { name: "first" }), stop]);
+      await run.step("escalate", () => cluster.sleep(3_000));
+      return (await run.waitForSignal(Approval, { name: "second" })).value;
+    });
+    const job = await queue.add(1);
+    await cluster.sleep(6_500);
+    await queue.signal(job.id, Approval, "ann");
+    expect(await cluster.within(60_000, queue.waitFor(job))).toBe("ann");
+  }));
+
 it.each<Entry>(["itself", "then()", "catch() and finally()"])(
   "a loop that is busy between its races gets its signals in order in every run, if its waits enter through %s",
   (entry) =>
