@@ -140,12 +140,17 @@ export class GroupFeed {
     const { context, head, workers } = this.#queue;
     const { heldBytes } = this.#record;
     if (heldBytes >= logLimits.heldBytes) return false;
-    const { payer } = workers.get(worker);
-    if (context.peer === "") context.payer = payer;
-    const hasRoom = context.hasRoom(heldBytes) && !(payer && context.isOverdrawn(payer));
-    if (hasRoom || !needsRoom(head)) return true;
+    if (context.peer === "") context.payer = workers.get(worker).payer;
+    if (!needsRoom(head) || (context.hasRoom(heldBytes) && !this.isOutOfQuota(worker))) return true;
     this.#queue.wakeBy(context.now + reserveRetryMs);
     return false;
+  }
+
+  /** Whether the quota in a worker's ticket keeps it from taking another event. */
+  isOutOfQuota(worker: number): boolean {
+    const { context, head, workers } = this.#queue;
+    const { payer } = workers.get(worker);
+    return payer !== undefined && needsRoom(head) && context.isOverdrawn(payer);
   }
 
   /** Moves the cursor past the removed events, and leaves a job that tells a worker about them. */

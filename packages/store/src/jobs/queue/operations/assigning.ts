@@ -38,7 +38,7 @@ export function assignJobs(queue: QueueWrite): void {
         });
   offers?.beforeWaitingJobs();
   if (feed?.isOvertaken) {
-    const free = nextWorker(queue);
+    const free = nextWorker(queue, feed);
     if (free !== undefined && feed.admitsMore(free)) feed.skipGap();
   }
   dealInTurns(queue, handedOut);
@@ -101,7 +101,9 @@ function dealEvents(queue: QueueWrite, feed: GroupFeed, handedOut: HandedOut): v
   const { workers, context } = queue;
   // An append deals to all groups of its log, so it cannot afford even one event for each of them.
   if (context.isBudgetLow()) return queue.wakeBy(context.now);
-  for (let free = nextWorker(queue); free !== undefined; free = nextWorker(queue)) {
+  while (feed.hasNext) {
+    const free = nextWorker(queue, feed);
+    if (free === undefined) return;
     for (let left = jobsInTurn(workers.get(free)); left > 0 && workers.isFree(free); ) {
       if (!feed.hasNext || !feed.admitsMore(free) || !mayStartAnother(queue, handedOut)) return;
       const assignment = feed.takeNext(free);
@@ -149,13 +151,13 @@ function isAtConcurrency({ rules, head }: QueueWrite): boolean {
   return rules.concurrency > 0 && head.counts.running >= rules.concurrency;
 }
 
-/** The free worker whose turn it is. Those that may get no jobs for now are passed over. */
-function nextWorker(queue: QueueWrite): number | undefined {
+/** The free worker whose turn it is. Those that may get no jobs for now, or no events from `feed`, are passed over. */
+function nextWorker(queue: QueueWrite, feed?: GroupFeed): number | undefined {
   const { head, workers, context } = queue;
   for (let left = Math.min(head.workers, queueLimits.batchJobs); left > 0; left--) {
     const free = workers.nextFree();
     if (free === undefined) break;
-    if (mayGetJobs(queue, free)) return free;
+    if (mayGetJobs(queue, free) && !feed?.isOutOfQuota(free)) return free;
     head.lastWorker = free;
     queue.wakeBy(context.now + reserveRetryMs);
   }
