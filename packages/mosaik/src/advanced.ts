@@ -189,6 +189,7 @@ export {
   views,
 } from "@mosaik/store/views";
 export {
+  type ConsumerFrom,
   type EgressOptions,
   type InitialState,
   type ItemHandler,

@@ -4,6 +4,7 @@ import {
   createGroupKey,
   createNode,
   defineCell,
+  defineEventLog,
   defineFunction,
   defineList,
   defineMachine,
@@ -33,6 +34,7 @@ export const Owner = defineOnce("owner", numbers);
 export const Ranking = definePriorityQueue("ranking", numbers);
 export const Mails = defineQueue("mails", numbers);
 export const Sales = defineStream("sales", { schema: z.object({ cents: z.number() }) });
+export const Orders = defineEventLog("orders", numbers);
 export const Chat = defineTopic("chat", numbers);
 export const Total = defineView("total", {
   from: Sales,
@@ -82,6 +84,9 @@ export async function start() {
     group,
     answer: await group.query("?"),
     prices,
+    orders: await node.open(Orders),
+    orderEvents: (await node.open(Orders)).read(),
+    billing: (await node.open(Orders)).group("billing"),
     replica: await prices.replica(),
     changes: prices.watch(),
     tags: await node.open(Tags),
