@@ -9,7 +9,7 @@ import type { BenchOptions } from "./options.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
-import { benchCases as speedCases, sideTitles as speedSides } from "./speed/bench.ts";
+import { logCases, benchCases as speedCases, sideTitles as speedSides } from "./speed/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
 import { benchCases as streamCases } from "./streams/cases.ts";
 import { benchCases as topicCases } from "./topics/bench.ts";
@@ -42,12 +42,9 @@ const nats = "@nats-io/transport-node";
 /** All benchmarks by name. */
 export const subjects: Readonly<Record<string, Subject>> = {
   speed: {
-    summary:
-      "Writes, reads, jobs and event logs, compared with Redis, BullMQ, etcd and JetStream (Linux only)",
+    summary: "Writes, reads and jobs, compared with Redis, BullMQ and etcd (Linux only)",
     ...eachOf(speedCases),
-    quick: speedCases
-      .map(({ name }) => name)
-      .filter((name) => /^(set|get|counter|job|append|events)/.test(name)),
+    quick: speedCases.map(({ name }) => name).filter((name) => /^(set|get|counter|job)/.test(name)),
     titles: {
       "set-N": "Writes, N at a time",
       "set-N-replicated": "Writes to three data nodes, N at a time",
@@ -61,9 +58,6 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "jobs-N-replicated": "Jobs on three data nodes, N added at a time",
       "job-drain": "Running jobs from a backlog",
       "job-latency": "From adding a job to its start",
-      "append-N": "Appending events of 1 kB to three data nodes, N at a time",
-      "events-N": "Appending N events at a time while a consumer group handles them",
-      "events-with-keys": "The same with 10,000 keys, whose order JetStream does not keep",
       "with-keys": "Jobs with keys",
       "with-priorities": "Jobs with priorities",
       "with-delays": "Jobs with delays",
@@ -74,11 +68,23 @@ export const subjects: Readonly<Record<string, Subject>> = {
       idle: "Three idle servers and ten idle clients",
       "workers-N": "Jobs with N worker processes",
       "growth-keys": "Writes to a large map",
-      "growth-log": "A log grows from 5 MB to 5 GB, and is replayed beside single appends",
       "growth-jobs": "Running jobs from a large backlog",
     },
     sides: speedSides,
-    packages: ["ioredis", "bullmq", "etcd3", "@nats-io/jetstream"],
+    packages: ["ioredis", "bullmq", "etcd3"],
+  },
+  "event-logs": {
+    summary: "Appends and consumer groups, compared with NATS JetStream (Linux only)",
+    ...eachOf(logCases),
+    quick: ["append-1", "append-256", "events-256"],
+    titles: {
+      "append-N": "Appending events of 1 kB to three data nodes, N at a time",
+      "events-N": "Appending N events at a time while a consumer group handles them",
+      "events-with-keys": "The same with 10,000 keys, whose order JetStream does not keep",
+      "growth-log": "A log grows from 5 MB to 5 GB, and is replayed beside single appends",
+    },
+    sides: speedSides,
+    packages: ["@nats-io/jetstream"],
   },
   data: {
     summary: "Maps, locks and transactions, compared with etcd",

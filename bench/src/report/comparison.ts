@@ -21,6 +21,7 @@ const bullmq = ["bullmq", "BullMQ"] as const;
 
 const data = { subject: "data", rate: "PerSecond" };
 const speed = { subject: "speed", rate: "PerSecond" };
+const logs = { subject: "event-logs", rate: "PerSecond" };
 const calls = { subject: "functions", rate: "CallsPerSecond" };
 const topics = { subject: "topics", rate: "MessagesPerSecond", case: "rate-objects" };
 const streams = { subject: "streams", rate: "ItemsPerSecond" };
@@ -87,14 +88,14 @@ const rows: readonly Row[] = [
   },
   {
     task: "Appending events of 1 kB, 256 at a time",
-    ...speed,
+    ...logs,
     case: "append-256",
     peer: jetStream,
   },
-  { task: "Appending events of 1 kB, one at a time", ...speed, case: "append-1", peer: jetStream },
+  { task: "Appending events of 1 kB, one at a time", ...logs, case: "append-1", peer: jetStream },
   {
     task: "Appending and handling events of 1 kB",
-    ...speed,
+    ...logs,
     case: "events-256",
     peer: jetStream,
     isInReadme: true,

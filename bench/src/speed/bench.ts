@@ -63,15 +63,6 @@ export const benchCases: readonly BenchCase[] = [
   compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withBullmq),
   compare("job-drain", inRounds(drain(100_000)), single, withBullmq),
   compare("job-latency", inRounds(jobs(1, { pauseMs: 5 })), single, withBullmq),
-  compare("append-1", inRounds(calls("add", 1, 0), longWarmUp), log, ...withJetStream),
-  compare("append-256", inRounds(calls("add", 256, 0), longWarmUp), log, ...withJetStream),
-  compare("events-256", inRounds(jobs(256), longWarmUp), log, ...withJetStream),
-  compare(
-    "events-with-keys",
-    inRounds(jobs(256, { feature: "keys" }), longWarmUp),
-    log,
-    ...withJetStream,
-  ),
   compare("with-keys", inRounds(jobs(64, { feature: "keys" })), single),
   compare("with-priorities", inRounds(jobs(64, { feature: "priorities" })), single),
   compare("with-delays", inRounds(jobs(64, { feature: "delays" })), single),
@@ -91,12 +82,25 @@ export const benchCases: readonly BenchCase[] = [
     start: single,
     workload: calls("set", 128, 1_000),
   }),
-  compare("growth-log", largeLog, mosaik(1, { isLog: true })),
   compare("growth-jobs", inRounds(drain(1_000_000)), single, {
     name: "littleData",
     start: single,
     workload: drain(30_000),
   }),
+];
+
+/** The cases of event logs, which have a report of their own. */
+export const logCases: readonly BenchCase[] = [
+  compare("append-1", inRounds(calls("add", 1, 0), longWarmUp), log, ...withJetStream),
+  compare("append-256", inRounds(calls("add", 256, 0), longWarmUp), log, ...withJetStream),
+  compare("events-256", inRounds(jobs(256), longWarmUp), log, ...withJetStream),
+  compare(
+    "events-with-keys",
+    inRounds(jobs(256, { feature: "keys" }), longWarmUp),
+    log,
+    ...withJetStream,
+  ),
+  compare("growth-log", largeLog, mosaik(1, { isLog: true })),
 ];
 
 /** A case in which our build runs beside other sides, and beside the baseline if there is one. */
