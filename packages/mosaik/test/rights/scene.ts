@@ -27,7 +27,7 @@ export interface Claims {
 }
 
 /** A rule that asks for a ticket of a class. Like `jwtTickets()`, it answers asynchronously. */
-export function holds(wanted: string): TicketRule {
+function holds(wanted: string): TicketRule {
   return async ({ peer, tickets }, now) => {
     const valid = tickets.flatMap((ticket) => {
       const claims: Claims & { readonly peer: PeerId } = JSON.parse(ticket);

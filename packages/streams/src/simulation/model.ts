@@ -11,7 +11,7 @@ export interface Order {
 }
 
 /** So many keys make a state larger than the smaller windows. */
-export const keys = 23;
+const keys = 23;
 
 export function orderOf(run: number, n: number): Order {
   return { run, n, key: n % keys, isEven: n < 0 || n % 2 === 0, padding: "x".repeat(200) };

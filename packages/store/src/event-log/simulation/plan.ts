@@ -2,7 +2,7 @@ import { type Conditions, type Dice, faultNames } from "@mosaik/simulator";
 import type { LogRetention } from "../index.ts";
 
 /** What the handler of an event does. */
-export const behaviours = [
+const behaviours = [
   /** It returns at once, so that its worker begins to prefetch. */
   "quick",
   "slow",

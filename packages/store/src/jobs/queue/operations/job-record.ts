@@ -139,7 +139,7 @@ export interface JobWithOutput extends JobRecord {
 }
 
 /** Who has declined a job, and why. */
-export interface Decline {
+interface Decline {
   /** The latest reason. */
   readonly reason: string;
   /** The time of the first decline, and the version of the latest. */
