@@ -1,3 +1,4 @@
+import { createLogger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { inCluster, leaderOf } from "../../../test/cluster.ts";
@@ -194,5 +195,27 @@ describe("the retention", () => {
       await cluster.sleep(10_000);
       expect(await valuesOf(log)).toEqual([1]);
       expect(await valuesOf(Other.createHandle(node.data.client))).toEqual([]);
+    }));
+});
+
+describe("a definition that differs from the log", () => {
+  it("warns if it changes the retention, but not if it sets the first", () =>
+    inCluster(async (cluster) => {
+      const warnings: string[] = [];
+      const log = createLogger(
+        (level, _name, text) => void (level === "warn" && warnings.push(text)),
+      );
+      const node = await cluster.dataNode({ founders: "this-node" }, { log });
+      await node.open(numbers({ retain: { forMs: 5_000 } }));
+      expect(warnings).toEqual([]);
+      await node.open(numbers());
+      expect(warnings).toEqual([expect.stringContaining("has changed the retention")]);
+    }));
+
+  it("ends a read at an event that its schema refuses", () =>
+    withLog({}, async (log, _cluster, node) => {
+      await append(log, [1, 2]);
+      const strict = await node.open(defineEventLog("events", { schema: z.number().max(1) }));
+      await expect(valuesOf(strict)).rejects.toMatchObject({ code: "UNREADABLE_VALUE" });
     }));
 });
