@@ -107,7 +107,7 @@ export class EventLog<Value, Input = Value> {
     checkOptions("appendMany()", options, waitOptions);
     const encoded = [...events].map((event) => {
       const isEntry = typeof event === "object" && event !== null && "value" in event;
-      checkType("an event of appendMany()", "an object such as { value }", event, isEntry);
+      checkType("an event of appendMany()", "wrapped as { value: event }", event, isEntry);
       checkOptions("an event of appendMany()", event, eventWithValue);
       return this.#format.newEvent(event.value, event);
     });

@@ -77,7 +77,7 @@ describe("appending", () => {
 
   it("refuses bad input with a clear error", () =>
     withLog({}, async (log) => {
-      await expect(log.appendMany([1] as never)).rejects.toThrow("an object such as { value }");
+      await expect(log.appendMany([1] as never)).rejects.toThrow("wrapped as { value: event }");
       await expect(log.append("1" as never)).rejects.toMatchObject({ code: "INVALID_VALUE" });
       await expect(log.append(1, { key: "" })).rejects.toThrow("the key of an event");
       expect(() => log.read({ start: { sinceMs: 3_600_000 } })).toThrow("Date.now() - 3600000");
