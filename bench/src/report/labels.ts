@@ -59,6 +59,7 @@ export const labels: Readonly<Record<string, string>> = {
   newMegabytes: "Memory of the new server (MB)",
   newCpuMs: "CPU time of the new server (ms)",
   fillSeconds: "Time to store the data (s)",
+  coldMegabytes: "Memory before the warm-up (MB)",
   beforeMegabytes: "Memory before (MB)",
   beforeDiskMegabytes: "Disk space before (MB)",
   filledMegabytes: "Memory when filled (MB)",

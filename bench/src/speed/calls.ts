@@ -92,6 +92,8 @@ export interface Calls {
   readonly openJetStream: Call<{ readonly ports: readonly number[] }>;
   /** Appends events in large batches. */
   readonly fillLog: Call<{ readonly events: number }>;
+  /** Appends events to another log, which keeps next to none of them. */
+  readonly passEvents: Call<{ readonly events: number }>;
   /** Reads the whole log, and returns the number of its events. */
   readonly replayLog: Call<null, number>;
   readonly openRedis: Call<{ readonly port: number }>;

@@ -123,6 +123,9 @@ export const largeLog: Measure = async (sides, quick) => {
     const megabytes = () => total(system.serverPids, residentMegabytes);
     await bulk.call("fillLog", { events: small });
     await write();
+    const coldMegabytes = [await megabytes()];
+    // Any load lets the heap and the caches grow. This figure tells that from the cost of the data.
+    await bulk.call("passEvents", { events: large / 10 }, timeoutMs);
     const beforeMegabytes = [await megabytes()];
     await bulk.call("fillLog", { events: large - small }, timeoutMs);
     const filledMegabytes = [await megabytes()];
@@ -138,6 +141,7 @@ export const largeLog: Measure = async (sides, quick) => {
     const [aloneUs, slowedUs] = [quantile(alone.timesUs, 0.5), quantile(besideUs, 0.5)];
     return {
       replayedPerSecond: [perSecond],
+      coldMegabytes,
       beforeMegabytes,
       filledMegabytes,
       afterMegabytes: [await megabytes()],

@@ -68,6 +68,10 @@ const answers: Answers<Calls> = {
     store = await (await import("./sides/jetstream.ts")).openJetStream(ports);
   },
   fillLog: ({ events }) => inParts(events, (part) => store.addMany(part.map(newMail))),
+  async passEvents({ events }) {
+    const log = await (await import("./sides/ours.ts")).openShortLog(node);
+    await inParts(events, (part) => log.appendMany(part.map(() => ({ value: newMail() }))));
+  },
   replayLog: async () => (await import("./sides/ours.ts")).replayLog(node),
   async openRedis({ port }) {
     store = await (await import("./sides/redis.ts")).openRedis(port);

@@ -7,6 +7,7 @@ const Users = defineMap("users", { schema });
 const Counters = defineMap("counters", { schema: z.number() });
 const Mails = defineQueue("mails", { schema });
 const Events = defineEventLog("events", { schema });
+const ShortLog = defineEventLog("short", { schema, retain: { bytes: 1024 ** 2 } });
 
 const jobOptions = {
   keys: () => ({ key: `customer ${pick(10_000)}` }),
@@ -100,6 +101,9 @@ export async function openOurLog(node: Node): Promise<Store> {
     unfinishedJobs: async () => (await log.group("group").status())?.lag ?? 1,
   };
 }
+
+/** Opens a log that keeps only its last megabyte. */
+export const openShortLog = (node: Node) => node.open(ShortLog);
 
 /** Reads the whole log, and returns the number of its events. */
 export async function replayLog(node: Node): Promise<number> {
