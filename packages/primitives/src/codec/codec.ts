@@ -191,9 +191,9 @@ export const rawCodec: Codec<Uint8Array> = {
 };
 
 /**
- * A codec for plain JSON (RFC 8259). As with `JSON.stringify`, dates become strings and `undefined`
- * is dropped. It refuses bigints, bytes, and objects whose content JSON would lose, such as maps
- * and sets, with `INVALID_VALUE`.
+ * A codec for plain JSON (RFC 8259). As with `JSON.stringify`, dates become strings, and a field that
+ * is `undefined` is left out. With `INVALID_VALUE`, it refuses bigints, bytes, objects whose content
+ * JSON would lose, such as maps and sets, and values that JSON would turn into `null`, such as `NaN`.
  *
  * @example
  * ```ts
@@ -224,8 +224,9 @@ export const jsonCodec: Codec = {
     }),
 };
 
-/** JSON would write a map as `{}`, and bytes as an object with a field for each byte. */
+/** JSON would write a map as `{}`, bytes as an object with a field for each byte, and `NaN` as `null`. */
 function throwIfContentIsLost(value: unknown): void {
+  if (typeof value === "number" && !Number.isFinite(value)) throw becomesNull(String(value));
   if (typeof value !== "object" || value === null) return;
   if (isBinary(value)) {
     const message = `JSON cannot encode a value of type ${binaryTypeOf(value)}: use the default codec, or send a base64 string`;
@@ -233,7 +234,16 @@ function throwIfContentIsLost(value: unknown): void {
   }
   if (typeof Reflect.get(value, "toJSON") === "function") return;
   if (!Array.isArray(value) && !isPlainObject(value)) throwIfOpaque("JSON", value);
+  for (const item of Array.isArray(value) ? value : []) {
+    if (item === undefined || typeof item === "function" || typeof item === "symbol")
+      throw becomesNull(`an array item of type ${typeof item}`);
+  }
   for (const item of Object.values(value)) throwIfContentIsLost(item);
+}
+
+function becomesNull(what: string): MosaikError {
+  const message = `JSON cannot encode ${what}, which would arrive as null: replace it, or use the default codec`;
+  return new MosaikError("INVALID_VALUE", message, { detail: "unencodable" });
 }
 
 /**

@@ -81,6 +81,13 @@ describe("json", () => {
     }
   });
 
+  it("refuses values that would arrive as null, and leaves out a field that is undefined", () => {
+    for (const value of [Number.NaN, -Infinity, [undefined], [() => {}]]) {
+      expect(() => jsonCodec.encode({ value })).toThrow("would arrive as null");
+    }
+    expect(decodeUtf8(jsonCodec.encode({ note: undefined }))).toBe("{}");
+  });
+
   it("checks what toJSON makes of a value, not the value", () => {
     const bad = { toJSON: () => JSON.parse('{"__proto__":1}') };
     expect(() => jsonCodec.encode({ bad })).toThrow('key "__proto__"');
