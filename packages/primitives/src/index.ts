@@ -135,5 +135,6 @@ export {
   type Tracer,
   traceBytesMax,
 } from "./tracer.ts";
+export { findUnknownFields, restoreUnknownFields } from "./unknown-fields.ts";
 export { copyValue, isPlainData, isSameValue, looksTheSame } from "./value-tree.ts";
 export { type Condition, condition, type Watch, WatchSource } from "./watch.ts";

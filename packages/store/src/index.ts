@@ -100,7 +100,7 @@ export {
   encodeKeyPrefix,
   isCollectionKey,
 } from "./encoding/key-format.ts";
-export { type KeyPrefix, type KeySelection, Keys } from "./encoding/keys.ts";
+export { type KeyPrefix, type KeySelection, Keys, type WatchedKeys } from "./encoding/keys.ts";
 export { formatKey, formatValue, parseKey, parseValue } from "./encoding/text.ts";
 export {
   decodeNumberValue,
@@ -187,6 +187,7 @@ export {
 } from "./map/operations.ts";
 export { defineSet, type SetHandle, type SharedSet } from "./map/set.ts";
 export type { SetChange, SetReplica, SetView } from "./map/set-replica.ts";
+export type { UpdateOptions } from "./map/update.ts";
 export {
   changeRankedItem,
   countItems,

@@ -3,6 +3,7 @@ import {
   abortable,
   every,
   MosaikError,
+  onAbort,
   type Watch,
   WatchSource,
   waitAtMost,
@@ -36,7 +37,7 @@ import { Gatherer, type ListOperation } from "./gatherer.ts";
 import { Leases } from "./leases.ts";
 import { localReaders } from "./local-readers.ts";
 import { ReadQueue } from "./read-queue.ts";
-import type { QueueHost } from "./requests.ts";
+import type { PendingRequest, QueueHost } from "./requests.ts";
 import { type ChangeListener, type SubscribeOptions, Subscriptions } from "./subscriptions.ts";
 import { WriteSession } from "./write-session.ts";
 
@@ -236,12 +237,35 @@ export class KeyspaceClient implements Executor {
     const series = calls.length > 1 ? Symbol("series") : undefined;
     try {
       for (const call of calls) {
-        const { outputs } = await this.#write(this.#writes, [call], options?.signal, series);
+        const { outputs } = await this.#write(this.#writes, [call], options?.signal, { series });
         take(outputs[0] as Output); // the output of that call
       }
     } finally {
       if (series !== undefined) this.#writes.endSeries(series);
     }
+  }
+
+  /**
+   * Carries out a write once `check` has resolved, or rejects with the error of `check`. The write keeps its place
+   * meanwhile, so later writes of this client wait for the check, which must therefore only read.
+   */
+  async runAfterCheck<Output>(
+    call: Call<Output>,
+    check: (signal: AbortSignal) => Promise<void>,
+    options?: WaitOptions,
+  ): Promise<Output> {
+    const refusal = new AbortController();
+    using _aborting = onAbort(options?.signal, (reason) => refusal.abort(reason));
+    let isChecking = true;
+    void check(refusal.signal)
+      .catch((error: unknown) => refusal.abort(error))
+      .then(() => {
+        isChecking = false;
+        this.#writes.resume();
+      });
+    const isHeld = (): boolean => isChecking;
+    const { outputs } = await this.#write(this.#writes, [call], refusal.signal, { isHeld });
+    return outputs[0] as Output; // the output of that call
   }
 
   /**
@@ -338,12 +362,12 @@ export class KeyspaceClient implements Executor {
     session: WriteSession,
     calls: readonly Call[],
     signal: AbortSignal | undefined,
-    series?: symbol,
+    order?: Pick<PendingRequest, "series" | "isHeld">,
   ): Promise<Written> {
     this.#gatherer.flush();
     this.#check(calls, signal);
     const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
-    return decodeWriteOutcome(await this.#request(session, bytes, signal, series), calls);
+    return decodeWriteOutcome(await this.#request(session, bytes, signal, order), calls);
   }
 
   /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
@@ -373,7 +397,7 @@ export class KeyspaceClient implements Executor {
     queue: WriteSession | ReadQueue,
     bytes: Uint8Array,
     signal: AbortSignal | undefined,
-    series?: symbol,
+    order?: Pick<PendingRequest, "series" | "isHeld">,
   ): Promise<Uint8Array> {
     const deadlineMs = this.#waitedMs + requestTimeoutMs;
     const outcome = new Promise<Uint8Array>((resolve, failed) => {
@@ -381,7 +405,8 @@ export class KeyspaceClient implements Executor {
         this.#sawVersion(versionOfOutcome(answer));
         resolve(answer);
       };
-      queue.add({ bytes, deadlineMs, signal, series, answered, failed });
+      const { series, isHeld } = order ?? {};
+      queue.add({ bytes, deadlineMs, signal, series, isHeld, answered, failed });
     });
     this.#wake();
     return signal === undefined ? outcome : abortable(outcome, signal);

@@ -30,6 +30,8 @@ export interface PendingRequest {
   readonly signal: AbortSignal | undefined;
   /** Marks the writes of one series, between which no other write may come. */
   readonly series?: symbol | undefined;
+  /** While this is true, neither this write nor a later write is sent. */
+  readonly isHeld?: (() => boolean) | undefined;
   answered(outcome: Uint8Array): void;
   failed(error: MosaikError): void;
 }

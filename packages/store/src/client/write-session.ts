@@ -217,6 +217,8 @@ export class WriteSession {
     const link = this.#host.link();
     if (link === undefined || this.#pause !== undefined) return;
     this.#formFrames();
+    // All waiting writes may have been aborted.
+    if (!this.isBusy) return this.resume();
     for (const frame of this.#frames) if (frame.id === undefined) this.#transmit(frame, link);
   }
 
@@ -247,6 +249,7 @@ export class WriteSession {
         // A large write travels alone, because only then is it sure to fit into an entry of the log.
         if (writes.length > 0 && bytes + write.bytes.byteLength > messageBytesTarget) break;
         if (this.#series !== undefined && write.series !== this.#series) break;
+        if (write.isHeld?.()) break;
         if (write.signal?.aborted) this.#budget.give(write);
         else {
           this.#series = write.series;

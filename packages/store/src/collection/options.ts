@@ -28,9 +28,19 @@ export interface ValueOptions<Value, Input = Value> {
    * numbers bypass the codec, so that the data nodes can increment them. Default: superjson.
    */
   readonly codec?: Codec | undefined;
+  /**
+   * What a write does to the fields of a stored value that this schema strips, because another release has added them.
+   * Default: `"keep"`, with which a write preserves them or fails with `REJECTED`. `"drop"` erases them, which suits
+   * caches, and a release that removes a field on purpose.
+   */
+  readonly unknownFields?: "keep" | "drop" | undefined;
 }
 
-export const valueOptions: OptionNames<ValueOptions<never>> = { schema: true, codec: true };
+export const valueOptions: OptionNames<ValueOptions<never>> = {
+  schema: true,
+  codec: true,
+  unknownFields: true,
+};
 
 /**
  * A size limit for one collection, within the quota of the whole key space. A write that would

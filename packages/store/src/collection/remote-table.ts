@@ -2,16 +2,24 @@ import { inBatches, isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { Executor, WaitOptions } from "../client/client.ts";
 import { pageBytesMax, pageEntriesMax } from "../config.ts";
 import { type Page, type PageRequest, readPage } from "../engine/common-operations.ts";
-import { type CollectionRef, call, type Operation } from "../engine/operation.ts";
+import {
+  type CollectionRef,
+  call,
+  type Operation,
+  type WriteOperation,
+} from "../engine/operation.ts";
 import { type Entry, type Key, keyAfter, type Range } from "../engine/table.ts";
 import { getTtl } from "../map/operations.ts";
+import { type Protection, runOverwrite } from "./overwrite.ts";
 
 /** One collection, reached through a client or through a transaction. The handles of all kinds are built on it. */
 export class RemoteTable {
   readonly collection: CollectionRef;
   readonly #executor: Executor;
+  readonly #protection: Protection;
 
-  constructor(executor: Executor, collection: CollectionRef) {
+  constructor(executor: Executor, collection: CollectionRef, protection: Protection = {}) {
+    this.#protection = protection;
     this.#executor = executor;
     this.collection = collection;
   }
@@ -22,6 +30,16 @@ export class RemoteTable {
     options: WaitOptions | undefined,
   ): Promise<Output> {
     return this.#executor.run(call(this.collection, operation, input), { signal: options?.signal });
+  }
+
+  /** Like `run`, for a write that may replace stored values, whose unknown fields it must not erase. */
+  overwrite<Input, Output>(
+    operation: WriteOperation<Input, Output>,
+    input: NoInfer<Input>,
+    options: WaitOptions | undefined,
+  ): Promise<Output> {
+    const write = call(this.collection, operation, input);
+    return runOverwrite(this.#executor, write, this.#protection, { signal: options?.signal });
   }
 
   /** The milliseconds that an entry has left, `Infinity` if it never expires, or `undefined` if there is none. */

@@ -13,7 +13,7 @@ import { writeBytesMax } from "../config.ts";
 import { describePlace } from "../encoding/errors.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
 import { decodeNumberValue, encodeNumberValue } from "../encoding/value-format.ts";
-import type { Expected, Values } from "../encoding/values.ts";
+import type { Values } from "../encoding/values.ts";
 import type { Key } from "../engine/table.ts";
 import {
   addEntries,
@@ -75,7 +75,7 @@ export class RemoteValues<Value> {
     checkOptions("set()", options, setOptions);
     const lifetime = lifetimeOf(this.#name, options);
     const entries = [[slot.encoded, this.encode(slot, value)] as const];
-    return this.#table.run(setEntries, { entries, lifetime }, options);
+    return this.#table.overwrite(setEntries, { entries, lifetime }, options);
   }
 
   async setIfAbsent(slot: Slot, value: unknown, options: TtlOptions | undefined): Promise<boolean> {
@@ -93,11 +93,12 @@ export class RemoteValues<Value> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const lifetime = lifetimeOf(this.#name, options, "keep");
     const next = nextValue === undefined ? null : this.encode(slot, nextValue);
-    const swap = (expected: Comparison | null): Promise<boolean> =>
+    const swap = (expected: Comparison | null, next: Uint8Array | null): Promise<boolean> =>
       this.#table.run(swapEntry, { key: slot.encoded, expected, next, lifetime }, options);
-    if (expectedValue === undefined) return swap(null);
+    if (expectedValue === undefined) return swap(null, next);
     const read = () => this.#table.run(getValue, slot.encoded, options);
-    return swapIfEqual(this.#values.expect(expectedValue, slot.key), swap, read);
+    const change = { key: slot.key, expected: expectedValue, next };
+    return swapIfEqual<typeof next>(this.#values, change, swap, read);
   }
 
   async increment(slot: Slot, by: number, options: IncrementOptions = {}): Promise<number> {
@@ -175,19 +176,28 @@ export function encodeToFit<Value>(
 
 /**
  * Carries out a compare-and-set. Data nodes compare bytes, but an equal value may be stored as other bytes. So after a
- * mismatch this node compares the stored value itself, and tries again with exactly its bytes.
+ * mismatch this node compares the stored value itself, and tries again with exactly its bytes. Only such a value can
+ * have unknown fields, which the new value then keeps.
  */
-export async function swapIfEqual(
-  expected: Expected,
-  swap: (expected: Comparison) => Promise<boolean>,
+export async function swapIfEqual<Next extends Uint8Array | null>(
+  values: Values<unknown>,
+  change: {
+    readonly key?: CollectionKey | undefined;
+    readonly expected: unknown;
+    readonly next: Next;
+  },
+  swap: (expected: Comparison, next: Next | Uint8Array) => Promise<boolean>,
   read: () => Promise<Uint8Array | undefined>,
 ): Promise<boolean> {
+  const expected = values.expect(change.expected, change.key);
   const comparisonOf = (bytes: Uint8Array): Comparison =>
     bytes.byteLength > comparedBytesMax ? { sha256: sha256(bytes) } : bytes;
+  let next: Next | Uint8Array = change.next;
   for (let bytes = expected.bytes; ; ) {
-    if (bytes !== undefined && (await swap(comparisonOf(bytes)))) return true;
+    if (bytes !== undefined && (await swap(comparisonOf(bytes), next))) return true;
     bytes = await read();
     if (bytes === undefined || !expected.matches(bytes)) return false;
+    if (change.next !== null) next = values.keepUnknownFields(bytes, change.next, change.key);
   }
 }
 

@@ -40,6 +40,14 @@ export interface KeySelection<K> {
   readonly reverse?: boolean | undefined;
 }
 
+/** Selects the keys that a watch follows, with at most one of these options. Default: all keys. */
+export interface WatchedKeys<K> {
+  /** Only this key of a map, or this member of a set. */
+  readonly key?: K;
+  /** Only strings that begin with this text, or tuples that begin with these elements. */
+  readonly prefix?: KeyPrefix<K> | undefined;
+}
+
 const keyTypes =
   "it must be a string, a number other than NaN, a bigint of 64 bits, a boolean, or a tuple of these";
 
@@ -91,10 +99,22 @@ export class Keys<K extends CollectionKey> {
   prefix(prefix: KeyPrefix<K> | undefined): Key {
     if (prefix === undefined) return "";
     const given: unknown = prefix;
+    if (typeof given === "string") this.#checkIsNormalized(given);
     if (typeof given === "string" || (isCollectionKey(given) && typeof given === "object")) {
       return encodeKeyPrefix(given);
     }
     throw invalid(this.#place("prefix"), "it must be a string, or the first elements of a tuple");
+  }
+
+  /** Returns the encoded prefix of the keys that a watch follows. @throws `TypeError` or `INVALID_VALUE`. */
+  watched(selection: WatchedKeys<K> = {}): Key {
+    // A key that is `undefined` by mistake is refused below, because it must not select all keys.
+    if (!("key" in selection)) return this.prefix(selection.prefix);
+    if (selection.prefix !== undefined) {
+      throw new TypeError(`a watch of "${this.#collection}" cannot have both key and prefix`);
+    }
+    // No encoded key is the prefix of another key.
+    return this.encode(selection.key as K); // `encode` validates it
   }
 
   /** Encodes a range. Its bounds need not fit the schema, because they need not be keys. @throws `INVALID_VALUE`. */
@@ -108,6 +128,17 @@ export class Keys<K extends CollectionKey> {
       ...(lowestEnd !== undefined && { end: lowestEnd }),
       reverse,
     };
+  }
+
+  /**
+   * A prefix that the schema would change matches no key. It is tried as the beginning of a longer key, because `trim()`
+   * changes the key "new ", but not the keys that begin with it.
+   */
+  #checkIsNormalized(prefix: string): void {
+    const key = this.#normalizeBound(`${prefix}a`);
+    if (typeof key !== "string" || key.startsWith(prefix)) return;
+    const problem = `no key can begin with ${JSON.stringify(prefix)}, because the key schema turns ${JSON.stringify(`${prefix}a`)} into ${JSON.stringify(key)}; pass the prefix in the form in which keys are stored`;
+    throw invalid(this.#place("prefix"), problem);
   }
 
   #bound(field: string, bound: unknown): Key | undefined {

@@ -10,6 +10,7 @@ import {
 } from "@mosaik/primitives";
 import { invalid, unreadable, type ValuePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";
+import type { UnknownFields } from "./unknown-fields.ts";
 import { decodeValue, encodeValue, wrapCodecBytes } from "./value-format.ts";
 
 /** The value that a comparison expects. Created by {@link Values.expect}. */
@@ -30,6 +31,8 @@ export interface Expected {
 export class Values<Value> {
   /** The id of the codec, for the `CollectionRef`. */
   readonly codecId: string;
+  /** Set if writes must not erase the fields that the schema strips. */
+  readonly unknownFields: UnknownFields | undefined;
   readonly #collection: string;
   readonly #schema: Schema<Value> | undefined;
   readonly #codec: Codec;
@@ -44,7 +47,9 @@ export class Values<Value> {
     schema: Schema<Value> | undefined,
     codec: Codec = superjsonCodec,
     field = "value",
+    unknownFields?: UnknownFields,
   ) {
+    this.unknownFields = unknownFields;
     this.codecId = codec.id;
     this.#collection = collection;
     this.#schema = schema;
@@ -81,7 +86,13 @@ export class Values<Value> {
     const decoded = decodeValue(this.#codec, bytes);
     const read = decoded.ok && this.#schema ? validate(this.#schema, decoded.value) : decoded;
     if (!read.ok) throw unreadable(this.#place(key), read.error);
+    if (decoded.ok) this.unknownFields?.noteRead(decoded.value, read.value);
     return read.value as Value; // the output of the schema
+  }
+
+  /** Returns `next` with the unknown fields of the value that it was derived from. @throws `REJECTED`. */
+  keepUnknownFields(stored: Uint8Array, next: Uint8Array, key?: CollectionKey): Uint8Array {
+    return this.unknownFields?.restore(stored, next, key) ?? next;
   }
 
   /**

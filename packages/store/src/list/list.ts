@@ -1,6 +1,7 @@
 import { checkInteger, checkOptions, waitOptions } from "@mosaik/primitives";
 import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
 import type { CollectionDefinition } from "../client/definition.ts";
+import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
@@ -26,7 +27,7 @@ import {
 } from "../collection/options.ts";
 import { RemoteTable } from "../collection/remote-table.ts";
 import { decodeRemoved, encodeToFit, onlySlot, swapIfEqual } from "../collection/remote-values.ts";
-import { Values } from "../encoding/values.ts";
+import type { Values } from "../encoding/values.ts";
 import { countEntries } from "../engine/common-operations.ts";
 import { clearEntries } from "../engine/entry-operations.ts";
 import type { CollectionRef } from "../engine/operation.ts";
@@ -78,14 +79,15 @@ export function defineList<Value, Input = Value>(
   },
 ): CollectionDefinition<SharedList<Value, Input>, ListHandle<Value, Input>> {
   checkDefinitionOptions("defineList", name, options, { ...valueOptions, limit: true });
-  const values = new Values<Value>(name, options.schema, options.codec);
   const limit = readLimit(name, options.limit, { mayEvict: false });
-  const collection = { name, kind: "list", codec: values.codecId, ...limit };
-  const parts = { collection, values, tracking: trackList(new FrozenValues(values)) };
+  const collection = { name, kind: "list", codec: codecIdOf(options), ...limit };
+  const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
+    return { collection, values, tracking: trackList(new FrozenValues(values)) };
+  });
   return {
     ...collection,
-    createHandle: (client) => new SharedList(client, parts),
-    createTransactionHandle: (transaction) => new ListHandle(transaction, parts),
+    createHandle: (client) => new SharedList(client, partsOf(client)),
+    createTransactionHandle: (transaction, client) => new ListHandle(transaction, partsOf(client)),
   };
 }
 
@@ -107,7 +109,7 @@ export class ListHandle<Value = unknown, Input = Value> {
 
   constructor(executor: Executor, { collection, values }: ListParts<Value>) {
     this.name = collection.name;
-    this.#table = new RemoteTable(executor, collection);
+    this.#table = new RemoteTable(executor, collection, { unknownFields: values.unknownFields });
     this.#values = values;
   }
 
@@ -260,6 +262,8 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Replaces the value at an index. **This removes the value's TTL**, unless you pass `keepTtl` or
    * a new `ttlMs`.
    *
+   * @throws `REJECTED` if the write would erase fields that this node's schema does not know. See
+   * {@link MapHandle.set}.
    * @throws `REJECTED` if the index is outside the list. `INVALID_VALUE` if the schema rejects the
    * input, `TOO_LARGE` if it exceeds the size limit, and `QUOTA_EXCEEDED` if there is no room for
    * it. `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
@@ -274,7 +278,7 @@ export class ListHandle<Value = unknown, Input = Value> {
     checkOptions("set()", options, setOptions);
     const lifetime = lifetimeOf(this.name, options);
     const input = { index: this.#index(index), value: this.#encode(value), lifetime };
-    return this.#table.run(setListItem, input, options);
+    return this.#table.overwrite(setListItem, input, options);
   }
 
   /**
@@ -300,10 +304,12 @@ export class ListHandle<Value = unknown, Input = Value> {
   ): Promise<boolean> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const lifetime = lifetimeOf(this.name, options, "keep");
-    const input = { index: this.#index(index), value: this.#encode(next), lifetime };
+    const input = { index: this.#index(index), lifetime };
     return swapIfEqual(
-      this.#values.expect(expected),
-      (bytes) => this.#table.run(changeListItem, { ...input, expected: bytes }, options),
+      this.#values,
+      { expected, next: this.#encode(next) },
+      (bytes, value) =>
+        this.#table.run(changeListItem, { ...input, expected: bytes, value }, options),
       async () => (await this.#table.run(readListItem, index, options))?.value,
     );
   }

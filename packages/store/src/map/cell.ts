@@ -1,6 +1,7 @@
 import { checkOptions, type Schema, waitOptions } from "@mosaik/primitives";
 import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
 import type { CollectionDefinition } from "../client/definition.ts";
+import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
@@ -21,12 +22,13 @@ import {
   valueOptions,
 } from "../collection/options.ts";
 import { onlySlot, RemoteValues } from "../collection/remote-values.ts";
-import { Values } from "../encoding/values.ts";
+import type { Values } from "../encoding/values.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import { type CellChange, type CellReplica, type CellView, trackCell } from "./cell-replica.ts";
 import { KeyedTable } from "./keyed-table.ts";
+import { type UpdateOptions, updateValue } from "./update.ts";
 
-/** What all handles of the definition of a cell or a write-once value share. */
+/** What all handles of the definition of a cell or a write-once value on one node share. */
 export interface CellParts<Value> {
   readonly collection: CollectionRef;
   readonly schema: Schema<Value>;
@@ -34,15 +36,18 @@ export interface CellParts<Value> {
   readonly tracking: Tracking<CellReplica<Value>, CellChange<Value>>;
 }
 
-/** Creates the {@link CellParts} of a definition. */
+/** Returns the collection of a definition, and a function that gives its {@link CellParts} for a node. */
 export function cellParts<Value>(
   name: string,
   kind: string,
-  { schema, codec }: ValueOptions<Value, unknown>,
-): CellParts<Value> {
-  const values = new Values<Value>(name, schema, codec);
-  const collection = { name, kind, codec: values.codecId };
-  return { collection, schema, values, tracking: trackCell(new FrozenValues(values)) };
+  options: ValueOptions<Value, unknown>,
+): { collection: CollectionRef; partsOf: (client: KeyspaceClient) => CellParts<Value> } {
+  const collection = { name, kind, codec: codecIdOf(options) };
+  const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
+    const tracking = trackCell(new FrozenValues(values));
+    return { collection, schema: options.schema, values, tracking };
+  });
+  return { collection, partsOf };
 }
 
 /**
@@ -63,11 +68,11 @@ export function defineCell<Value, Input = Value>(
   options: ValueOptions<Value, Input>,
 ): CollectionDefinition<SharedCell<Value, Input>, CellHandle<Value, Input>> {
   checkDefinitionOptions("defineCell", name, options, valueOptions);
-  const parts = cellParts<Value>(name, "cell", options);
+  const { collection, partsOf } = cellParts<Value>(name, "cell", options);
   return {
-    ...parts.collection,
-    createHandle: (client) => new SharedCell(client, parts),
-    createTransactionHandle: (transaction) => new CellHandle(transaction, parts),
+    ...collection,
+    createHandle: (client) => new SharedCell(client, partsOf(client)),
+    createTransactionHandle: (transaction, client) => new CellHandle(transaction, partsOf(client)),
   };
 }
 
@@ -79,12 +84,16 @@ export function defineCell<Value, Input = Value>(
 export class CellHandle<Value, Input = Value> {
   /** The name of the cell. */
   readonly name: string;
+  readonly #executor: Executor;
   readonly #table: KeyedTable;
   readonly #remote: RemoteValues<Value>;
+  readonly #values: Values<Value>;
 
   constructor(executor: Executor, { collection, schema, values }: CellParts<Value>) {
     this.name = collection.name;
-    this.#table = new KeyedTable(executor, collection);
+    this.#executor = executor;
+    this.#values = values;
+    this.#table = new KeyedTable(executor, collection, { unknownFields: values.unknownFields });
     this.#remote = new RemoteValues(this.#table, values, schema);
   }
 
@@ -105,6 +114,8 @@ export class CellHandle<Value, Input = Value> {
    * Stores a value of up to 500 KiB. **This removes the TTL**, unless you pass `keepTtl` or a new
    * `ttlMs`.
    *
+   * @throws `REJECTED` if the write would erase fields that this node's schema does not know. See
+   * {@link MapHandle.set}.
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
@@ -115,6 +126,24 @@ export class CellHandle<Value, Input = Value> {
    */
   async set(value: Input, options?: SetOptions): Promise<void> {
     return this.#remote.set(onlySlot, value, options);
+  }
+
+  /**
+   * Atomically replaces the value by what `change` makes of it, and resolves with the new value. It
+   * works like {@link MapHandle.update}.
+   *
+   * @throws `NOT_FOUND` if the cell is empty and there is no `initial` value.
+   * @example
+   * ```ts
+   * await banner.update((text) => text.toUpperCase(), { initial: "Welcome" });
+   * ```
+   */
+  async update(
+    change: (value: Value) => Input | PromiseLike<Input>,
+    options?: UpdateOptions<Value>,
+  ): Promise<Value> {
+    const parts = { collection: this.#table.collection, values: this.#values };
+    return updateValue(this.#executor, parts, onlySlot, change, options);
   }
 
   /**

@@ -9,6 +9,7 @@ import {
 import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
 import type { CollectionDefinition } from "../client/definition.ts";
 import { requestOverheadBytes } from "../collection/config.ts";
+import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
@@ -39,14 +40,15 @@ import {
 import { keyBytes } from "../collection/remote-table.ts";
 import { RemoteValues, type Slot } from "../collection/remote-values.ts";
 import { pageEntriesMax, readBytesMax } from "../config.ts";
-import type { CollectionKey } from "../encoding/key-format.ts";
-import { type KeyPrefix, Keys } from "../encoding/keys.ts";
-import { Values } from "../encoding/values.ts";
+import { type CollectionKey, decodeKey } from "../encoding/key-format.ts";
+import { Keys, type WatchedKeys } from "../encoding/keys.ts";
+import type { Values } from "../encoding/values.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import type { Entry, Key } from "../engine/table.ts";
 import { KeyedTable } from "./keyed-table.ts";
 import { type MapChange, type MapReplica, type MapView, trackMap } from "./map-replica.ts";
 import { getValues, setEntries } from "./operations.ts";
+import { type UpdateOptions, updateValue } from "./update.ts";
 
 /** Options of {@link defineMap}. */
 export interface MapOptions<K, Value, Input = Value> extends ValueOptions<Value, Input> {
@@ -70,7 +72,7 @@ const mapOptions: OptionNames<MapOptions<never, never>> = {
   limit: true,
 };
 
-/** What all handles of one definition share. */
+/** What all handles of one definition on one node share. */
 interface MapParts<K extends CollectionKey, Value> {
   readonly collection: CollectionRef;
   readonly schema: Schema<Value>;
@@ -101,16 +103,17 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
   checkDefinitionOptions("defineMap", name, options, mapOptions);
   const { schema } = options;
   const keys = new Keys(name, options.key);
-  const values = new Values<Value>(name, schema, options.codec);
   const limit = readLimit(name, options.limit, { mayEvict: true });
-  const collection = { name, kind: "map", codec: values.codecId, ...limit };
-  const tracking = trackMap(keys, new FrozenValues(values));
-  const parts = { collection, schema, keys, values, tracking };
+  const collection = { name, kind: "map", codec: codecIdOf(options), ...limit };
+  const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
+    const tracking = trackMap(keys, new FrozenValues(values));
+    return { collection, schema, keys, values, tracking };
+  });
   return {
     ...collection,
     schemas: { value: schema, key: options.key },
-    createHandle: (client) => new SharedMap(client, parts),
-    createTransactionHandle: (transaction) => new MapHandle(transaction, parts),
+    createHandle: (client) => new SharedMap(client, partsOf(client)),
+    createTransactionHandle: (transaction, client) => new MapHandle(transaction, partsOf(client)),
   };
 }
 
@@ -137,6 +140,7 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
 export class MapHandle<K extends CollectionKey = string, Value = unknown, Input = Value> {
   /** The name of the map. */
   readonly name: string;
+  readonly #executor: Executor;
   readonly #table: KeyedTable;
   readonly #remote: RemoteValues<Value>;
   readonly #keys: Keys<K>;
@@ -144,7 +148,9 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
 
   constructor(executor: Executor, { collection, schema, keys, values }: MapParts<K, Value>) {
     this.name = collection.name;
-    this.#table = new KeyedTable(executor, collection);
+    this.#executor = executor;
+    const { unknownFields } = values;
+    this.#table = new KeyedTable(executor, collection, { unknownFields, keyOf: decodeKey });
     this.#remote = new RemoteValues(this.#table, values, schema);
     this.#keys = keys;
     this.#values = values;
@@ -221,6 +227,13 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * Stores a value of up to 500 KiB. **This removes the entry's TTL**, unless you pass `keepTtl` or
    * a new `ttlMs`.
    *
+   * To change a part of a value, use `update`. A stored value may have fields that another release
+   * has added, and that this schema strips. A transaction that has read the key keeps them. Any
+   * other `set` replaces the value unseen, until this node has read a value with such fields from
+   * this map. From then on, it reads the stored value first, and refuses to erase them.
+   *
+   * @throws `REJECTED` if the write would erase unknown fields. `data.reason` is `unknown-fields`,
+   * and `data.fields` names them.
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
@@ -231,6 +244,34 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    */
   async set(key: K, value: Input, options?: SetOptions): Promise<void> {
     return this.#remote.set(this.#slot(key), value, options);
+  }
+
+  /**
+   * Atomically replaces a value by what `change` makes of it, and resolves with the new value. The
+   * entry keeps its TTL unless you pass `ttlMs`, and it keeps the fields that another release has
+   * added and this schema strips.
+   *
+   * The call is a transaction, so `change` runs again if another write comes between, and should
+   * have no side effects. The updates that one node makes to a key run in the order of the calls.
+   *
+   * @param change - gets the value as `get` returns it, and returns a value as `set` takes it.
+   * @throws `NOT_FOUND` if the key is missing and there is no `initial` value. `REJECTED` if unknown
+   * fields have no certain place in the new value, as in an array whose items were changed.
+   * @throws Whatever `change` throws, and the errors of `get`, `set` and `node.transaction`.
+   * @example
+   * ```ts
+   * await prices.set("nail", 3);
+   * console.log(await prices.update("nail", (price) => price * 2)); // 6
+   * console.log(await prices.update("bolt", (price) => price * 2, { initial: 5 })); // 10
+   * ```
+   */
+  async update(
+    key: K,
+    change: (value: Value) => Input | PromiseLike<Input>,
+    options?: UpdateOptions<Value>,
+  ): Promise<Value> {
+    const parts = { collection: this.#table.collection, values: this.#values };
+    return updateValue(this.#executor, parts, this.#slot(key), change, options);
   }
 
   /**
@@ -252,7 +293,8 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
 
   /**
    * Atomically replaces a value if it still equals `expected`. Values are compared by content, and
-   * the order of fields does not matter. The entry keeps its TTL, unless you pass `ttlMs`.
+   * the order of fields does not matter. The entry keeps its TTL, unless you pass `ttlMs`, and its
+   * unknown fields, as with `update`.
    *
    * @param expected - a value as `get` returns it, or `undefined` if the key must not exist.
    * @param next - the new value, or `undefined` to delete the entry.
@@ -282,7 +324,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    *
    * The data nodes cannot run your schema. They do enforce `min` and `max`, and the bounds of a
    * schema that supports Standard JSON Schema, such as a Zod or ArkType schema. To enforce any
-   * other rule, increment in a transaction.
+   * other rule, use `update`.
    *
    * @param by - a finite number, which may be negative. Default: 1.
    * @throws `REJECTED` if the increment was refused and nothing has changed. `data.reason` is
@@ -315,8 +357,8 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
   }
 
   /**
-   * Stores many `[key, value]` pairs in order, and treats their TTLs as `set` does. If any entry is
-   * invalid, nothing is written.
+   * Stores many `[key, value]` pairs in order, and treats their TTLs and unknown fields as `set`
+   * does. If any entry is invalid, nothing is written.
    *
    * **The write is atomic only up to 1,000 entries and about 256 KiB.** Larger batches are written
    * in several atomic parts, so readers may see only the first parts. If a later part fails, the
@@ -342,7 +384,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
       encoded,
       ([key, value]) => keyBytes(key) + value.byteLength,
       async (part) => {
-        await this.#table.run(setEntries, { entries: part, lifetime }, options);
+        await this.#table.overwrite(setEntries, { entries: part, lifetime }, options);
         return part.length;
       },
     );
@@ -503,7 +545,8 @@ export class SharedMap<
    * While the data nodes are unreachable, the iteration waits. It ends when you leave the loop, the
    * signal aborts or the node closes.
    *
-   * @param options - `prefix` limits the watch to keys that begin with it.
+   * @param options - `key` limits the watch to one key, and `prefix` to the keys that begin with
+   * it. The data nodes then send no other changes, and a `resync` has only those entries.
    * @throws `DATA_LOST` if the data nodes have lost the key space.
    * @example
    * ```ts
@@ -516,11 +559,11 @@ export class SharedMap<
    * ```
    */
   watch(
-    options?: WatchOptions & { readonly prefix?: KeyPrefix<K> | undefined },
+    options?: WatchOptions & WatchedKeys<K>,
   ): ChangeStream<WatchEvent<MapView<K, Value>, MapChange<K, Value>>> {
-    checkOptions("watch()", options, { ...watchOptions, prefix: true });
+    checkOptions("watch()", options, { ...watchOptions, key: true, prefix: true });
     const { collection, tracking, keys } = this.#parts;
-    const prefix = keys.prefix(options?.prefix);
+    const prefix = keys.watched(options);
     return watchChanges(this.#client, collection, tracking, options, prefix);
   }
 

@@ -40,11 +40,11 @@ export function defineOnce<Value, Input = Value>(
   options: ValueOptions<Value, Input>,
 ): CollectionDefinition<SharedOnce<Value, Input>, OnceHandle<Value, Input>> {
   checkDefinitionOptions("defineOnce", name, options, valueOptions);
-  const parts = cellParts<Value>(name, "once", options);
+  const { collection, partsOf } = cellParts<Value>(name, "once", options);
   return {
-    ...parts.collection,
-    createHandle: (client) => new SharedOnce(client, parts),
-    createTransactionHandle: (transaction) => new OnceHandle(transaction, parts),
+    ...collection,
+    createHandle: (client) => new SharedOnce(client, partsOf(client)),
+    createTransactionHandle: (transaction, client) => new OnceHandle(transaction, partsOf(client)),
   };
 }
 

@@ -23,7 +23,7 @@ import {
 } from "../collection/options.ts";
 import { keyBytes } from "../collection/remote-table.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
-import { type KeyPrefix, Keys } from "../encoding/keys.ts";
+import { Keys, type WatchedKeys } from "../encoding/keys.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import { KeyedTable } from "./keyed-table.ts";
 import { addEntries } from "./operations.ts";
@@ -283,10 +283,10 @@ export class SharedSet<Value extends CollectionKey = string> extends SetHandle<V
    * ```
    */
   watch(
-    options?: WatchOptions & { readonly prefix?: KeyPrefix<Value> | undefined },
+    options?: WatchOptions & WatchedKeys<Value>,
   ): ChangeStream<WatchEvent<SetView<Value>, SetChange<Value>>> {
-    checkOptions("watch()", options, { ...watchOptions, prefix: true });
-    const prefix = this.#members.prefix(options?.prefix);
+    checkOptions("watch()", options, { ...watchOptions, key: true, prefix: true });
+    const prefix = this.#members.watched(options);
     const tracking = trackSet(this.#members);
     return watchChanges(this.#client, this.#collection, tracking, options, prefix);
   }

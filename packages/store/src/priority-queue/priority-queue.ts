@@ -7,6 +7,7 @@ import {
 } from "@mosaik/primitives";
 import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
 import type { CollectionDefinition } from "../client/definition.ts";
+import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
@@ -30,9 +31,9 @@ import {
 } from "../collection/options.ts";
 import { keyBytes, RemoteTable } from "../collection/remote-table.ts";
 import { decodeRemoved, encodeToFit, swapIfEqual } from "../collection/remote-values.ts";
-import type { CollectionKey } from "../encoding/key-format.ts";
+import { type CollectionKey, decodeKey } from "../encoding/key-format.ts";
 import { Keys } from "../encoding/keys.ts";
-import { Values } from "../encoding/values.ts";
+import type { Values } from "../encoding/values.ts";
 import { countEntries, getEntry } from "../engine/common-operations.ts";
 import { clearEntries } from "../engine/entry-operations.ts";
 import type { CollectionRef } from "../engine/operation.ts";
@@ -45,6 +46,7 @@ import {
   decodeRankedItem,
   deleteRankedItems,
   deleteRankedRange,
+  itemHeadBytes,
   itemKeyBytesMax,
   itemPrefix,
   keyOfRank,
@@ -130,14 +132,16 @@ export function definePriorityQueue<
   const { capacity = Number.POSITIVE_INFINITY } = options;
   if (capacity !== Number.POSITIVE_INFINITY) checkInteger(`the capacity of "${name}"`, capacity, 1);
   const keys = new Keys(name, options.key, "key", itemKeyBytesMax);
-  const values = new Values<Value>(name, options.schema, options.codec);
-  const collection = { name, kind: "priority-queue", codec: values.codecId };
-  const tracking = trackPriorityQueue(keys, new FrozenValues(values));
-  const parts = { collection, capacity, keys, values, tracking };
+  const collection = { name, kind: "priority-queue", codec: codecIdOf(options) };
+  const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
+    const tracking = trackPriorityQueue(keys, new FrozenValues(values));
+    return { collection, capacity, keys, values, tracking };
+  });
   return {
     ...collection,
-    createHandle: (client) => new SharedPriorityQueue(client, parts),
-    createTransactionHandle: (transaction) => new PriorityQueueHandle(transaction, parts),
+    createHandle: (client) => new SharedPriorityQueue(client, partsOf(client)),
+    createTransactionHandle: (transaction, client) =>
+      new PriorityQueueHandle(transaction, partsOf(client)),
   };
 }
 
@@ -164,7 +168,11 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   ) {
     this.name = collection.name;
     this.capacity = capacity;
-    this.#table = new RemoteTable(executor, collection);
+    this.#table = new RemoteTable(executor, collection, {
+      unknownFields: values.unknownFields,
+      headerBytes: itemHeadBytes,
+      keyOf: (key) => decodeKey(key.slice(itemPrefix.length)),
+    });
     this.#keys = keys;
     this.#values = values;
   }
@@ -396,7 +404,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   async setValue(key: K, value: Input, options?: WaitOptions): Promise<boolean> {
     checkOptions("setValue()", options, waitOptions);
     const [, encoded, bytes] = this.#encode({ priority: 0, key, value });
-    return this.#table.run(
+    return this.#table.overwrite(
       changeRankedItem,
       { key: encoded, value: bytes, lifetime: "keep" },
       options,
@@ -427,15 +435,14 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   ): Promise<boolean> {
     checkOptions("compareAndSet()", options, ttlOptions);
     const encoded = this.#keys.encode(key);
-    const change = {
-      key: encoded,
-      value:
-        next === undefined ? null : encodeToFit(this.name, this.#values, { encoded, key }, next),
-      lifetime: lifetimeOf(this.name, options, "keep"),
-    };
+    const nextBytes =
+      next === undefined ? null : encodeToFit(this.name, this.#values, { encoded, key }, next);
+    const change = { key: encoded, lifetime: lifetimeOf(this.name, options, "keep") };
     return swapIfEqual(
-      this.#values.expect(expected, key),
-      (bytes) => this.#table.run(changeRankedItem, { ...change, expected: bytes }, options),
+      this.#values,
+      { key, expected, next: nextBytes },
+      (bytes, value) =>
+        this.#table.run(changeRankedItem, { ...change, expected: bytes, value }, options),
       async () => {
         const item = await this.#table.run(getEntry, itemPrefix + encoded, options);
         return item && decodeRankedItem(item).value;
@@ -614,7 +621,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   ): Promise<number> {
     const lifetime = lifetimeOf(this.name, options);
     const capacity = Number.isFinite(this.capacity) ? this.capacity : null;
-    return this.#table.run(putRankedItems, { items, lifetime, ifAbsent, capacity }, options);
+    return this.#table.overwrite(putRankedItems, { items, lifetime, ifAbsent, capacity }, options);
   }
 
   async #peek(

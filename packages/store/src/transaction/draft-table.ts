@@ -161,6 +161,11 @@ export class DraftTable implements Table {
     this.#replaceDraft(newDraft(true));
   }
 
+  /** Whether an earlier call of the attempt has read or written a key. */
+  hasSeen(key: Key): boolean {
+    return this.#read.has(key) || this.#draft.writes.has(key);
+  }
+
   /** Makes something that was read a condition of the commit. */
   addCondition(read: KeySpan | "count"): void {
     if (read === "count") this.#hasReadCount = true;

@@ -147,6 +147,20 @@ describe("a map", () => {
     expect((await shop.send("GET /maps/stock/entries/nail")).status).toBe(404);
   });
 
+  test("erases no field that a newer release has added", async () => {
+    const Old = defineMap("crates", { schema: z.object({ count: z.int() }) });
+    const schema = z.object({ count: z.int(), unit: z.string() });
+    const crates = await node.open(defineMap("crates", { schema }));
+    await crates.set("nail", { count: 1, unit: "kg" });
+    const { send } = connect(node, { maps: [Old] });
+    const put = (headers: Record<string, string>) =>
+      send("PUT /maps/crates/entries/nail", { json: { count: 2 }, headers });
+    const etag = (await send("GET /maps/crates/entries/nail")).headers.get("etag") ?? "";
+    expect((await put({})).body).toMatchObject({ status: 409, reason: "unknown-fields" });
+    expect((await put({ "if-match": etag })).status).toBe(204);
+    expect(await crates.get("nail")).toEqual({ count: 2, unit: "kg" });
+  });
+
   test("takes tuple keys as JSON, and lists them in pages", async () => {
     const keys = [
       ["a", 1],

@@ -54,6 +54,30 @@ describe("a watcher", () => {
       expect(await next()).toEqual([{ kind: "cleared" }]);
     }));
 
+  test("of one key gets no other key, neither live, nor when it resumes, nor in a resync", () =>
+    withClients(async (node, _, cluster) => {
+      const prices = await node.open(Prices);
+      using replica = await prices.replica();
+      const { version } = replica;
+      const live = follow(prices, { key: "nail" });
+      await prices.setMany(Object.entries({ nai: 1, nail: 2, nails: 3, "nail\0": 4 }));
+      await prices.set("nails", 5);
+      const watchers = [
+        live,
+        ...[version, 0].map((after) => follow(prices, { key: "nail", after })),
+      ];
+      await cluster.sleep(1_000);
+      expect(watchers.map(({ kinds, copy }) => `${kinds}: ${[...copy]}`)).toEqual([
+        "changed: nail,2",
+        "changed: nail,2",
+        "resync: nail,2",
+      ]);
+      await prices.clear();
+      await cluster.until(() => watchers.every(({ copy }) => copy.size === 0));
+      expect(() => prices.watch({ key: "nail", prefix: "n" })).toThrow("both key and prefix");
+      expect(() => prices.watch({ key: undefined as never })).toThrow("got undefined");
+    }));
+
   test("resumes after a version, and begins with a resync if it cannot", () =>
     withClients(async (node, _, cluster) => {
       const prices = await node.open(Prices);

@@ -191,7 +191,7 @@ test("an increment keeps the bounds of a number inside a union or an intersectio
     }
   }));
 
-test("the bounds of a range are normalized if they are whole keys, and a prefix is not", () =>
+test("the bounds of a range are normalized if they are whole keys, and a prefix must be normalized already", () =>
   withClients(async (node) => {
     const key = z.tuple([z.string().toLowerCase(), z.number()]);
     const orders = await node.open(defineMap("orders", { key, schema: z.number() }));
@@ -202,6 +202,7 @@ test("the bounds of a range are normalized if they are whole keys, and a prefix 
     const names = await node.open(defineSet("names", { schema: z.string().trim() }));
     await names.addMany(["new york", "newton"]);
     expect(await all(names.values({ prefix: "new " }))).toEqual(["new york"]);
+    expect(() => names.values({ prefix: " new" })).toThrow('no key can begin with " new"');
     expect(await all(names.values({ start: " newton" }))).toEqual(["newton"]);
   }));
 
