@@ -167,10 +167,12 @@ export class Watches {
     this.flush();
     const { link, id, cursor } = watch;
     const { log } = this.#machine.store;
+    let { prefix } = watch;
+    PLANTED: if (globalThis.plantedBug === "catch-up-unfiltered") prefix = "";
     if (!log.covers(cursor) || cursor > this.#sentVersion) this.#resync(watch);
     else {
       for (const { isWhole, ...part } of inMessages(
-        changesFor(watch, log.after(cursor, watch.collection.name, watch.prefix)),
+        changesFor(watch, log.after(cursor, watch.collection.name, prefix)),
         cursor,
         this.#sentVersion,
       )) {

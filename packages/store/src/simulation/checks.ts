@@ -1,8 +1,16 @@
 import { overlaps } from "@mosaik/simulator";
-import type { Operation, Step, Values } from "./events.ts";
+import type { Copier, Operation, Step, Values } from "./events.ts";
 import type { FinalLog } from "./final-log.ts";
 import type { Holding, Journal } from "./journal.ts";
-import { accounts, centsOf, openingCents, seatsMax, tickEveryMs } from "./program.ts";
+import {
+  accounts,
+  centsOf,
+  openingCents,
+  seatsMax,
+  tickEveryMs,
+  watchedKey,
+  watchedPrefix,
+} from "./program.ts";
 
 /** How far the time of the key space may be from the true time: the skew of good clocks, plus a message's delay. */
 const timeToleranceMs = 150;
@@ -220,7 +228,7 @@ export function* checkScheduledJobs(
 export function* checkCopies(journal: Journal, steps: readonly Step[]): Generator<string> {
   for (const { of, process, version, values } of journal.copies) {
     const state = steps.findLast((step) => step.version <= version)?.state ?? {};
-    if (isCopyOf(state, values)) continue;
+    if (isCopyOf(partOf(state, of), values)) continue;
     yield `the ${of} of process ${process} has ${JSON.stringify(values)} at version ${version}, not ${JSON.stringify(state)}`;
   }
 }
@@ -242,6 +250,15 @@ export function* checkJobs(
     if (isDue && !ran.has(operation.job))
       yield `the job of a committed transaction never ran: ${show(operation)}`;
   }
+}
+
+/** The part of a state that a watcher or a replica follows. */
+export function partOf(state: Values, copier: Copier): Values {
+  const isFollowed = ([name]: [string, unknown]): boolean => {
+    if (copier === "key watch") return name === `book/${watchedKey}`;
+    return copier !== "prefix watch" || name.startsWith(`book/${watchedPrefix}`);
+  };
+  return Object.fromEntries(Object.entries(state).filter(isFollowed));
 }
 
 /** Whether the values are exactly the entries of the book in a state. */

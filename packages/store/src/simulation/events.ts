@@ -57,6 +57,9 @@ export interface StructureOperation
   readonly result?: StructureResult;
 }
 
+/** What keeps a copy of the book, or of a part of it. */
+export type Copier = "watch" | "key watch" | "prefix watch" | "replica";
+
 /** Something that a program has seen. Times are those of the one clock that the checker trusts, in milliseconds. */
 export type Event = {
   readonly process: number;
@@ -83,7 +86,7 @@ export type Event = {
   /** The content of a watcher's copy or of a replica. */
   | {
       readonly kind: "copy";
-      readonly of: "watch" | "replica";
+      readonly of: Copier;
       readonly version: number;
       readonly values: Values;
     }

@@ -46,6 +46,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: seedsWith(["watch", "replica"], [...cuts, "lossy"]),
   },
   {
+    name: "catch-up-unfiltered",
+    bug: "a watch of a key or a prefix gets the changes of all keys while it catches up",
+    needs: seedsWith(["watch"], [...cuts, "lossy"]),
+  },
+  {
     name: "popped-twice",
     bug: "a pop returns the last value of a list without removing it",
     needs: seedsWith(["list"]),

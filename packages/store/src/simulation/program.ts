@@ -9,6 +9,7 @@ import {
 } from "mosaik";
 import { z } from "zod";
 import type {
+  Copier,
   Event,
   Operation,
   StructureCall,
@@ -34,6 +35,9 @@ export const accounts = ["account-a", "account-b", "account-c"] as const;
 /** What an account holds before its first transfer. */
 export const openingCents = 100;
 export const seatsMax = 2;
+/** The parts of the book that are watched, beside the whole book. */
+export const watchedKey = "counter";
+export const watchedPrefix = "account-";
 const scheduleEveryMs = 2_000;
 
 export const roles = [
@@ -191,7 +195,9 @@ export class Program {
   async #counter(): Promise<void> {
     const book = await this.#openBook();
     await this.#record("increment", {}, async (draft) => {
-      const count = await book.increment("counter", 1);
+      const count = this.#chance(0.8)
+        ? await book.increment("counter", 1)
+        : Number(await book.update("counter", (value) => Number(value) + 1, { initial: 0 }));
       draft.reads = { "book/counter": count === 1 ? null : count - 1 };
       draft.writes = { "book/counter": count };
     });
@@ -421,8 +427,22 @@ export class Program {
 
   async #watch(): Promise<void> {
     const book = await this.#openBook();
+    using whole = book.watch({ after: 0 });
+    using ofKey = book.watch({ after: 0, key: watchedKey });
+    using ofPrefix = book.watch({ after: 0, prefix: watchedPrefix });
+    await Promise.all([
+      this.#follow("watch", whole),
+      this.#follow("key watch", ofKey),
+      this.#follow("prefix watch", ofPrefix),
+    ]);
+  }
+
+  async #follow(
+    copier: Copier,
+    events: ReturnType<SharedMap<string, string | number>["watch"]>,
+  ): Promise<void> {
     let copy = new Map<string, string | number>();
-    for await (const event of book.watch({ after: 0 })) {
+    for await (const event of events) {
       if (event.kind === "resync") copy = new Map(event.view.entries());
       else {
         for (const change of event.changes) {
@@ -430,7 +450,7 @@ export class Program {
           else this.#unexpected(`a watcher got "${change.kind}", although nothing is ever removed`);
         }
       }
-      this.#reportCopy("watch", event.version, copy);
+      this.#reportCopy(copier, event.version, copy);
       if (this.#chance(0.05)) await this.#pause(1_000);
     }
   }
@@ -452,7 +472,7 @@ export class Program {
   }
 
   #reportCopy(
-    of: "watch" | "replica",
+    of: Copier,
     version: number,
     entries: Iterable<readonly [string, string | number]>,
   ): void {

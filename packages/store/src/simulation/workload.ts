@@ -18,6 +18,7 @@ import {
   checkSchedule,
   checkScheduledJobs,
   isCopyOf,
+  partOf,
 } from "./checks.ts";
 import { FinalLog } from "./final-log.ts";
 import { Journal } from "./journal.ts";
@@ -216,11 +217,15 @@ class DataRun implements WorkloadRun {
   }
 
   #haveFinalState(role: "watch" | "replica"): boolean {
+    const copiers = role === "watch" ? ([role, "key watch", "prefix watch"] as const) : [role];
     return this.#playing(role).every(({ process }) => {
-      const copy = this.#journal.copies.findLast(
-        (one) => one.of === role && one.process === process.machine.number,
-      );
-      return copy !== undefined && isCopyOf(this.#log.steps().at(-1)?.state ?? {}, copy.values);
+      const state = this.#log.steps().at(-1)?.state ?? {};
+      return copiers.every((copier) => {
+        const copy = this.#journal.copies.findLast(
+          (one) => one.of === copier && one.process === process.machine.number,
+        );
+        return copy !== undefined && isCopyOf(partOf(state, copier), copy.values);
+      });
     });
   }
 

@@ -1,4 +1,5 @@
 import type { JobStatus, JobStep } from "../../../index.ts";
+import type { Invoice } from "./invoices.ts";
 
 /** What the shop asks of the bank, the insurer and the carrier. */
 export type Effect = "charge" | "refund" | "insure" | "uninsure" | "ship" | "recall";
@@ -25,8 +26,15 @@ export class Books {
   readonly signals: SentSignal[] = [];
   /** Whether an operator has tried to cancel the job. */
   isCancelled = false;
-  /** The job, its timeline and the items that are reserved for it, as they are in the end. */
-  end: { job: JobStatus<Receipt>; timeline: readonly JobStep[]; reserved: number } | undefined;
+  /** The job, its timeline, the items that are reserved for it and its invoice, as they are in the end. */
+  end:
+    | {
+        job: JobStatus<Receipt>;
+        timeline: readonly JobStep[];
+        reserved: number;
+        invoice: Invoice | undefined;
+      }
+    | undefined;
 
   count(effect: Effect): number {
     return [...this.effects.values()].filter((one) => one === effect).length;

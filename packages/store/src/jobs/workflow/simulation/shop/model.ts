@@ -1,6 +1,8 @@
 // What a shop may expect of its workflows, stated over the books of each order.
+import { isSameValue } from "@mosaik/primitives";
 import { lossesMax } from "../model.ts";
 import type { Books } from "./books.ts";
+import { newInvoice } from "./invoices.ts";
 import type { Order, Plan } from "./plan.ts";
 import { type Numbered, numberOf } from "./shop.ts";
 
@@ -21,6 +23,7 @@ export function* checkOrder(
   yield* checkOutcome(order, books, end);
   yield* checkEffects(books, end);
   yield* checkSignals(books, end);
+  yield* checkInvoice(end);
   if (isCalm) yield* checkCost(order, books, end, plan);
 }
 
@@ -59,6 +62,13 @@ function* checkEffects(books: Books, { job, reserved }: End): Generator<string> 
       yield `is ${job.state} with ${done} of ${effect} and ${undone} of ${inverse}: ${job.error}`;
   }
   if (reserved !== (isShipped ? 1 : 0)) yield `is ${job.state} with ${reserved} reserved items`;
+}
+
+/** Whichever release has marked an invoice as paid, it has changed nothing else. */
+function* checkInvoice({ job, invoice }: End): Generator<string> {
+  const isPaid = job.state === "completed" || invoice?.isPaid;
+  if (!isSameValue(invoice, { ...newInvoice, isPaid }))
+    yield `is ${job.state} with the invoice ${JSON.stringify(invoice)}`;
 }
 
 /** An accepted signal is received once or reported, and a parcel has all notes from before the checkout, in order. */

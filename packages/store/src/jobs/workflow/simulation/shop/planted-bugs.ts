@@ -31,4 +31,9 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   { name: "key-per-attempt", bug: "each attempt of a step has its own idempotency key" },
   { name: "unawaited-step-dropped", bug: "a job ends although a step of it is under way" },
   { name: "error-without-fields", bug: "the error of a step loses its fields" },
+  {
+    name: "unknown-fields-erased",
+    bug: "an old release writes back only the fields that it knows",
+  },
+  { name: "set-erases", bug: "a set after a get is not refused although it erases unknown fields" },
 ];

@@ -12,6 +12,7 @@ import {
   type Step,
 } from "../../../index.ts";
 import type { Books, Effect, Receipt } from "./books.ts";
+import { markPaid } from "./invoices.ts";
 import type { Flaw, Order, Plan, Release } from "./plan.ts";
 
 /** The number of items that are reserved for each order. */
@@ -91,6 +92,7 @@ export class Fulfilment {
     });
     await this.#step(release === "old" ? "fax" : "screen");
     await limiter.run(() => this.#charge());
+    await run.step("invoice", (step) => markPaid(this.#host.process, release, this.#order, step));
     if (this.#has("handler-throws")) throw new TypeError("the bad release has a bug");
     if (release !== "old") await this.#undoable("insure", "uninsure");
 

@@ -11,6 +11,7 @@ import type {
 import type { JobWorker, SignalDefinition } from "../../../index.ts";
 import { affects, insist } from "../../../simulation/expectations.ts";
 import { Books, type SentSignal } from "./books.ts";
+import { Invoices, newInvoice } from "./invoices.ts";
 import { checkOrder } from "./model.ts";
 import { busyMs, type Order, type Plan, planOf, type Release } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
@@ -97,6 +98,7 @@ class Story implements WorkloadRun {
     const sim = this.#sim;
     const orders = await this.#node.open(Orders);
     const reservations = await this.#node.open(Reserved);
+    const invoices = await this.#node.open(Invoices);
     for (const endMs = sim.now + endingMsMax; sim.now < endMs; await sim.sleep(500)) {
       const { completed, failed, cancelled } = await insist(sim, () => orders.counts());
       if (completed + failed + cancelled === this.#books.size) break;
@@ -106,7 +108,8 @@ class Story implements WorkloadRun {
       const job = await insist(sim, () => orders.get(idOf(order)));
       const timeline = await insist(sim, () => orders.steps(idOf(order)));
       const reserved = (await insist(sim, () => reservations.get(idOf(order)))) ?? 0;
-      books.end = job && { job, timeline, reserved };
+      const invoice = await insist(sim, () => invoices.get(String(order.number)));
+      books.end = job && { job, timeline, reserved, invoice };
       sim.count(job?.state === "completed" ? "shippedOrders" : "refusedOrders");
       sim.count("refunds", books.count("refund"));
       sim.count("unreceivedSignals", timeline.filter(({ state }) => state === "unreceived").length);
@@ -174,6 +177,8 @@ class Story implements WorkloadRun {
 
     await sim.sleep(dice.between(0, busyMs - 2_000));
     const value = format(order.number);
+    const invoices = Invoices.createHandle(this.#node.data.client);
+    await insist(sim, () => invoices.setIfAbsent(String(order.number), newInvoice));
     await insist(sim, () => orders.add(value, { id }));
     const cancelling = cancel();
     for (let left = order.notes; left > 0; left--) await send(Note, Number);
