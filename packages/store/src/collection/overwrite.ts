@@ -54,11 +54,12 @@ function guardTable(
     if (entry.length <= headerBytes || !(hasSeen || unknownFields.wereRead)) return entry;
     const stored = table.get(key)?.value.subarray(headerBytes);
     if (stored === undefined) return entry;
+    const next = entry.subarray(headerBytes);
     if (!hasSeen) {
-      unknownFields.checkNone(stored, keyOf?.(key));
+      unknownFields.checkKept(stored, next, keyOf?.(key));
       return entry;
     }
-    const value = unknownFields.restore(stored, entry.subarray(headerBytes), keyOf?.(key));
+    const value = unknownFields.restore(stored, next, keyOf?.(key));
     return headerBytes === 0 ? value : concatBytes(entry.subarray(0, headerBytes), value);
   };
   return {

@@ -51,18 +51,26 @@ export class UnknownFields {
     throw this.#refusal(key, restored.error, problem);
   }
 
-  /** @throws `REJECTED` if a stored value has unknown fields. */
-  checkNone(stored: Uint8Array, key: CollectionKey | undefined): void {
+  /** @throws `REJECTED` if a stored value has unknown fields that `next` lacks. */
+  checkKept(stored: Uint8Array, next: Uint8Array, key: CollectionKey | undefined): void {
     PLANTED: if (globalThis.plantedBug === "set-erases") return;
-    const decoded = decodeValue(this.#codec, stored);
-    if (!decoded.ok) return;
-    const read = validate(this.#schema, copyValue(decoded.value));
-    const fields = read.ok ? findUnknownFields(this.#schema, decoded.value, read.value) : [];
+    const unknown = this.#find(stored);
+    if (unknown.length === 0) return;
+    // A field that an instance keeps in private looks unknown too, but this release writes it.
+    const kept = new Set(this.#find(next));
+    const fields = unknown.filter((field) => !kept.has(field));
     if (fields.length === 0) return;
     const problem =
       "Replacing the value would erase them, so nothing was written. To keep them, change it with update(), or " +
       "read and write it in one transaction";
     throw this.#refusal(key, fields, problem);
+  }
+
+  #find(bytes: Uint8Array): string[] {
+    const decoded = decodeValue(this.#codec, bytes);
+    if (!decoded.ok) return [];
+    const read = validate(this.#schema, copyValue(decoded.value));
+    return read.ok ? findUnknownFields(this.#schema, decoded.value, read.value) : [];
   }
 
   #refusal(key: CollectionKey | undefined, all: readonly string[], problem: string): MosaikError {

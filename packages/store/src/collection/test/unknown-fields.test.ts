@@ -165,6 +165,25 @@ describe("a plain set", () => {
       ]);
     }));
 
+  test("is not refused for a field that the schema hides in an instance", () =>
+    withClients(async (node) => {
+      class Sealed {
+        readonly #content: unknown;
+        constructor(content: unknown) {
+          this.#content = content;
+        }
+        open(): unknown {
+          return this.#content;
+        }
+      }
+      const schema = z.object({ content: z.unknown() }).transform((it) => new Sealed(it.content));
+      const letters = await node.open(defineMap("letters", { schema }));
+      for (const content of ["hello", "bye"]) {
+        await letters.set("ann", { content });
+        expect((await letters.get("ann"))?.open()).toBe(content);
+      }
+    }));
+
   test("that was refused does not delay the closing of its node", () =>
     withReleases(async ({ node, old, cluster }) => {
       await old.get("7");
