@@ -111,6 +111,8 @@ export type {
   SharedList,
   SharedOnce,
   SharedPriorityQueue,
+  TransactionCell,
+  TransactionMap,
   WatchEvent,
 } from "@mosaik/store";
 export {

@@ -176,6 +176,25 @@ export const transactionTimeoutMs = 30_000;
 /** The longest pause of a transaction after a conflict, in milliseconds and in durations of the failed attempt. */
 export const conflictPauseMsMax = 2_000;
 export const conflictPauseAttemptsMax = 32;
+/** After this many lost commits, a transaction reserves its keys for each further attempt. */
+export const lossesBeforeReserving = 3;
+/** After this many, it reserves its whole collections, because its keys seem to differ from one attempt to the next. */
+export const lossesBeforeReservingAll = 5;
+/** For how long a reservation is held at most, in milliseconds. It leaves room for a few round trips between regions. */
+export const reservationMs = 500;
+/** Data nodes must agree on these limits, and on `reservationMs`. */
+export const reservationLimits = {
+  /** The reservations that wait or are held. Further transactions of a client wait in that client. */
+  perClient: 4,
+  /** Beyond this, a transaction tries again without a reservation. All must fit into one chunk of a snapshot. */
+  total: 256,
+  /** The collections of one reservation. Further collections are left out. */
+  collections: 16,
+  /** The size of its names and keys. A transaction with more keys reserves its whole collections. */
+  bytes: (1 * KiB) as number,
+  /** The shortest rest, in milliseconds, in which the writes that were held up enter the log again. */
+  restMsMin: 10,
+} as const;
 /** The most bytes that an attempt of a transaction keeps of what it has read. */
 export const transactionReadBytesMax: number = 64 * MiB;
 /** The most entries in the ranges of one collection that a commit checks, so that it never stalls the log. */

@@ -165,9 +165,15 @@ export type { ListChange, ListReplica, ListView } from "./list/replica.ts";
 export type { ElectionOptions } from "./lock/campaigns.ts";
 export type { Elections } from "./lock/elect.ts";
 export type { Leadership, Lock, LockOptions, Locks } from "./lock/lock.ts";
-export { type CellHandle, defineCell, type SharedCell } from "./map/cell.ts";
+export { type CellHandle, defineCell, type SharedCell, type TransactionCell } from "./map/cell.ts";
 export type { CellChange, CellReplica, CellView } from "./map/cell-replica.ts";
-export { defineMap, type MapHandle, type MapOptions, type SharedMap } from "./map/map.ts";
+export {
+  defineMap,
+  type MapHandle,
+  type MapOptions,
+  type SharedMap,
+  type TransactionMap,
+} from "./map/map.ts";
 export type { MapChange, MapReplica, MapView } from "./map/map-replica.ts";
 export { defineOnce, type OnceHandle, type SharedOnce } from "./map/once.ts";
 export {

@@ -135,6 +135,8 @@ export type Reply =
   | { readonly kind: "resync"; readonly id: number; readonly version: number }
   /** The watch was refused, or its client has lost the right to it. `outcome` is the encoded error. */
   | { readonly kind: "not-watched"; readonly id: number; readonly outcome: Uint8Array }
+  /** The turn of one of the client's reservations has come. */
+  | { readonly kind: "reserved"; readonly id: number }
   | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
 
 /** Any message of the protocol. */
@@ -173,6 +175,7 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
   },
   "what-time": { round: id },
   time: { round: id, wallMs: layout.float },
+  reserved: { id },
 });
 
 /** The protocol between a client and a data node. The writes, reads and outcomes in a message may be views of it. */

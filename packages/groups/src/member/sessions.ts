@@ -86,7 +86,7 @@ export class Sessions {
    * Remembers the result of a fresh frame.
    *
    * @param count - how many sequence numbers the frame has used, if its client numbers each write.
-   * The writes after those can follow in another frame.
+   * The writes after those can follow in another frame. With 0, the frame is fresh again.
    */
   answer(key: string, answer: SessionAnswer, count = 1): void {
     const known = this.#sessions.get(key);
@@ -95,7 +95,7 @@ export class Sessions {
     if (session !== known) this.#sessions.set(key, session);
     session.last += count - 1;
     const bytes = bytesOf(answer);
-    if (bytes > answerBytesMax) return;
+    if (count === 0 || bytes > answerBytesMax) return;
     session.answers.push(answer);
     session.answerBytes += bytes;
     this.#answerBytes += bytes;

@@ -15,7 +15,10 @@ import { z } from "zod";
 import { groupIdentity } from "../../../groups/src/group-key.ts";
 import { peerLimits } from "../../../store/src/config.ts";
 import { joinParts } from "../../../store/src/engine/commands.ts";
-import { createCollection } from "../../../store/src/engine/common-operations.ts";
+import {
+  catalogCollection,
+  createCollection,
+} from "../../../store/src/engine/common-operations.ts";
 import type { CollectionRef } from "../../../store/src/engine/operation.ts";
 import { encodeWrite } from "../../../store/src/engine/requests.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
@@ -40,6 +43,7 @@ import {
 } from "../../../store/src/lock/lease-operations.ts";
 import { locksCollection } from "../../../store/src/lock/operations.ts";
 import { checkReads } from "../../../store/src/transaction/operations.ts";
+import { reserveKeys } from "../../../store/src/transaction/reservation-operations.ts";
 import { dataNodeOffer, type KeyspaceMessage, KeyspaceProtocol } from "../../../store/src/wire.ts";
 import { defineMap, defineQueue } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
@@ -129,6 +133,25 @@ describe("a node that may only read a map", () => {
         tx.open(Orders).set("ann", (await tx.open(Prices).get("nail")) ?? 0),
       );
       expect(await (await node.open(Orders)).get("ann")).toBe(3);
+    }));
+
+  test("cannot reserve it, but still reserves what it may write", () =>
+    withDataNode(async ({ scene, db, client }) => {
+      const node = await client("read:collection:prices", "write:collection:orders");
+      const orders = await db.open(Orders);
+      let attempts = 0;
+      await node.transaction(async (tx) => {
+        await tx.open(Orders).increment("ann", await tx.open(Prices).get("nail"));
+        // Only a reservation on the orders holds up this increment.
+        await Promise.race([orders.increment("ann"), scene.world.sleep(100)]);
+        attempts++;
+      });
+      expect(attempts).toBe(4);
+      const collections = [{ name: "prices", spans: [["", null] as const] }];
+      const reserving = node.data.client.run(
+        call(catalogCollection, reserveKeys, { id: 1, collections }),
+      );
+      expect(await missing(reserving)).toBe("write:collection:prices");
     }));
 });
 

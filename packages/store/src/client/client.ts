@@ -38,6 +38,7 @@ import { Leases } from "./leases.ts";
 import { localReaders } from "./local-readers.ts";
 import { ReadQueue } from "./read-queue.ts";
 import type { PendingRequest, QueueHost } from "./requests.ts";
+import { Reserver } from "./reserver.ts";
 import { type ChangeListener, type SubscribeOptions, Subscriptions } from "./subscriptions.ts";
 import { WriteSession } from "./write-session.ts";
 
@@ -89,8 +90,10 @@ interface Loss {
 export class KeyspaceClient implements Executor {
   readonly context: ServiceContext;
   readonly leases: Leases;
+  readonly reserver: Reserver;
   readonly #connection: DataNodeConnection;
   readonly #writes: WriteSession;
+  /** The writes of leases and reservations, which must not wait behind a write that a reservation holds up. */
   readonly #leaseWrites: WriteSession;
   readonly #renewals: WriteSession;
   /** All three sessions, the most urgent first. */
@@ -167,6 +170,9 @@ export class KeyspaceClient implements Executor {
       writeRenewal: (renewal) => this.#write(this.#renewals, [renewal], undefined),
       wake: () => this.#wake(),
     });
+    this.reserver = new Reserver(context, (calls, signal) =>
+      this.#write(this.#leaseWrites, calls, signal),
+    );
     this.#catalog = discovery.catalog.subscribe(() => {
       if (this.#stopPinging !== undefined) this.#connection.review();
     });
@@ -519,6 +525,8 @@ export class KeyspaceClient implements Executor {
         return this.#subscriptions.refused(message.id, message.outcome);
       case "resync":
         return this.#subscriptions.resync(message.id, message.version);
+      case "reserved":
+        return this.reserver.began(message.id);
       default:
         return this.#connection.attachedLink?.close(
           "protocol-violation",

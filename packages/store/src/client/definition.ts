@@ -1,6 +1,7 @@
 import { checkType, type Schema } from "@mosaik/primitives";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
+import type { Key } from "../engine/table.ts";
 import type { Executor, KeyspaceClient, WaitOptions } from "./client.ts";
 
 /** What the handle of a collection uses inside a transaction. */
@@ -12,6 +13,13 @@ export interface TransactionExecutor extends Executor {
    * @param itemsMax - if the input is a list, successive calls to one collection are joined up to this length.
    */
   defer(call: Call, itemsMax?: number): void;
+  /**
+   * Adds a write of one key, which runs on the data nodes as with {@link defer}. If a later call of the transaction
+   * touches that key, however, the write runs as an ordinary call first, so that all calls keep their order.
+   *
+   * @param check - gets the output. Its error fails the transaction, or is logged if that has committed already.
+   */
+  postpone<Output>(key: Key, call: Call<Output>, check: (output: Output) => void): void;
   /**
    * Adds a condition, which runs on the data nodes before the writes of the commit, and may refuse it with `CONFLICT`.
    *

@@ -9,17 +9,20 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { WaitOptions } from "../client/client.ts";
+import type { TransactionExecutor } from "../client/definition.ts";
 import { writeBytesMax } from "../config.ts";
 import { describePlace } from "../encoding/errors.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
 import { decodeNumberValue, encodeNumberValue } from "../encoding/value-format.ts";
 import type { Values } from "../encoding/values.ts";
+import { call } from "../engine/operation.ts";
 import type { Key } from "../engine/table.ts";
 import {
   addEntries,
   type Bound,
   type Comparison,
   getValue,
+  type Increment,
   incrementEntry,
   setEntries,
   swapEntry,
@@ -103,6 +106,28 @@ export class RemoteValues<Value> {
 
   async increment(slot: Slot, by: number, options: IncrementOptions = {}): Promise<number> {
     checkOptions("increment()", options, incrementOptions);
+    const result = await this.#table.run(
+      incrementEntry,
+      this.#increment(slot, by, options),
+      options,
+    );
+    this.#checkResult(slot, result);
+    return result;
+  }
+
+  incrementAtCommit(
+    transaction: TransactionExecutor,
+    slot: Slot,
+    by: number,
+    options: IncrementOptions = {},
+  ): void {
+    checkOptions("incrementAtCommit()", options, incrementOptions);
+    options.signal?.throwIfAborted();
+    const adding = call(this.#table.collection, incrementEntry, this.#increment(slot, by, options));
+    transaction.postpone(slot.encoded, adding, (result) => this.#checkResult(slot, result));
+  }
+
+  #increment(slot: Slot, by: number, options: IncrementOptions): Increment {
     const lifetime = lifetimeOf(this.#name, options);
     const rules = numberRulesOf(this.#schema);
     const bounds: Bound[] = [...rules.bounds];
@@ -113,10 +138,7 @@ export class RemoteValues<Value> {
       throw this.#invalid(slot, `its schema accepts only integers, but the amount is ${by}`);
     }
     const created = this.#mayCreate(slot, by) ? lifetime : null;
-    const input = { key: slot.encoded, by, bounds, created };
-    const result = await this.#table.run(incrementEntry, input, options);
-    this.#checkResult(slot, result);
-    return result;
+    return { key: slot.encoded, by, bounds, created };
   }
 
   /** Whether the schema accepts a number as a first value. @throws `INVALID_VALUE` if it converts the number. */
@@ -140,7 +162,7 @@ export class RemoteValues<Value> {
       const place = { collection: this.#name, field: "value", key };
       const message =
         `${describePlace(place)} was incremented to ${result}, which its schema does not accept, so reading it fails ` +
-        "until it is changed again. Prevent this with the options min and max, or increment it in a transaction";
+        "until it is changed again. Prevent this with the options min and max, or call increment() in a transaction";
       throw new MosaikError("UNREADABLE_VALUE", message, { cause, data: { ...place, result } });
     }
   }

@@ -10,6 +10,7 @@ import {
 } from "../config.ts";
 import type { CommandResult, FrameFailure, Stamp, WriteFrame } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
+import type { Reservation } from "../engine/head.ts";
 import type { Requirement } from "../engine/operation.ts";
 import type { Registry } from "../engine/registry.ts";
 import {
@@ -123,6 +124,19 @@ export class ClientLink implements FrameSource {
 
   get isFull(): boolean {
     return this.#link.full;
+  }
+
+  isHeld(token: number): boolean {
+    return this.#server.member.machine.reservations.held.some((one) => one.token === token);
+  }
+
+  /** Tells the peer which of its reservations have begun, and proposes its writes that no longer have to wait. */
+  followReservations(begun: readonly Reservation[]): void {
+    // If the link is full, the client finds out when it repeats its request.
+    for (const { peer, id } of begun)
+      if (peer === this.#link.peer && this.isOfClient && !this.#link.full)
+        this.#link.send({ kind: "reserved", id });
+    this.#server.writeTurns.serve(this.#load);
   }
 
   /** Rights and the time are looked up only now, because the writes may have waited for long. */

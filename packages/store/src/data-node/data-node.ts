@@ -306,6 +306,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   #epoch: number | undefined;
   /** The part of the status that clients are notified about, as it was last sent. */
   #announced = "";
+  /** The tokens of the reservations that were held when the links were last told. */
+  #heldTokens: readonly number[] = [];
   #closing: Promise<void> | undefined;
 
   constructor(init: RunningInit) {
@@ -483,8 +485,17 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   #followWrites(): void {
     if (this.#resources.length === 0) return;
     this.watches.flush();
+    this.#followReservations();
     this.#duties.review();
     this.#quota.warn();
+  }
+
+  #followReservations(): void {
+    const { held } = this.machine.reservations;
+    const begun = held.filter(({ token }) => !this.#heldTokens.includes(token));
+    if (begun.length === 0 && held.length === this.#heldTokens.length) return;
+    this.#heldTokens = held.map(({ token }) => token);
+    for (const link of this.#links) link.followReservations(begun);
   }
 
   /** Acts on a new machine or epoch, or on a change in the overview of the group. */

@@ -12,7 +12,7 @@ import type { KeyspaceMember } from "./member.ts";
 
 /**
  * What the leader does without being asked: it begins the epoch of a new instance, ends leases that have run out, runs
- * the schedules of queues, and commits the time when entries expire. It has one command under way at a time. Every such
+ * the schedules of queues, and commits the time when entries or reservations expire. It has one command under way at a time. Every such
  * command is harmless if a stalled former leader delivers it late.
  */
 export class LeaderDuties {
@@ -38,7 +38,8 @@ export class LeaderDuties {
     const nowMs = this.#context.clock.monotonic();
     const nextExpiry = unlessEngineFails(() => machine.store.nextExpiry);
     if (nextExpiry === undefined) return;
-    const expiryMs = hasBegun && !machine.store.hasChores ? nextExpiry - stamp.now : 0;
+    const dueAt = Math.min(nextExpiry, machine.reservations.dueAt);
+    const expiryMs = hasBegun && !machine.store.hasChores ? dueAt - stamp.now : 0;
     const waitMs = Math.min(expiryMs, leases.earliestMs - nowMs, schedules.waitMs(stamp.wallMs));
     // The agreed time may jump forward, so a distant expiry is looked at again after each round of the clocks.
     if (waitMs !== Number.POSITIVE_INFINITY)
@@ -104,8 +105,8 @@ export class LeaderDuties {
       .map((silence) => encodeWrite([call(leasesCollection, expireLeases, silence)]));
     // A tick may be cut short. Expiries go first because they come to an end, while schedules can be due for ever.
     const writes = [...expiries, ...scheduled.map(({ write }) => write)];
-    const isDue =
-      writes.length > 0 || machine.store.hasChores || machine.store.nextExpiry <= stamp.now;
+    const dueAt = Math.min(machine.store.nextExpiry, machine.reservations.dueAt);
+    const isDue = writes.length > 0 || machine.store.hasChores || dueAt <= stamp.now;
     if (!isDue) return;
     const result = await group.propose({ kind: "tick", ...stamp, writes }, { startsEntry: true });
     if (typeof result === "string") return; // only the frames of clients fail as a whole

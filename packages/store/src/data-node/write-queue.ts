@@ -10,6 +10,8 @@ import { RequestRate } from "./request-rate.ts";
 export interface FrameSource {
   /** True while the client is behind with reading its answers. */
   readonly isFull: boolean;
+  /** Whether the reservation with this token is still held. */
+  isHeld(token: number): boolean;
   /** Passes a piece through the log. It never rejects. */
   propose(piece: Piece): Promise<CommandResult>;
   written(id: number, outcomes: Uint8Array): void;
@@ -34,6 +36,8 @@ interface QueuedFrame {
   state: "waiting" | "held" | "partly-proposed" | "proposed";
   /** Whether its last piece has found its entry of the log full. */
   wasDeferred: boolean;
+  /** The token of the reservation that its next write is waiting for. */
+  heldUpBy?: number | undefined;
 }
 
 /** The first writes of a queued frame, or all of them, on their way through the log. */
@@ -104,6 +108,11 @@ export class PeerWriteQueue {
       const { count, bytes } = isRenewal
         ? measureParts(rest.writes)
         : measureParts(rest.writes, countMax, costMax / this.#costPerByte);
+      if (queued.heldUpBy !== undefined) {
+        queued.heldUpBy = undefined;
+        // The frames behind it follow at once. One by one, they would not get through before the next reservation.
+        for (const frame of lane.frames) if (frame.state === "held") frame.state = "waiting";
+      }
       const isWhole = bytes === rest.writes.length;
       queued.state = isWhole ? "proposed" : "partly-proposed";
       if (!isRenewal) this.rate.spend(count);
@@ -136,8 +145,11 @@ export class PeerWriteQueue {
     const { count, bytes } = measureParts(rest.writes, measureParts(result.outcomes).count);
     if (!isRenewal) {
       this.rate.spend(Math.min(0, count - proposed));
-      this.#recent.cost = this.#recent.cost / 2 + result.cost + count;
-      this.#recent.bytes = this.#recent.bytes / 2 + bytes;
+      // A write that was held up has a cost but no bytes, which would make all others look expensive.
+      if (count > 0) {
+        this.#recent.cost = this.#recent.cost / 2 + result.cost + count;
+        this.#recent.bytes = this.#recent.bytes / 2 + bytes;
+      }
     }
     if (bytes === rest.writes.length) this.#remove(lane, queued);
     else {
@@ -145,7 +157,9 @@ export class PeerWriteQueue {
       queued.rest = { ...rest, sequence: rest.sequence + count, writes };
       PLANTED: if (globalThis.plantedBug === "rest-keeps-number") queued.rest = { ...rest, writes };
       queued.state = "waiting";
+      queued.heldUpBy = result.heldUpBy;
     }
+    if (count === 0) return;
     source.written(id, result.outcomes);
     lane.isStalled = source.isFull;
   }
@@ -178,8 +192,9 @@ export class PeerWriteQueue {
 }
 
 /** The frame of a lane that the log can accept next, if there is one. */
-function nextOf({ frames }: Lane): QueuedFrame | undefined {
+function nextOf({ frames, source }: Lane): QueuedFrame | undefined {
   const next = frames.find(({ state }) => state !== "proposed");
+  if (next?.heldUpBy !== undefined && source.isHeld(next.heldUpBy)) return undefined;
   const isReady = next?.state === "waiting" || (next?.state === "held" && next === frames[0]);
   return isReady ? next : undefined;
 }

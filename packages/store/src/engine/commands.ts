@@ -174,9 +174,11 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
 });
 
 /** What a command has done. */
-interface AppliedCommand {
-  /** The joined outcomes of its first writes. The other writes did not fit into its entry. */
+export interface AppliedCommand {
+  /** The joined outcomes of its first writes. The other writes did not fit into its entry, or are held up. */
   readonly outcomes: Uint8Array;
+  /** The token of the reservation that the next write has to wait for, if there is one. */
+  readonly heldUpBy?: number | undefined;
   /** The work that those writes have caused, in the units of budgets. */
   readonly cost: number;
 }
@@ -187,6 +189,10 @@ export type CommandResult = AppliedCommand | FrameFailure;
 /** The layout in which members compare their results. */
 export const resultLayout: Layout<CommandResult> = layout.either(
   frameFailureLayout,
-  layout.struct({ cost: layout.uint(), outcomes: layout.rest }),
+  layout.struct({
+    cost: layout.uint(),
+    heldUpBy: layout.optional(layout.uint64),
+    outcomes: layout.rest,
+  }),
   (result) => typeof result === "string",
 );

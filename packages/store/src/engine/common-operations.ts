@@ -2,6 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
 import { checkReads, fetchEntries } from "../transaction/operations.ts";
+import { endReservation, reserveKeys } from "../transaction/reservation-operations.ts";
 import {
   type AnyOperation,
   type CollectionInfo,
@@ -181,5 +182,5 @@ export const catalogCollection: CollectionRef = {
 export const catalogKind: Kind = {
   name: "catalog",
   ownCollections: [catalogCollection],
-  operations: [listCollections, lookUpCollection, probe],
+  operations: [listCollections, lookUpCollection, probe, reserveKeys, endReservation],
 };

@@ -1,3 +1,5 @@
+import type { KeySpan } from "../transaction/range-set.ts";
+
 /** How much one data node can hold, as it has told the others through the log. */
 export interface Capacity {
   readonly peer: string;
@@ -14,6 +16,37 @@ export interface QuotaState {
   readonly inheritedBytes: number;
 }
 
+/** Some keys of one collection. */
+export interface CollectionKeys {
+  readonly name: string;
+  readonly spans: readonly KeySpan[];
+}
+
+/** The keys that a transaction has reserved, or is waiting for. */
+export interface Reservation {
+  /** Identifies it in the key space. Its client knows it by `id`. */
+  readonly token: number;
+  readonly peer: string;
+  readonly id: number;
+  readonly keys: readonly CollectionKeys[];
+  /** A `resting` reservation has ended, and only keeps other reservations from beginning. */
+  readonly state: "waiting" | "held" | "resting";
+  /** The time at which this state runs out. */
+  readonly until: number;
+  /** Whether a write has had to wait for it. */
+  readonly hasHeldUp: boolean;
+}
+
+/** All reservations. They decide which writes are applied, so they are replicated. */
+export interface ReservationState {
+  /** In the order of the requests. */
+  readonly queue: readonly Reservation[];
+  /** When each client will have paid for the reservations that it has held. */
+  readonly charges: readonly { readonly peer: string; readonly paidAt: number }[];
+  /** The earliest time at which a reservation may begin or run out, or `null` if there is none. */
+  readonly dueAt: number | null;
+}
+
 /** The state of the key space, apart from its collections and sessions. */
 export interface Head {
   /** The instance of the group in which the key space first began. It is empty until then. */
@@ -27,4 +60,5 @@ export interface Head {
   now: number;
   graceUntil: number;
   quota: QuotaState;
+  reservations: ReservationState;
 }

@@ -13,10 +13,13 @@ import {
   resultBytesMax,
 } from "../config.ts";
 import { withholdLock } from "../lock/operations.ts";
+import { checkReads } from "../transaction/operations.ts";
+import { allKeys, spanOf } from "../transaction/range-set.ts";
 import { encodeData } from "../wire.ts";
 import { Budget, costOfBytes } from "./budget.ts";
 import { type LoggedChange, outdated } from "./change-log.ts";
 import {
+  type AppliedCommand,
   type CheckedFrame,
   type CommandResult,
   type FrameFailure,
@@ -27,7 +30,8 @@ import {
   type WriteFrame,
 } from "./commands.ts";
 import { type Engine, isEngineFailure } from "./engine.ts";
-import type { Head } from "./head.ts";
+import { putEntry } from "./entry-operations.ts";
+import type { Head, Reservation } from "./head.ts";
 import {
   type CatalogQuery,
   type CollectionRef,
@@ -47,6 +51,7 @@ import {
   readCallCount,
   readTarget,
 } from "./requests.ts";
+import { KeysByCollection, noReservations, Reservations } from "./reservations.ts";
 import { needsOfCall } from "./rights.ts";
 import { SizeCheck } from "./size-check.ts";
 import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
@@ -95,12 +100,14 @@ const noOutcomes: CommandResult = { outcomes: new Uint8Array(), cost: 0 };
  * 3. Versions, tokens and the time never fall.
  * 4. A failure of the engine is thrown, and is never the outcome of a write or a read.
  * 5. An entry of the log begins no write once its budget is spent, except for its first write.
+ * 6. A write that would change a reserved key is undone and ends its frame. Its data node proposes it again later.
  */
 export class KeyspaceMachine
   implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
 {
   readonly store: Store;
   readonly quota: Quota;
+  readonly reservations: Reservations;
   readonly #engine: Engine;
   readonly #registry: Registry;
   readonly #host: MachineHost;
@@ -113,6 +120,7 @@ export class KeyspaceMachine
     now: 0,
     graceUntil: 0,
     quota: noQuota,
+    reservations: noReservations,
   };
   readonly #target: WriteTarget;
   /** The wall-clock time in the stamp of the command that is being applied. */
@@ -125,10 +133,12 @@ export class KeyspaceMachine
   constructor(engine: Engine, registry: Registry, host: MachineHost) {
     this.store = new Store(engine);
     this.quota = new Quota(this.store, this.#head);
+    this.reservations = new Reservations(this.#head, this.store.budget);
     this.#engine = engine;
     this.#registry = registry;
     this.#host = host;
-    this.#target = { store: this.store, quota: this.quota, head: this.#head, registry };
+    const { store, quota, reservations } = this;
+    this.#target = { store, quota, reservations, head: this.#head, registry };
   }
 
   /** The cost of the last {@link read}, in the units of budgets. */
@@ -190,18 +200,21 @@ export class KeyspaceMachine
     this.quota.followData();
     const { budget } = this.store;
     const spentBefore = budget.spent;
-    const outcomes =
+    const result =
       command.kind === "frame"
         ? this.#applyFrame(command.peer, command)
-        : this.#applyOwnWrites(command.writes);
-    return typeof outcomes === "string" ? outcomes : { outcomes, cost: budget.spent - spentBefore };
+        : { outcomes: this.#applyOwnWrites(command.writes) };
+    this.reservations.review();
+    if (typeof result === "string") return result;
+    const { outcomes, heldUpBy } = result;
+    return { outcomes, heldUpBy, cost: budget.spent - spentBefore };
   }
 
   /** The writes that do not fit are still due afterwards, so the leader proposes them again. */
   #applyOwnWrites(writes: readonly Uint8Array[]): Uint8Array {
     return writeBytes((outcomes) => {
       for (const write of writes) {
-        const isApplied = this.#applyWrite(write, this.#context(""), outcomes);
+        const isApplied = this.#applyWrite(write, this.#context(""), outcomes) === "applied";
         // The next write may be what ends a duty that was refused, which would otherwise come first for ever.
         if (isApplied && this.#isEntryFull) break;
       }
@@ -320,8 +333,9 @@ export class KeyspaceMachine
 
   /** The group also compares the outcome of every write, so the totals are enough to notice a state that diverges. */
   fingerprint(): Uint8Array {
-    const { version, now } = this.#head;
-    return encodeData([version, now, ...this.store.totals, this.quota.storedBytes]);
+    const { version, now, reservations } = this.#head;
+    const { length } = reservations.queue;
+    return encodeData([version, now, length, ...this.store.totals, this.quota.storedBytes]);
   }
 
   #begin(instance: string, predecessor: ReplacedState): void {
@@ -338,6 +352,7 @@ export class KeyspaceMachine
     head.epoch = head.version;
     head.instance = instance;
     head.origin ||= instance;
+    head.reservations = noReservations;
     this.store.log.reset(head.version);
     // The leases in this state can no longer be renewed, and the leader ends them like any that run out.
     for (const lock of predecessor.longLocks)
@@ -413,7 +428,7 @@ export class KeyspaceMachine
   #applyFrame(
     peer: string,
     { frame, refused, withoutOutput, limits }: CheckedFrame,
-  ): Uint8Array | FrameFailure {
+  ): Omit<AppliedCommand, "cost"> | FrameFailure {
     const { sequence, settled, sentAfterVersion: sentAfterPosition } = frame;
     if (frame.epoch !== this.#head.epoch) return "refused";
     const session = sessionKey(peer, frame.session);
@@ -423,12 +438,13 @@ export class KeyspaceMachine
       position,
     );
     PLANTED: if (globalThis.plantedBug === "overtakes-deferred" && verdict === "gap")
-      return this.#applyOwnWrites(splitParts(frame.writes));
+      return { outcomes: this.#applyOwnWrites(splitParts(frame.writes)) };
     if (verdict === "gap") return "refused";
     if (verdict === "stale") return "forgotten";
-    if (verdict === "duplicate") return this.#answerAgain(session, frame);
+    if (verdict === "duplicate") return { outcomes: this.#answerAgain(session, frame) };
     const writes = new ByteReader(frame.writes);
     let count = 0;
+    let heldUpBy: number | undefined;
     const outcomes = writeBytes((writer) => {
       // The writes that are left over keep their numbers. Until their client has sent them again,
       // the session sees a gap before its later frames, so their order is kept.
@@ -436,18 +452,20 @@ export class KeyspaceMachine
         if (count > 0 && this.#isEntryFull) break;
         const write = writes.bytes();
         const refusal = refused?.find(([at]) => at === count);
-        if (refusal !== undefined) writer.bytes(refusal[1]);
-        else
-          this.#applyWrite(
-            write,
-            this.#context(peer, !withoutOutput?.includes(count), limits),
-            writer,
-          );
+        if (refusal !== undefined) {
+          writer.bytes(refusal[1]);
+          continue;
+        }
+        const context = this.#context(peer, !withoutOutput?.includes(count), limits);
+        const result = this.#applyWrite(write, context, writer);
+        if (typeof result === "string") continue;
+        heldUpBy = result.token;
+        break;
       }
     });
     // The session may keep its answer for long, and a view would keep a whole slab alive.
     this.#sessions.answer(session, { sequence, position, outcomes: [outcomes.slice()] }, count);
-    return outcomes;
+    return { outcomes, heldUpBy };
   }
 
   /** Returns the outcomes of those writes of a repeated frame that were applied before. */
@@ -469,9 +487,17 @@ export class KeyspaceMachine
     return outcomes;
   }
 
-  /** Applies one atomic write, appends its outcome to those of its command, and returns false if it was refused. */
-  #applyWrite(bytes: Uint8Array, context: WriteContext, outcomes: ByteWriter): boolean {
+  /**
+   * Applies one atomic write, and appends its outcome to those of its command. A write that has to wait gets no
+   * outcome yet, and the reservation in its way is returned.
+   */
+  #applyWrite(
+    bytes: Uint8Array,
+    context: WriteContext,
+    outcomes: ByteWriter,
+  ): "applied" | "refused" | Reservation {
     let collection: CollectionRef | undefined;
+    let checksReads = false;
     const mark = outcomes.beginBytes();
     const sizeCheck = new SizeCheck(this.store, this.quota, context);
     const { records, recordBytes } = this.store.footprint;
@@ -486,6 +512,7 @@ export class KeyspaceMachine
         const target = readTarget(request);
         collection = target.collection;
         const call = this.#registry.readCall(target, request);
+        checksReads ||= call.operation === checkReads;
         budget.isEnforced = isOfClient;
         budget.charge(costs.call);
         if (this.#registry.boundsOwnWork(call)) budget.isEnforced = false;
@@ -500,14 +527,40 @@ export class KeyspaceMachine
       this.store.rollback();
       const refusal = this.#refusal(error, sizeCheck.subject ?? collection);
       outcomes.truncate(mark).bytes(encodeFailure(refusal));
-      return false;
+      return "refused";
     } finally {
       budget.isEnforced = false;
+    }
+    const inTheWay =
+      this.reservations.isEmpty || !isOfClient ? undefined : this.#reservationsInTheWay();
+    if (inTheWay?.[0] !== undefined) {
+      this.store.rollback();
+      outcomes.truncate(mark);
+      // A commit that has read something does not wait. Its reads would probably be outdated by then, and two holders
+      // must never wait for each other.
+      if (checksReads) {
+        const message = "another transaction had reserved a key that the transaction writes";
+        outcomes.bytes(encodeFailure(new MosaikError("CONFLICT", message)));
+        return "refused";
+      }
+      for (const reservation of inTheWay) this.reservations.holdUp(reservation);
+      return inTheWay[0];
     }
     outcomes.endBytes(mark);
     this.#host.changed(this, this.store.commit(context.payer?.peer));
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
-    return true;
+    return "applied";
+  }
+
+  /** The reservations on keys that the current write has changed. Only its changes tell which keys a write touches. */
+  #reservationsInTheWay(): Reservation[] {
+    const changed = new KeysByCollection();
+    for (const { collection, change } of this.store.uncommitted) {
+      // Nobody may hold up leases, locks, jobs or events, whose entries no transaction can write anyway.
+      if (!this.#registry.kindOf(collection).operations.includes(putEntry)) continue;
+      changed.add(collection.name, change.kind === "cleared" ? allKeys : spanOf(change.key));
+    }
+    return this.reservations.inTheWayOf(changed);
   }
 
   /**

@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
 import type { Grant, TicketLimits } from "@mosaik/transport";
+import type { CollectionKeys } from "./head.ts";
 import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
 
 /** Names a collection, and says what its user expects to find there. */
@@ -103,6 +104,11 @@ export interface WriteContext extends ReadContext {
   readonly limits: WriteLimits | undefined;
   /** Whose quota the write counts against. A write that the data nodes make on behalf of a client sets it. */
   payer: Payer | undefined;
+  /** The reservations of transactions. Changes to them stay, even if the write is undone. */
+  readonly reservations: {
+    request(peer: string, id: number, keys: readonly CollectionKeys[]): "waiting" | "held";
+    end(peer: string, id: number): void;
+  };
   /** Whether a peer has used up its quota and the reserve above it. */
   isOverdrawn(payer: Payer): boolean;
   /** Whether this many more bytes would fit into the quota. */

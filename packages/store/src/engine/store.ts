@@ -127,6 +127,11 @@ export class Store {
     return [collections, entries, bytes];
   }
 
+  /** What the current write has changed so far. */
+  get uncommitted(): readonly LoggedChange[] {
+    return this.#changes.filter(isLogged);
+  }
+
   /** Whether a collection exists with exactly this name, kind and codec. */
   has({ name, kind, codec }: CollectionRef): boolean {
     const stored = this.catalog.peek(name);

@@ -11,6 +11,7 @@ import type {
 } from "./operation.ts";
 import { type Quota, reserveAbove } from "./quota.ts";
 import type { Registry } from "./registry.ts";
+import type { Reservations } from "./reservations.ts";
 import type { Store } from "./store.ts";
 import type { Table } from "./table.ts";
 import { WritableTable } from "./tables.ts";
@@ -19,6 +20,7 @@ import { WritableTable } from "./tables.ts";
 export interface WriteTarget {
   readonly store: Store;
   readonly quota: Quota;
+  readonly reservations: Reservations;
   readonly head: Head;
   readonly registry: Registry;
 }
@@ -60,6 +62,10 @@ export class Write implements WriteContext {
 
   get graceUntil(): number {
     return this.#target.head.graceUntil;
+  }
+
+  get reservations(): Reservations {
+    return this.#target.reservations;
   }
 
   collections(query: CatalogQuery): readonly CollectionInfo[] {

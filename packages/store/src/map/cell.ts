@@ -1,6 +1,6 @@
 import { checkOptions, type Schema, waitOptions } from "@mosaik/primitives";
 import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
-import type { CollectionDefinition } from "../client/definition.ts";
+import type { CollectionDefinition, TransactionExecutor } from "../client/definition.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
@@ -66,19 +66,21 @@ export function cellParts<Value>(
 export function defineCell<Value, Input = Value>(
   name: string,
   options: ValueOptions<Value, Input>,
-): CollectionDefinition<SharedCell<Value, Input>, CellHandle<Value, Input>> {
+): CollectionDefinition<SharedCell<Value, Input>, TransactionCell<Value, Input>> {
   checkDefinitionOptions("defineCell", name, options, valueOptions);
   const { collection, partsOf } = cellParts<Value>(name, "cell", options);
   return {
     ...collection,
     createHandle: (client) => new SharedCell(client, partsOf(client)),
-    createTransactionHandle: (transaction, client) => new CellHandle(transaction, partsOf(client)),
+    createTransactionHandle: (transaction, client) =>
+      new TransactionCell(transaction, partsOf(client)),
   };
 }
 
 /**
- * The read and write methods of a cell. `tx.open` returns a `CellHandle`. `node.open` returns a
- * {@link SharedCell}, which adds `watch()` and `replica()`. A cell behaves like one entry of a map,
+ * The read and write methods of a cell. `node.open` returns a {@link SharedCell}, which adds
+ * `watch()` and `replica()`. `tx.open` returns a {@link TransactionCell}, which adds
+ * `incrementAtCommit()`. A cell behaves like one entry of a map,
  * and the guarantees and common errors of a {@link MapHandle} apply.
  */
 export class CellHandle<Value, Input = Value> {
@@ -243,6 +245,39 @@ export class CellHandle<Value, Input = Value> {
   async ttl(options?: WaitOptions): Promise<number | undefined> {
     checkOptions("ttl()", options, waitOptions);
     return this.#table.ttl(onlySlot.encoded, options);
+  }
+}
+
+/** A cell inside a transaction, as `tx.open` returns it. */
+export class TransactionCell<Value = unknown, Input = Value> extends CellHandle<Value, Input> {
+  readonly #transaction: TransactionExecutor;
+  readonly #parts: CellParts<Value>;
+
+  constructor(transaction: TransactionExecutor, parts: CellParts<Value>) {
+    super(transaction, parts);
+    this.#transaction = transaction;
+    this.#parts = parts;
+  }
+
+  /**
+   * Adds to a number when the transaction commits, without reading it and so without a conflict.
+   * {@link TransactionMap.incrementAtCommit} explains what later calls see, and how the commit can
+   * fail.
+   *
+   * @param by - a finite number, which may be negative. Default: 1.
+   * @throws `INVALID_VALUE` if the schema converts numbers, or accepts only integers and `by` is a
+   * fraction.
+   * @example
+   * ```ts
+   * const Revenue = defineCell("revenue", { schema: z.number() });
+   *
+   * await node.transaction((tx) => tx.open(Revenue).incrementAtCommit(1_999));
+   * ```
+   */
+  async incrementAtCommit(by = 1, options?: IncrementOptions): Promise<void> {
+    const { collection, schema, values } = this.#parts;
+    const remote = new RemoteValues(new KeyedTable(this.#transaction, collection), values, schema);
+    remote.incrementAtCommit(this.#transaction, onlySlot, by, options);
   }
 }
 

@@ -7,7 +7,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import type { Executor, KeyspaceClient, WaitOptions } from "../client/client.ts";
-import type { CollectionDefinition } from "../client/definition.ts";
+import type { CollectionDefinition, TransactionExecutor } from "../client/definition.ts";
 import { requestOverheadBytes } from "../collection/config.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
 import type { ChangeStream } from "../collection/local/feed.ts";
@@ -99,7 +99,7 @@ interface MapParts<K extends CollectionKey, Value> {
 export function defineMap<K extends CollectionKey = string, Value = unknown, Input = Value>(
   name: string,
   options: MapOptions<K, Value, Input>,
-): CollectionDefinition<SharedMap<K, Value, Input>, MapHandle<K, Value, Input>> {
+): CollectionDefinition<SharedMap<K, Value, Input>, TransactionMap<K, Value, Input>> {
   checkDefinitionOptions("defineMap", name, options, mapOptions);
   const { schema } = options;
   const keys = new Keys(name, options.key);
@@ -113,13 +113,14 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
     ...collection,
     schemas: { value: schema, key: options.key },
     createHandle: (client) => new SharedMap(client, partsOf(client)),
-    createTransactionHandle: (transaction, client) => new MapHandle(transaction, partsOf(client)),
+    createTransactionHandle: (transaction, client) =>
+      new TransactionMap(transaction, partsOf(client)),
   };
 }
 
 /**
- * The read and write methods of a map. `tx.open` returns a `MapHandle`. `node.open` returns a
- * {@link SharedMap}, which adds `watch()` and `replica()`.
+ * The read and write methods of a map. `node.open` returns a {@link SharedMap}, which adds `watch()`
+ * and `replica()`. `tx.open` returns a {@link TransactionMap}, which adds `incrementAtCommit()`.
  *
  * Reads are linearizable: they see every write that was acknowledged earlier, on any node. A write
  * resolves once a majority of the data nodes has stored it. In a transaction, writes take effect at
@@ -326,6 +327,9 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * schema that supports Standard JSON Schema, such as a Zod or ArkType schema. To enforce any
    * other rule, use `update`.
    *
+   * In a transaction, this call reads the entry, so it conflicts with other writes to it. If you do
+   * not need the result, call {@link TransactionMap.incrementAtCommit}.
+   *
    * @param by - a finite number, which may be negative. Default: 1.
    * @throws `REJECTED` if the increment was refused and nothing has changed. `data.reason` is
    * `out-of-range`, `not-a-number`, or `missing` if there is no entry and the schema does not
@@ -516,6 +520,55 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
     checkOptions(method, options, scanOptions);
     const limit = limitOf(this.name, options?.limit);
     return this.#table.scan(this.#keys.range(options), limit, options, read);
+  }
+}
+
+/** A map inside a transaction, as `tx.open` returns it. */
+export class TransactionMap<
+  K extends CollectionKey = string,
+  Value = unknown,
+  Input = Value,
+> extends MapHandle<K, Value, Input> {
+  readonly #transaction: TransactionExecutor;
+  readonly #parts: MapParts<K, Value>;
+
+  constructor(transaction: TransactionExecutor, parts: MapParts<K, Value>) {
+    super(transaction, parts);
+    this.#transaction = transaction;
+    this.#parts = parts;
+  }
+
+  /**
+   * Adds to a number when the transaction commits. It reads nothing and returns nothing, so any
+   * number of transactions can count on one key without a conflict. It takes the options of
+   * `increment`, and enforces the same bounds.
+   *
+   * If a later call of the transaction reads or writes this key, it sees the increment. The
+   * transaction has then read the key, as with `increment`.
+   *
+   * If the commit cannot apply the increment, **the transaction fails and writes nothing**: with
+   * `REJECTED` if the value is not a number or would be out of range, or with `NOT_ALLOWED` or
+   * `QUOTA_EXCEEDED`. A result that breaks a rule of the schema other than its bounds **is stored**,
+   * and an error is logged. To enforce such a rule, call `increment`.
+   *
+   * @param by - a finite number, which may be negative. Default: 1.
+   * @throws `INVALID_VALUE` if the schema converts numbers, or accepts only integers and `by` is a
+   * fraction.
+   * @example
+   * ```ts
+   * const Orders = defineMap("orders", { schema: z.string() });
+   * const Totals = defineMap("totals", { schema: z.number() });
+   *
+   * await node.transaction(async (tx) => {
+   *   await tx.open(Orders).set("A-1", "paid");
+   *   await tx.open(Totals).incrementAtCommit("orders");
+   * });
+   * ```
+   */
+  async incrementAtCommit(key: K, by = 1, options?: IncrementOptions): Promise<void> {
+    const { collection, schema, keys, values } = this.#parts;
+    const remote = new RemoteValues(new KeyedTable(this.#transaction, collection), values, schema);
+    remote.incrementAtCommit(this.#transaction, { encoded: keys.encode(key), key }, by, options);
   }
 }
 

@@ -212,7 +212,7 @@ export function isExpected(
 export type Bound = readonly ["at least" | "above" | "at most" | "below", number];
 
 /** The input of {@link incrementEntry}. */
-interface Increment {
+export interface Increment {
   readonly key: Key;
   readonly by: number;
   readonly bounds: readonly Bound[];

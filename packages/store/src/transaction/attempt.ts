@@ -3,19 +3,32 @@ import { layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import type { TransactionExecutor } from "../client/definition.ts";
 import { lookAheadCallsMax } from "../config.ts";
+import type { CollectionKeys } from "../engine/head.ts";
 import { type Call, type CollectionRef, checkInput, inCollection } from "../engine/operation.ts";
+import type { Key } from "../engine/table.ts";
+import { incrementEntry } from "../map/operations.ts";
 import { DraftContext } from "./draft-context.ts";
 import { DraftJournal, DraftTable } from "./draft-table.ts";
+import { spanOf } from "./range-set.ts";
 import { type Need, Snapshot } from "./snapshot.ts";
 
 /** A call that waits for its turn, or for the entries that it needs. */
 interface PendingCall {
   readonly call: Call;
   readonly signal: AbortSignal | undefined;
+  /** Set if the call is left to the commit, unless the attempt has written its key. */
+  readonly postponed?: PostponedCall;
   /** Set if something that it needs could not be fetched. */
   failure?: { readonly error: unknown };
   resolve(output: unknown): void;
   reject(error: unknown): void;
+}
+
+/** A write of one key that is left to the commit. */
+interface PostponedCall {
+  readonly key: Key;
+  readonly call: Call;
+  check(output: unknown): void;
 }
 
 /**
@@ -30,6 +43,14 @@ export class Attempt implements TransactionExecutor {
   readonly #tables = new Map<string, DraftTable>();
   readonly #deferred: Call[] = [];
   readonly #required: Call[] = [];
+  /** For each table, the postponed writes in the order of their calls. */
+  readonly #postponed = new Map<DraftTable, PostponedCall[]>();
+  /** The postponed writes that have to run before the next pending call after all. */
+  readonly #due: PendingCall[] = [];
+  /** The errors of such writes. No callback can catch them, so they fail the transaction. */
+  readonly #dueErrors: unknown[] = [];
+  /** The calls of the ordinary `increment`. */
+  readonly #increments: Call[] = [];
   #journal = new DraftJournal();
   #pending: PendingCall[] = [];
   #working: Promise<void> | undefined;
@@ -70,16 +91,20 @@ export class Attempt implements TransactionExecutor {
     const signal = options?.signal;
     signal?.throwIfAborted();
     const accepted = this.#accept(call);
+    if (accepted.operation === incrementEntry) this.#increments.push(accepted);
     const output = new Promise((resolve, reject) => {
-      this.#pending.push({ call: accepted, signal, resolve, reject });
+      this.#enqueue({ call: accepted, signal, resolve, reject });
     });
-    // The work begins in a microtask, so that the calls of a `Promise.all` share their fetches.
-    this.#working ??= Promise.resolve().then(() => this.#work());
     return (await (signal === undefined ? output : abortable(output, signal))) as Output; // the output of that call
   }
 
   defer(call: Call, itemsMax = 0): void {
     appendCall(this.#deferred, this.#accept(call), itemsMax);
+  }
+
+  postpone<Output>(key: Key, call: Call<Output>, check: (output: Output) => void): void {
+    const postponed = { key, call: this.#accept(call), check };
+    this.#enqueue({ ...this.#asPending(postponed), postponed });
   }
 
   require(call: Call, itemsMax = 0): void {
@@ -99,6 +124,7 @@ export class Attempt implements TransactionExecutor {
       await this.#working;
       await new Promise<void>((resolve) => this.#client.context.clock.soon(resolve));
     } while (this.#working !== undefined);
+    errors.unshift(...this.#dueErrors);
     if (errors.length > 0) throw errors[0];
   }
 
@@ -114,7 +140,81 @@ export class Attempt implements TransactionExecutor {
 
   /** The writes of the commit. */
   writes(): Call[] {
-    return [...[...this.#tables.values()].flatMap((table) => table.writes()), ...this.#deferred];
+    return [
+      ...[...this.#tables.values()].flatMap((table) => table.writes()),
+      ...this.#deferred,
+      ...this.#allPostponed().map(({ call }) => call),
+    ];
+  }
+
+  /** Checks the outputs of the postponed writes, which are the last outputs of the commit. */
+  committed(outputs: readonly unknown[]): void {
+    const postponed = this.#allPostponed();
+    for (const [at, { check }] of postponed.entries()) {
+      try {
+        check(outputs.at(at - postponed.length));
+      } catch (error) {
+        // The transaction must not fail, because its caller would take that to mean that nothing was written.
+        this.#client.context.log.error("a transaction has committed an invalid value", { error });
+      }
+    }
+  }
+
+  /** The keys that the attempt has read or written. */
+  usedKeys(): CollectionKeys[] {
+    return [...this.#tables].flatMap(([name, table]) => {
+      const used = table.usedKeys();
+      for (const { key } of this.#postponed.get(table) ?? []) used.add(spanOf(key));
+      const spans = [...used];
+      return spans.length === 0 ? [] : [{ name, spans }];
+    });
+  }
+
+  /** Whether a conflict is about a key that the attempt has read through `increment`. */
+  hasIncremented({ data }: MosaikError): boolean {
+    return this.#increments.some(({ collection, input }) => {
+      const { key } = input as { readonly key: Key }; // the input of `incrementEntry`
+      return collection.name === data["collection"] && key === data["encodedKey"];
+    });
+  }
+
+  #enqueue(pending: PendingCall): void {
+    this.#pending.push(pending);
+    // The work begins in a microtask, so that the calls of a `Promise.all` share their fetches.
+    this.#working ??= Promise.resolve().then(() => this.#work());
+  }
+
+  #allPostponed(): PostponedCall[] {
+    return [...this.#postponed.values()].flat();
+  }
+
+  #asPending({ call, check }: PostponedCall): PendingCall {
+    const reject = (error: unknown): void => void this.#dueErrors.push(error);
+    const resolve = (output: unknown): void => {
+      try {
+        check(output);
+      } catch (error) {
+        reject(error);
+      }
+    };
+    return { call, signal: undefined, resolve, reject };
+  }
+
+  /** Makes the postponed writes due whose keys a run has touched, and returns whether there are any. */
+  #makeDue(journal: DraftJournal): boolean {
+    if (this.#postponed.size === 0) return false;
+    PLANTED: if (globalThis.plantedBug === "increment-is-not-seen") return false;
+    for (const [table, { start, end }] of journal.touched()) {
+      const all = this.#postponed.get(table) ?? [];
+      const isTouched = ({ key }: PostponedCall): boolean => key >= start && key < end;
+      if (!all.some(isTouched)) continue;
+      for (const one of all.filter(isTouched)) this.#due.push(this.#asPending(one));
+      this.#postponed.set(
+        table,
+        all.filter((one) => !isTouched(one)),
+      );
+    }
+    return this.#due.length > 0;
   }
 
   /** Checks a call as a data node would, and copies its input, which the caller may change before the commit. */
@@ -146,7 +246,7 @@ export class Attempt implements TransactionExecutor {
   async #work(): Promise<void> {
     while (this.#pending.length > 0) {
       const blocked = this.#pending.findIndex((pending) => !this.#settle(pending));
-      this.#pending = blocked < 0 ? [] : this.#pending.slice(blocked);
+      this.#pending = blocked < 0 ? [] : [...this.#due.splice(0), ...this.#pending.slice(blocked)];
       if (blocked >= 0) await this.#fetch();
     }
     this.#working = undefined;
@@ -154,14 +254,23 @@ export class Attempt implements TransactionExecutor {
 
   /**
    * Resolves or rejects a call. Returns false, and changes nothing, if the call needs a fetch
-   * first.
+   * or a postponed write first.
    */
-  #settle({ call, signal, failure, resolve, reject }: PendingCall): boolean {
+  #settle({ call, signal, postponed, failure, resolve, reject }: PendingCall): boolean {
     if (this.#conflict !== undefined) {
       // After the callback has returned, nothing awaits the call. Rejecting it would end the process with an unhandled
       // rejection, although the next attempt makes the call again.
       if (this.#lateErrors === undefined) reject(this.#conflict);
       return true;
+    }
+    if (postponed !== undefined) {
+      const table = this.#table(call.collection);
+      if (!table.hasWritten(postponed.key)) {
+        const all = this.#postponed.get(table) ?? [];
+        this.#postponed.set(table, all);
+        all.push(postponed);
+        return true;
+      }
     }
     let result: Result<unknown, unknown>;
     if (signal?.aborted) result = fail(signal.reason);
@@ -169,8 +278,9 @@ export class Attempt implements TransactionExecutor {
     else {
       const journal = new DraftJournal();
       result = this.#evaluate(call, journal);
-      if (!result.ok || journal.needs.length > 0) journal.rollback();
-      if (journal.needs.length > 0) return false;
+      const mustWait = journal.needs.length > 0 || this.#makeDue(journal);
+      if (!result.ok || mustWait) journal.rollback();
+      if (mustWait) return false;
       // The reads of a refused call count too, because the callback may act on the refusal.
       for (const [table, read] of journal.reads) table.addCondition(read);
     }
@@ -190,6 +300,7 @@ export class Attempt implements TransactionExecutor {
     const wanted = new Map<DraftTable, { needs: Need[]; calls: Set<PendingCall> }>();
     const journal = new DraftJournal();
     for (const pending of this.#pending.slice(0, lookAheadCallsMax)) {
+      if (pending.postponed !== undefined) continue;
       this.#evaluate(pending.call, journal);
       for (const [table, need] of journal.needs.splice(0)) {
         const ofTable = wanted.get(table) ?? { needs: [], calls: new Set() };

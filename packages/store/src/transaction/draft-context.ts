@@ -51,6 +51,10 @@ export class DraftContext implements WriteContext {
     return unsupported();
   }
 
+  get reservations(): never {
+    return unsupported();
+  }
+
   call<Output>({ collection, operation, input }: Call<Output>): Output {
     return operation.run(this.table(collection), input, this, collection);
   }

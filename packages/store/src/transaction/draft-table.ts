@@ -13,7 +13,7 @@ import {
   type Table,
 } from "../engine/table.ts";
 import { checkReads, type ReadRange } from "./operations.ts";
-import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
+import { allKeys, type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 import { Fetched, type Need, type Snapshot } from "./snapshot.ts";
 
 /** What one run of an operation has done to the tables of an attempt. */
@@ -26,6 +26,13 @@ export class DraftJournal {
   readonly changes: (readonly [DraftTable, DraftChange])[] = [];
   /** What the run has read. It becomes a condition of the commit, unless the run is discarded. */
   readonly reads: (readonly [DraftTable, KeySpan | "count"])[] = [];
+
+  /** The keys that the run has read or written. */
+  *touched(): Generator<readonly [DraftTable, KeySpan]> {
+    for (const [table, read] of this.reads) yield [table, read === "count" ? allKeys : read];
+    for (const [table, change] of this.changes)
+      yield [table, change.kind === "key" ? spanOf(change.key) : allKeys];
+  }
 
   rollback(): void {
     for (const [table, change] of this.changes.splice(0).reverse()) table.revert(change);
@@ -164,6 +171,20 @@ export class DraftTable implements Table {
   /** Whether an earlier call of the attempt has read or written a key. */
   hasSeen(key: Key): boolean {
     return this.#read.has(key) || this.#draft.writes.has(key);
+  }
+
+  /** Whether the attempt has written a key, so that its value does not depend on what is stored. */
+  hasWritten(key: Key): boolean {
+    return this.#draft.isCleared || this.#draft.writes.has(key);
+  }
+
+  /** The keys that the attempt has read or written. */
+  usedKeys(): RangeSet {
+    const used = new RangeSet();
+    if (this.#hasReadCount || this.#draft.isCleared) used.add(allKeys);
+    for (const span of this.#read) used.add(span);
+    for (const key of this.#draft.writes.keys()) used.add(spanOf(key));
+    return used;
   }
 
   /** Makes something that was read a condition of the commit. */

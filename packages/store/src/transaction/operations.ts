@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import { checkedEntriesMax, pageBytesMax, pageEntriesMax } from "../config.ts";
+import { checkedEntriesMax, encodedKeyBytesMax, pageBytesMax, pageEntriesMax } from "../config.ts";
 import {
   defineRead,
   defineWrite,
@@ -76,8 +76,9 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
     }
     const isOld = (key: Key) => (table.get(key)?.version ?? Number.POSITIVE_INFINITY) <= version;
     PLANTED: if (globalThis.plantedBug === "lost-update") return;
-    if (!present.every(isOld)) throw conflict("an entry");
-    if (absent.some((key) => table.get(key) !== undefined)) throw conflict("an absent key");
+    for (const key of present) if (!isOld(key)) throw conflict("an entry", key);
+    for (const key of absent)
+      if (table.get(key) !== undefined) throw conflict("an absent key", key);
     if (!ranges.every((range) => isUnchanged(table, range, version))) throw conflict("a range");
     if (count !== undefined && table.count() !== count) throw conflict("the size");
   },
@@ -91,6 +92,7 @@ function isUnchanged(table: ReadonlyTable, [start, end, entries]: ReadRange, ver
   return left === 0;
 }
 
-function conflict(what: string): MosaikError {
-  return new MosaikError("CONFLICT", `${what} that the transaction had read has changed`);
+function conflict(what: string, key?: Key): MosaikError {
+  const data = { encodedKey: key?.slice(0, encodedKeyBytesMax) };
+  return new MosaikError("CONFLICT", `${what} that the transaction had read has changed`, { data });
 }

@@ -1,11 +1,14 @@
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
-import { compareKeys, type Key, keyAfter } from "../engine/table.ts";
+import { afterAllKeys, compareKeys, type Key, keyAfter } from "../engine/table.ts";
 
 /** The keys from `start` (included) to `end` (excluded). */
 export interface KeySpan {
   readonly start: Key;
   readonly end: Key;
 }
+
+/** The span of a whole collection. */
+export const allKeys: KeySpan = { start: "", end: afterAllKeys };
 
 /** The span of a single key. */
 export function spanOf(key: Key): KeySpan {
@@ -31,6 +34,10 @@ export class RangeSet {
 
   has(key: Key): boolean {
     return key < (this.around(key)?.end ?? "");
+  }
+
+  overlaps({ start, end }: KeySpan): boolean {
+    return start < (this.#byStart.below(end, false)?.end ?? "");
   }
 
   /** The span that contains a key or ends at it. */

@@ -21,10 +21,23 @@ import type { KeyspaceClient } from "../client/client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "../client/definition.ts";
 import type { Keyspace } from "../client/keyspace.ts";
 import type { Lease } from "../client/leases.ts";
-import { conflictPauseAttemptsMax, conflictPauseMsMax, transactionTimeoutMs } from "../config.ts";
+import type { HeldReservation } from "../client/reserver.ts";
+import {
+  conflictPauseAttemptsMax,
+  conflictPauseMsMax,
+  lossesBeforeReserving,
+  lossesBeforeReservingAll,
+  reservationLimits,
+  reservationMs,
+  transactionTimeoutMs,
+} from "../config.ts";
+import type { CollectionKeys } from "../engine/head.ts";
 import type { Call } from "../engine/operation.ts";
+import { bytesOfKeys } from "../engine/reservations.ts";
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
+import { checkReads } from "./operations.ts";
+import { allKeys } from "./range-set.ts";
 
 /** The argument of a `node.transaction` callback. It is valid until the callback ends. */
 export interface Transaction {
@@ -88,11 +101,15 @@ export interface Transact extends Service {
    * should have no side effects. Only handles from `tx.open` belong to the transaction. A handle
    * from `node.open` or a nested `node.transaction` writes immediately, in every attempt.
    *
+   * A transaction that has lost three times reserves its keys for up to 500 ms, during which other
+   * writes to them wait. A short transaction therefore commits even beside a busy counter.
+   *
    * @throws Whatever the callback throws. Nothing was written.
    * @throws `CONFLICT` if other writes kept interfering until `timeoutMs`, `TIMEOUT` if the first
    * attempt took that long, `LEASE_LOST` if `lock` is no longer held, and `TOO_LARGE` if the commit
    * exceeds 510 KiB. After these errors, and after `QUOTA_EXCEEDED`, `INCOMPATIBLE`, `UNAVAILABLE`
    * or `NO_QUORUM`, nothing was written.
+   * @throws `REJECTED` if an `incrementAtCommit` cannot be applied. Nothing was written.
    * @throws `UNKNOWN_OUTCOME` if the commit was sent but not confirmed. Either all writes were
    * applied or none, and the callback does not run again.
    * @example
@@ -164,8 +181,8 @@ async function runAttempts<Value>(
   checkArguments(callback, options);
   const { timeoutMs = transactionTimeoutMs, signal, lock } = options;
   const { clock, random } = client.context;
-  const conflicts = { count: 0, last: undefined as MosaikError | undefined };
-  const reason = () => timedOut(timeoutMs, conflicts.count, conflicts.last);
+  const conflicts: Conflicts = { count: 0, lostCommits: 0, last: undefined, hasIncremented: false };
+  const reason = () => timedOut(timeoutMs, conflicts);
   using deadline = new Deadline(clock, timeoutMs, { signal, reason });
   const checkCanGoOn = (): void => {
     deadline.signal.throwIfAborted();
@@ -173,12 +190,19 @@ async function runAttempts<Value>(
     const message = "the lock of the transaction is no longer held, so nothing was written";
     throw new MosaikError("LEASE_LOST", message, { cause: lock.lease.signal.reason });
   };
+  let wanted: CollectionKeys[] = [];
+  let pauseMs = 0;
   for (;;) {
+    using reservation =
+      wanted.length > 0 ? await client.reserver.reserve(wanted, deadline.signal) : undefined;
+    if (reservation === undefined && conflicts.count > 0)
+      await sleep(clock, pauseMs, deadline.signal);
     checkCanGoOn();
     span?.set("mosaik.transaction.attempts", conflicts.count + 1);
     const startedMs = clock.monotonic();
     const attempt = new Attempt(client, deadline.signal);
     const result = await runCallback(client, attempt, callback, deadline.signal);
+    const isShort = clock.monotonic() - startedMs < reservationMs;
     // After a conflict the outcome of the callback means nothing: it may have caught the error, or wrapped it.
     let { conflict } = attempt;
     if (conflict === undefined) {
@@ -187,17 +211,43 @@ async function runAttempts<Value>(
       const ownFences = typeof fences === "function" ? fences(result.value) : fences;
       const allFences = lock === undefined ? ownFences : [lock.lease.check, ...ownFences];
       try {
-        await commit(client, attempt, allFences, signal);
+        await commit(client, attempt, allFences, signal, reservation);
         return result.value;
       } catch (error) {
         if (!isMosaikError(error, "CONFLICT")) throw error;
         conflict = error;
+        conflicts.lostCommits++;
       }
     }
     conflicts.last = conflict;
+    conflicts.hasIncremented ||= attempt.hasIncremented(conflict);
+    // A reservation that runs out before the commit would delay others for nothing.
+    wanted = isShort ? keysToReserve(attempt, conflicts.lostCommits) : [];
     const backoff = conflictBackoff(clock.monotonic() - startedMs, timeoutMs);
-    await sleep(clock, backoffMs(backoff, ++conflicts.count, random), deadline.signal);
+    pauseMs = backoffMs(backoff, ++conflicts.count, random);
   }
+}
+
+/** The conflicts of a transaction so far. */
+interface Conflicts {
+  count: number;
+  /**
+   * Only these lead to a reservation. A commit under a reservation overtakes the other writes of its client, and a lost
+   * commit proves that those from before the transaction have been applied.
+   */
+  lostCommits: number;
+  last: MosaikError | undefined;
+  /** Whether one of them was about a key that `increment` had read. */
+  hasIncremented: boolean;
+}
+
+function keysToReserve(attempt: Attempt, lostCommits: number): CollectionKeys[] {
+  if (lostCommits < lossesBeforeReserving) return [];
+  const keys = attempt.usedKeys().slice(0, reservationLimits.collections);
+  PLANTED: if (globalThis.plantedBug === "reserves-only-former-keys") return keys;
+  if (lostCommits < lossesBeforeReservingAll && bytesOfKeys(keys) <= reservationLimits.bytes)
+    return keys;
+  return keys.map(({ name }) => ({ name, spans: [allKeys] }));
 }
 
 /**
@@ -263,6 +313,7 @@ async function commit(
   attempt: Attempt,
   fences: readonly Call[],
   signal: AbortSignal | undefined,
+  reservation: HeldReservation | undefined,
 ): Promise<void> {
   const writes = attempt.writes();
   if (writes.length === 0 && fences.every(({ operation }) => operation.access === "read")) {
@@ -270,8 +321,16 @@ async function commit(
     await Promise.all(fences.map((fence) => client.read(fence, { signal })));
     return;
   }
+  const calls = [...fences, ...attempt.checks(), ...writes];
+  // A commit that has read nothing needs no reservation. It can be held up like a plain write, so it is sent like one.
+  const isReserved =
+    reservation !== undefined && calls.some(({ operation }) => operation === checkReads);
+  if (!isReserved) reservation?.[Symbol.dispose]();
   try {
-    await client.write([...fences, ...attempt.checks(), ...writes], { signal });
+    const { outputs } = await (isReserved
+      ? reservation.commit(calls, signal)
+      : client.write(calls, { signal }));
+    attempt.committed(outputs);
   } catch (error) {
     if (!signal?.aborted || error !== signal.reason) throw error;
     const message =
@@ -280,14 +339,18 @@ async function commit(
   }
 }
 
-function timedOut(timeoutMs: number, conflicts: number, last: MosaikError | undefined) {
+function timedOut(timeoutMs: number, { count, last, hasIncremented }: Conflicts) {
   if (last === undefined) {
     const message = `the transaction did not finish within ${timeoutMs} ms, and nothing was written; raise timeoutMs`;
     return new MosaikError("TIMEOUT", message);
   }
+  const remedy = hasIncremented
+    ? "increment() reads its key, so call incrementAtCommit() if you do not need the result"
+    : "Let it read less of what others change";
   const message =
-    `the transaction conflicted with other writes ${conflicts} times in ${timeoutMs} ms, and nothing was written ` +
-    `(${last.message}). Let it read less of what others change, and check that its callback writes only through ` +
-    "tx.open()";
-  return new MosaikError("CONFLICT", message, { cause: last, data: { ...last.data, conflicts } });
+    `the transaction conflicted with other writes ${count} times in ${timeoutMs} ms, and nothing was written ` +
+    `(${last.message}). ${remedy}. Keep its callback under ${reservationMs} ms, and check that it writes only ` +
+    "through tx.open()";
+  const data = { collection: last.data["collection"], conflicts: count };
+  return new MosaikError("CONFLICT", message, { cause: last, data });
 }

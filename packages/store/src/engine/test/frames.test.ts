@@ -3,9 +3,10 @@ import fc from "fast-check";
 import { expect, inject, test } from "vitest";
 import { insertListItems } from "../../list/operations.ts";
 import { getValues, incrementEntry, setEntries } from "../../map/operations.ts";
+import { endReservation, reserveKeys } from "../../transaction/reservation-operations.ts";
 import { type KeyspaceMessage, KeyspaceProtocol } from "../../wire.ts";
 import { commandLayout, joinParts, splitParts, type WriteFrame } from "../commands.ts";
-import { commonOperations, readPage } from "../common-operations.ts";
+import { catalogCollection, commonOperations, readPage } from "../common-operations.ts";
 import { memoryEngine } from "../engine.ts";
 import { builtInKinds } from "../kinds.ts";
 import { KeyspaceMachine } from "../machine.ts";
@@ -32,6 +33,21 @@ const writes = [
       insertListItems,
       { index: 0, values: [value], lifetime: "forever" },
     ),
+  ],
+  [
+    call(catalogCollection, reserveKeys, {
+      id: 1,
+      collections: [
+        {
+          name: "prices",
+          spans: [
+            ["a", "m"],
+            ["n", null],
+          ],
+        },
+      ],
+    }),
+    call(catalogCollection, endReservation, 2),
   ],
 ].map(encodeWrite);
 const reads = [
@@ -104,6 +120,7 @@ test("a damaged message is refused, or holds a frame that the log and a snapshot
     { kind: "read", reads: [...reads.entries()] },
     { kind: "watch", id: 1, collection: prices, prefix: "n", after: 7 },
     { kind: "time", round: 1, wallMs: 1_000 },
+    { kind: "reserved", id: 1 },
   ];
   const property = fc.property(damaged(samples.map(message.encode)), (bytes) => {
     const decoded = message.decode(bytes);
@@ -120,12 +137,13 @@ test("a damaged message is refused, or holds a frame that the log and a snapshot
     machine.apply(layout.decode(commandLayout, entry));
     for (const chunk of machine.snapshot()) copy.restore(chunk);
     expect(copy.fingerprint()).toEqual(machine.fingerprint());
+    expect(copy.head).toEqual(machine.head);
   });
   fc.assert(property, { numRuns });
 });
 
 test("a damaged write harms no other write of its frame", () => {
-  expect(writes.map(applyBetweenGoodWrites)).toEqual([undefined, undefined, undefined]);
+  expect(writes.map(applyBetweenGoodWrites)).toEqual(writes.map(() => undefined));
   fc.assert(
     fc.property(damaged(writes), (write) => void applyBetweenGoodWrites(write)),
     { numRuns },
