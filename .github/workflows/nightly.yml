@@ -50,6 +50,8 @@ jobs:
             run: pnpm sim all --seeds 1000 --from "$FROM"
           - name: planted bugs in data, the quota, turns and budgets
             run: pnpm sim data --planted && pnpm sim quota --planted && pnpm sim greedy --planted && pnpm sim budgets --planted
+          - name: competing transactions
+            run: pnpm sim contention --seeds 200 --from "$FROM" && pnpm sim contention --planted
           - name: a restarted first node
             run: pnpm sim first-node --seeds 500 --from "$FROM" && pnpm sim first-node --planted
           - name: planted bugs in streams

@@ -8,6 +8,7 @@ import { queue } from "../../../packages/store/src/jobs/queue/simulation/workloa
 import { shop } from "../../../packages/store/src/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/src/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/src/simulation/workload.ts";
+import { contention } from "../../../packages/store/src/transaction/simulation/contention.ts";
 import { streams } from "../../../packages/streams/src/simulation/workload.ts";
 import { topics } from "../../../packages/streams/src/topics/simulation/workload.ts";
 import type { Workload } from "./workload.ts";
@@ -23,6 +24,8 @@ const solitary: readonly Workload[] = [
   quota,
   // Its clients must live through the whole run, and its floods would make every seed of `all` slow.
   greedy,
+  // Half of its seeds must be free of faults, and it measures how long writes wait.
+  contention,
   // Half of its seeds must be free of faults, and its deploys would make every seed of `all` slow.
   shop,
   // It may end with two key spaces.

@@ -1,0 +1,31 @@
+import type { Conditions, PlantedBug } from "@mosaik/simulator";
+
+const isCalm = (_plan: unknown, { faults }: Conditions): boolean => faults.length === 0;
+
+/** Bugs that the model must find. Each trips another check. */
+export const contentionBugs: readonly PlantedBug[] = [
+  {
+    name: "reservation-is-ignored",
+    bug: "writes do not wait for a reservation",
+    needs: isCalm,
+  },
+  {
+    name: "reservations-never-rest",
+    bug: "the next reservation begins before the writes that the last one has held up",
+    needs: isCalm,
+  },
+  {
+    name: "reservations-are-free",
+    bug: "a client is not charged for its reservations",
+    needs: isCalm,
+  },
+  {
+    name: "reserves-only-former-keys",
+    bug: "a transaction whose keys change keeps reserving those of its last attempt",
+    needs: isCalm,
+  },
+  {
+    name: "increment-is-not-seen",
+    bug: "a read does not see an earlier incrementAtCommit of its transaction",
+  },
+];
