@@ -64,6 +64,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "with-steps": "Jobs with three steps",
       "with-tickets": "Writes in a network with tickets",
       transactions: "Transactions on two keys",
+      "counted-orders":
+        "Fifty callers in five processes each add an order and count it in a transaction",
       "first-writes": "The first writes after a start",
       idle: "Three idle servers and ten idle clients",
       "workers-N": "Jobs with N worker processes",

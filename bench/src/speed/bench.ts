@@ -56,7 +56,7 @@ export const benchCases: readonly BenchCase[] = [
   compare("get-16", inRounds(calls("get", 16)), single, withRedis),
   compare("get-1-replicated", inRounds(calls("get", 1)), replicated, withRedis),
   compare("get-1-embedded", inRounds(calls("get", 1)), embedded, withRedis),
-  compare("counter", inRounds(counter), single, withRedis),
+  compare("counter", inRounds(counter("increment", 16, 1)), single, withRedis),
   compare("job-add-1", inRounds(calls("add", 1, 0)), single, withBullmq),
   compare("jobs-64", inRounds(jobs(64)), single, withBullmq),
   compare("jobs-64-replicated", inRounds(jobs(64)), replicated, withBullmq, withEverysec),
@@ -69,6 +69,8 @@ export const benchCases: readonly BenchCase[] = [
   compare("with-steps", inRounds(jobs(64, { feature: "steps" })), single),
   compare("with-tickets", inRounds(calls("set", 128)), mosaik(1, { hasTickets: true })),
   compare("transactions", inRounds(calls("swap", 16)), single),
+  // Fifty processes would take 5 GB for each side, and measure mostly how they share the processors.
+  compare("counted-orders", inRounds(counter("order", 5, 10)), single),
   compare("first-writes", firstWrites, replicated),
   compare("idle", idle, replicated, withEtcd),
   // Each of twenty workers sees a twentieth of the jobs, so V8 needs far longer to optimise them all.

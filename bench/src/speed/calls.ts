@@ -30,6 +30,8 @@ export interface Store {
   /** Exchanges the values of two keys in a transaction. */
   swap(one: string, other: string): Promise<unknown>;
   increment(): Promise<number>;
+  /** Stores an order and increments the counter in one transaction. */
+  order(key: string, mail: Mail): Promise<unknown>;
   add(mail: Mail, feature?: JobFeature): Promise<unknown>;
   addMany(mails: readonly Mail[]): Promise<unknown>;
   work(onStart: (mail: Mail) => void, feature?: JobFeature): Worker | Promise<Worker>;
@@ -47,6 +49,7 @@ export const onlyEvents = {
   setMany: notCompared,
   get: notCompared,
   swap: notCompared,
+  order: notCompared,
   increment: notCompared,
   addMany: notCompared,
 };
@@ -61,7 +64,7 @@ export function pick(count: number): number {
 
 /** What a client does again and again. */
 export interface Load {
-  readonly operation: "set" | "get" | "swap" | "increment" | "add";
+  readonly operation: "set" | "get" | "swap" | "order" | "increment" | "add";
   readonly pending: number;
   /** Each operation chooses at random among this many keys. */
   readonly keys?: number;

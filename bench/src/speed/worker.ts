@@ -14,6 +14,7 @@ const keyOf = (number: number): string => `user:${number}`;
 
 let node: Node;
 let store: Store;
+let orders = 0;
 const startedAfterUs: number[] = [];
 
 function operationOf({ operation, keys = 1, feature }: Load): () => Promise<unknown> {
@@ -28,6 +29,8 @@ function operationOf({ operation, keys = 1, feature }: Load): () => Promise<unkn
       };
     case "swap":
       return () => store.swap(anyKey(), anyKey());
+    case "order":
+      return () => store.order(`order:${process.pid}:${++orders}`, newMail());
     case "increment":
       return () => store.increment();
     case "add":

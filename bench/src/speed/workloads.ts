@@ -31,23 +31,29 @@ export function calls(operation: Load["operation"], pending: number, keysCount =
   };
 }
 
-/** Sixteen processes increment one key, each with one call at a time. */
-export const counter: Workload = async (system) => {
-  const clients = await connectMany(system, 16);
-  let total = 0;
-  return {
-    async round(ms) {
-      const load = { operation: "increment", pending: 1, ms } as const;
-      const round = await together(clients.map((client) => client.call("load", load)));
-      total += round.count;
-      return round;
-    },
-    async finish() {
-      expectCount("increments", await clients[0]?.call("increment", null), total + 1);
-      return {};
-    },
+/** Several processes increment one key, each with some calls pending. */
+export function counter(
+  operation: "increment" | "order",
+  processes: number,
+  pending: number,
+): Workload {
+  return async (system) => {
+    const clients = await connectMany(system, processes);
+    let total = 0;
+    return {
+      async round(ms) {
+        const load = { operation, pending, ms };
+        const round = await together(clients.map((client) => client.call("load", load)));
+        total += round.count;
+        return round;
+      },
+      async finish() {
+        expectCount("increments", await clients[0]?.call("increment", null), total + 1);
+        return {};
+      },
+    };
   };
-};
+}
 
 /** One process adds jobs and others run them. A round ends when all its jobs are completed. */
 export function jobs(

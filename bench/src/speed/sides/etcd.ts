@@ -11,6 +11,7 @@ export async function openEtcd(url: string): Promise<Store> {
     setMany: (entries) => Promise.all(entries.map(([key, mail]) => set(key, mail))),
     get: notCompared,
     swap: notCompared,
+    order: notCompared,
     increment: notCompared,
     add: notCompared,
     addMany: notCompared,

@@ -71,6 +71,15 @@ export async function openOurs(node: Node): Promise<Store> {
         await view.set(other, first);
       }),
     increment: () => counters.increment("hits", 1),
+    order: (key, mail) =>
+      node.transaction(async (tx) => {
+        await tx.open(Users).set(key, mail);
+        const view = tx.open(Counters);
+        // A baseline may be older than `incrementAtCommit`.
+        await (view.incrementAtCommit === undefined
+          ? view.increment("hits")
+          : view.incrementAtCommit("hits"));
+      }),
     add: (mail, feature) => queue.add(mail, feature && jobOptions[feature]()),
     addMany: (mails) => queue.addMany(mails.map((value) => ({ value }))),
     work: (onStart, feature) =>

@@ -16,6 +16,7 @@ export async function openRedis(port: number): Promise<Store> {
     get: (key) =>
       connection.get(key).then((text) => (text === null ? undefined : JSON.parse(text))),
     swap: notCompared,
+    order: notCompared,
     increment: () => connection.incr("hits"),
     add: (mail) => queue.add("mail", mail),
     addMany: (mails) => queue.addBulk(mails.map((data) => ({ name: "mail", data }))),
