@@ -35,3 +35,8 @@ export async function compileProgram(
   symlinkSync(join(checkout, "bench/node_modules"), join(folder, "node_modules"));
   return pathToFileURL(join(folder, `${basename(source, ".ts")}.js`));
 }
+
+/** The short hash of the commit of a checkout. */
+export function commitOf(cwd: string): string {
+  return execFileSync("git", ["rev-parse", "--short", "HEAD"], { cwd, encoding: "utf8" }).trim();
+}

@@ -20,7 +20,7 @@ Options:
                     less than three minutes on two cores.
   --case NAME       Run only the cases with this name or prefix. Can be repeated.
   --side NAME       Run only this side, such as "ours" or "nats". Can be repeated.
-  --baseline DIR    Also measure the built checkout in this folder (speed and event-logs only).
+  --baseline DIR    Also measure the built checkout in this folder (speed, event-logs and weight).
   --json            Print one JSON object per case instead of tables.
   --profile FOLDER  Write a CPU profile of each process to this folder.
   --page            Publish the run: store it in bench/results, and update its report

@@ -54,8 +54,8 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   if (page && (sides.length > 0 || profile !== undefined)) {
     throw new RangeError("--page cannot be combined with --side or --profile");
   }
-  if (flags.baseline !== undefined && name !== "speed" && name !== "event-logs") {
-    throw new RangeError("only the benchmarks 'speed' and 'event-logs' have the option --baseline");
+  if (flags.baseline !== undefined && !("baseline" in subject.sides)) {
+    throw new RangeError(`the benchmark '${name}' has no option --baseline`);
   }
   const baseline = flags.baseline && resolve(flags.baseline);
   const earlier = page && flags.case.length > 0 ? resultsToExtend(name, quick) : undefined;

@@ -7,7 +7,7 @@ export interface BenchOptions {
   readonly sides: readonly string[];
   /** The folder to which each process writes a CPU profile when it ends. */
   readonly profile: string | undefined;
-  /** The root of another built checkout, which the speed benchmark measures as a further side. */
+  /** The root of another built checkout, which some benchmarks measure as a further side. */
   readonly baseline: string | undefined;
   /** Called with the name and version of each server that mosaik is compared with. */
   readonly met: (program: string) => void;

@@ -262,13 +262,14 @@ export const subjects: Readonly<Record<string, Subject>> = {
   weight: {
     summary: "Install size, startup time, idle memory and browser bundles",
     ...eachOf(weightCases),
-    quick: ["installed", "pages", "superjson"],
+    quick: ["installed", "client", "pages", "superjson"],
     titles: {
       installed: "Installing and starting",
+      client: "A client that uses a map and a queue",
       pages: "Browser bundles",
       superjson: "Encoding an object of 1 KiB with a Date",
     },
-    sides: {},
+    sides: { baseline: speedSides.baseline },
     packages: [],
   },
 };

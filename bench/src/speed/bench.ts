@@ -1,5 +1,4 @@
-import { execFileSync } from "node:child_process";
-import { buildPackages, root } from "../build.ts";
+import { buildPackages, commitOf, root } from "../build.ts";
 import { prefixed } from "../compare-sides.ts";
 import { hasEtcd } from "../etcd/members.ts";
 import { hasRedis } from "../jobs/redis.ts";
@@ -132,10 +131,6 @@ function compare(
     return figuresOf(sides, await measure(sides, quick));
   };
   return { name, run };
-}
-
-function commitOf(cwd: string): string {
-  return execFileSync("git", ["rev-parse", "--short", "HEAD"], { cwd, encoding: "utf8" }).trim();
 }
 
 /** The median of each figure, and for the other sides the median of the ratios within the rounds. */

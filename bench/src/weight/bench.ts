@@ -12,10 +12,12 @@ import type { BenchCase, Figures } from "../run-cases.ts";
 import { median, medianRatio } from "../statistics.ts";
 import { loadOf } from "../streams/load.ts";
 import { inTurns } from "../turns.ts";
+import { measureClient } from "./client-case.ts";
 
 /** The cases. */
 export const benchCases: readonly BenchCase[] = [
   { name: "installed", run: measureInstalled },
+  { name: "client", run: measureClient },
   { name: "pages", run: measurePages },
   { name: "superjson", run: measureSuperjson },
 ];
