@@ -40,7 +40,8 @@ import { HalfOpen } from "./half-open.ts";
 import { ConnectionHistory } from "./history.ts";
 import { UnreachablePeers } from "./unreachable-peers.ts";
 
-const noRoomMessage =
+// A function, because the first use of `toLocaleString` loads 7 MB of locale data.
+const noRoomMessage = (): string =>
   `a ban or a revoked ticket does not count here, because this node already keeps ${revocationsMax.toLocaleString("en")} of its kind: ` +
   "lift some that are no longer needed with `--lift --ttl 1m`, or ban the peer instead of revoking its ticket";
 
@@ -254,7 +255,7 @@ export class ConnectionManager {
   async revoke(text: string): Promise<ReadonlyMap<PeerId, boolean>> {
     const signed = decodeRevocation(text);
     const [outcome] = signed === undefined ? [] : this.#obey([signed]);
-    if (outcome === "no-room") throw new MosaikError("QUOTA_EXCEEDED", noRoomMessage);
+    if (outcome === "no-room") throw new MosaikError("QUOTA_EXCEEDED", noRoomMessage());
     if (signed === undefined || !isInForce(outcome)) {
       const message =
         "the revocation is not valid here: it must be for this network, and signed by one of the `authorities` of this node";
@@ -414,7 +415,7 @@ export class ConnectionManager {
   #obey(signed: readonly Uint8Array[], from?: ManagedConnection): readonly RevocationOutcome[] {
     const { clock, log } = this.#environment;
     const outcomes = signed.map((each) => this.#revocations.add(each, clock.now()));
-    if (outcomes.includes("no-room")) log.error(noRoomMessage);
+    if (outcomes.includes("no-room")) log.error(noRoomMessage());
     const added = signed.filter((_, at) => outcomes[at] === "added");
     if (added.length === 0) return outcomes;
 
