@@ -567,3 +567,8 @@ export interface GroupConditions {
     options?: Wait,
   ): Condition;
 }
+
+/** True if the member can neither save nor replace its state. One that has halted before an entry can. */
+export function hasStopped({ state, haltedBy }: GroupStatus): boolean {
+  return state === "closed" || (state === "halted" && haltedBy !== "entry");
+}

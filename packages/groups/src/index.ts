@@ -48,8 +48,8 @@ export type {
   QueryOptions,
 } from "./groups.ts";
 export type { GroupPolicy, MachineDefinition, MachineVersion } from "./machine-definition.ts";
+export { groupsMetrics } from "./member/metrics.ts";
 export { Sessions, type SessionsCapture } from "./member/sessions.ts";
-export { groupsMetrics } from "./member/status.ts";
 export { writerOf } from "./peers/frames.ts";
 export type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";

@@ -5,10 +5,26 @@ import type { MemberId } from "./raft/membership.ts";
 import { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
 
 /**
+ * Lets `instanceof` recognise the objects of a second copy of a class. A member is loaded with
+ * `import()`, so under tsx in a CommonJS project it has another copy than `defineMachine`.
+ */
+function recogniseCopies(type: { readonly prototype: object }, name: string): void {
+  const brand = Symbol.for(`mosaik.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value: (value: unknown) => typeof value === "object" && value !== null && brand in value,
+  });
+}
+
+/**
  * A command about the version of a state machine. `knows` says that a member has the code of a
  * version. `switch` says that the rules of a version apply from this position on.
  */
 export class VersionCommand {
+  static {
+    recogniseCopies(VersionCommand, "VersionCommand");
+  }
+
   readonly kind: "knows" | "switch";
   readonly version: number;
   readonly member: string;
@@ -60,6 +76,10 @@ export function withVersionCommands<Command>(codec: Codec<Command>): Codec<Comma
 
 /** The error of a member whose release does not have the version that the group has switched to. */
 export class UnknownVersion extends Error {
+  static {
+    recogniseCopies(UnknownVersion, "UnknownVersion");
+  }
+
   override readonly name: string = "UnknownVersion";
 }
 
@@ -72,6 +92,10 @@ export class UnknownVersion extends Error {
 export class VersionedMachine<Command, Result, Query, Answer>
   implements StateMachine<Command, Result, Query, Answer>
 {
+  static {
+    recogniseCopies(VersionedMachine, "VersionedMachine");
+  }
+
   /** False while another machine's state is shown, until `begins` is called. */
   isShown = true;
   /**

@@ -16,12 +16,10 @@ import { systemSha256 } from "@mosaik/primitives/system";
 import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/transport";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
-import { GroupHandle } from "./group.ts";
 import { type GroupIdentity, groupIdentity } from "./group-key.ts";
 import type { Group, Groups, JoinOptions, Preference } from "./groups.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
-import { GroupNode } from "./member/group-node.ts";
-import { JoinedGroup } from "./member/joined-group.ts";
+import type { JoinedGroup } from "./member/joined-group.ts";
 import { HelloAcceptor } from "./peers/hello-acceptor.ts";
 import { foundersMax, type RaftLimits, raftLimits, settingsProblem } from "./raft/limits.ts";
 import type { MemberKind } from "./raft/membership.ts";
@@ -75,6 +73,9 @@ export function groupsSpeaking(
   };
 }
 
+/** The code of a member, which is loaded when a node first joins a group. */
+type MemberCode = typeof import("./member/index.ts");
+
 class GroupsService implements Groups {
   readonly storage: LogStorage;
   readonly #context: ServiceContext;
@@ -83,6 +84,7 @@ class GroupsService implements Groups {
   readonly #memberships = new Map<GroupId, JoinedGroup>();
   readonly #announced = new Map<string, JoinedGroup>();
   readonly #serving: Disposable;
+  #code: MemberCode | undefined;
   #closing: Promise<void> | undefined;
 
   constructor(
@@ -146,6 +148,8 @@ class GroupsService implements Groups {
       throw missingGrant(grant);
     }
     if (options.machine.allow) await this.#checkPolicy(options.machine, preference);
+    this.#code ??= await this.#context.clock.load(import("./member/index.ts"));
+    const code = this.#code;
     for (;;) {
       this.#checkOpen();
       const present = this.#memberships.get(identity.id);
@@ -154,11 +158,11 @@ class GroupsService implements Groups {
         const message = "this node has already joined the group with another storage or preference";
         throw new MosaikError("ALREADY_EXISTS", message);
       }
-      if (!present.isEnding) return this.#handle(present, options, identity, limits);
+      if (!present.isEnding) return this.#handle(code, present, options, identity, limits);
       await present.ended;
     }
-    const membership = this.#begin(options, identity, limits, preference);
-    return this.#handle(membership, options, identity, limits);
+    const membership = this.#begin(code, options, identity, limits, preference);
+    return this.#handle(code, membership, options, identity, limits);
   }
 
   close(): Promise<void> {
@@ -189,6 +193,7 @@ class GroupsService implements Groups {
   }
 
   #begin<Command, Result, Query, Answer>(
+    code: MemberCode,
     options: JoinOptions<Command, Result, Query, Answer> & { readonly storage: LogStorage },
     identity: GroupIdentity,
     limits: RaftLimits,
@@ -198,7 +203,7 @@ class GroupsService implements Groups {
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
     const read = allRules(definition.allow?.read, allow);
     const context = this.#context;
-    const membership: JoinedGroup = new JoinedGroup({
+    const membership: JoinedGroup = new code.JoinedGroup({
       context,
       storage,
       preference,
@@ -208,7 +213,7 @@ class GroupsService implements Groups {
       givesWay: options.givesWay,
       hash: systemSha256,
       create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
-        new GroupNode({
+        new code.GroupNode({
           context,
           discovery: this.#discovery,
           protocol: this.#protocol,
@@ -239,6 +244,7 @@ class GroupsService implements Groups {
   }
 
   async #handle<Command, Result, Query, Answer>(
+    code: MemberCode,
     membership: JoinedGroup,
     { machine }: JoinOptions<Command, Result, Query, Answer>,
     identity: GroupIdentity,
@@ -247,7 +253,7 @@ class GroupsService implements Groups {
     const release = membership.retain();
     try {
       await membership.opened;
-      return new GroupHandle<Command, Result, Query, Answer>({
+      return new code.GroupHandle<Command, Result, Query, Answer>({
         id: identity.id,
         definition: machine,
         commandBytesMax: limits.commandBytesMax,

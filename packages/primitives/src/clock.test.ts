@@ -19,6 +19,7 @@ test("a step of the wall clock is noticed once, time that passes and small corre
   const steps = new ClockSteps({
     after: () => ({ cancel: () => {} }),
     soon: () => {},
+    load: (importing) => importing,
     now: () => times.now,
     monotonic: () => times.monotonic,
   });

@@ -14,6 +14,11 @@ export interface Clock {
   after(ms: number, run: () => void): Timer;
   /** Runs a function once, after the current turn of the event loop and its promise callbacks. */
   soon(run: () => void): void;
+  /**
+   * Waits for an `import()`. Virtual time stands still meanwhile, so a simulation takes the same
+   * course whether or not the module was loaded before.
+   */
+  load<Module>(importing: Promise<Module>): Promise<Module>;
 }
 
 /** Runs a function every `ms` milliseconds. Call the returned function to stop. */

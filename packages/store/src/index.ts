@@ -51,14 +51,9 @@ export {
   ttlMsMax,
   writeBytesMax,
 } from "./config.ts";
-export {
-  type DataNode,
-  type DataNodeOptions,
-  dataNode,
-  keyspaceGroupKey,
-  keyspaceMachine,
-} from "./data-node/data-node.ts";
+export type { DataNode, DataNodeOptions } from "./data-node/data-node-api.ts";
 export { type Outlook, outlookOf } from "./data-node/outlook.ts";
+export { dataNode, keyspaceGroupKey } from "./data-node/service.ts";
 export { type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
 export { keyspaceMetrics, logMetrics, queueMetrics } from "./diagnostics/metrics.ts";
 export {

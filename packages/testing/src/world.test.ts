@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { macrotask } from "./macrotask.ts";
 import { World, waitFor } from "./world.ts";
 
 describe("a world", () => {
@@ -195,6 +196,36 @@ describe("the clock of a node", () => {
     await world.run(5);
     expect(fired).toBe(1);
   });
+});
+
+it("takes the same course however long its imports take", async () => {
+  const courseOf = async (...realTurns: readonly number[]): Promise<string[]> => {
+    const world = new World({ seed: 1 });
+    const clock = world.clock();
+    const seen: string[] = [];
+    const load = async (turns: number, index: number): Promise<void> => {
+      const importing = async (): Promise<void> => {
+        for (let turn = 0; turn < turns; turn++) await new Promise<void>(macrotask);
+      };
+      await clock.load(importing());
+      seen.push(`import ${index} at ${world.elapsedMs}`);
+    };
+    clock.after(1, () => seen.push("timer"));
+    await Promise.all([...realTurns.map(load), world.run(5)]);
+    return seen;
+  };
+  const expected = ["import 0 at 0", "import 1 at 0", "timer"];
+  expect(await courseOf(0, 0)).toEqual(expected);
+  expect(await courseOf(200, 0)).toEqual(expected);
+  expect(await courseOf(0, 200)).toEqual(expected);
+});
+
+it("goes on after an import has failed", async () => {
+  const world = new World({ seed: 1 });
+  const loading = world.clock().load(Promise.reject(new Error("no such file")));
+  await expect(world.settle(loading)).rejects.toThrow("no such file");
+  await world.run(5);
+  expect(world.elapsedMs).toBe(5);
 });
 
 it("unknown and missing options are refused", async () => {

@@ -63,6 +63,8 @@ export class World {
   #driving = false;
   #events = 0;
   #eventsAtInstant = 0;
+  /** Resolves when the last module that is being loaded has been handed over. */
+  #loading: Promise<void> | undefined;
 
   constructor(options: WorldOptions) {
     checkOptions("new World()", options, worldOptionNames);
@@ -76,6 +78,7 @@ export class World {
         return elapsedMs();
       },
       schedule: (ms, run) => this.#schedule(ms, run),
+      load: (importing) => this.#load(importing),
     };
   }
 
@@ -258,13 +261,31 @@ export class World {
     return { cancel: () => this.#queue.cancel(event) };
   }
 
+  /**
+   * Hands modules over in the order in which they were asked for, each in a turn of its own, so
+   * that it makes no difference how long an import takes. No event runs until then.
+   */
+  async #load<Module>(importing: Promise<Module>): Promise<Module> {
+    const loading = Promise.allSettled([this.#loading, importing]).then(
+      () => new Promise<void>((resolve) => macrotask(resolve)),
+    );
+    this.#loading = loading;
+    await loading;
+    if (this.#loading === loading) this.#loading = undefined;
+    return importing;
+  }
+
   /** Calls `turn` in turns of the event loop until it returns an outcome. */
   async #drive(turn: () => boolean | undefined): Promise<boolean> {
     if (this.#driving) throw new Error("the world is running already");
     this.#driving = true;
     try {
       return await new Promise<boolean>((resolve, reject) => {
-        takeTurns(() => {
+        const take = (): boolean => {
+          if (this.#loading !== undefined) {
+            void this.#loading.then(() => takeTurns(take));
+            return false;
+          }
           try {
             const outcome = turn();
             if (outcome !== undefined) resolve(outcome);
@@ -273,7 +294,8 @@ export class World {
             reject(error);
             return false;
           }
-        });
+        };
+        takeTurns(take);
       });
     } finally {
       this.#driving = false;
@@ -345,6 +367,8 @@ export interface TimeSource {
   readonly elapsedMs: number;
   /** Runs a function once, `ms` later. */
   schedule(ms: number, run: () => void): Timer;
+  /** Waits for an `import()` while time stands still. */
+  load<Module>(importing: Promise<Module>): Promise<Module>;
 }
 
 /** The clock of one node in a {@link World}. Its wall clock can be skewed, and it can be paused. */
@@ -392,6 +416,11 @@ export class VirtualClock implements Clock {
   /** Runs a function in a later turn, without advancing time. */
   soon(run: () => void): void {
     this.after(0, run);
+  }
+
+  /** Waits for an `import()`. The time of the whole world stands still meanwhile. */
+  load<Module>(importing: Promise<Module>): Promise<Module> {
+    return this.#time.load(importing);
   }
 
   /** Moves the wall clock by `ms` milliseconds, as an operator or a time server might. */

@@ -462,6 +462,7 @@ describe("the entrance", () => {
       monotonic: () => clock.monotonic(),
       after: (ms, run) => clock.after(ms, run),
       soon: (run) => void clock.after(diagnosticsLimits.credentialsTimeoutMs + 1_000, run),
+      load: (importing) => importing,
     };
     const node = await world.settle(
       composeNode({

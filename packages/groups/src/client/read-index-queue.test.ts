@@ -9,6 +9,7 @@ it("queries that follow from answers share a request with those that waited", ()
     monotonic: () => 0,
     after: () => ({ cancel: () => {} }),
     soon: (run: () => void) => void soon.push(run),
+    load: <Module>(importing: Promise<Module>) => importing,
   };
   const turn = (): void => {
     for (const run of soon.splice(0)) run();

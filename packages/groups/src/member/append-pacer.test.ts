@@ -15,6 +15,7 @@ function createPacer() {
     now: () => timer.nowMs,
     monotonic: () => timer.nowMs,
     soon: (run) => run(),
+    load: (importing) => importing,
     after: (_, run) => {
       timer.fire = run;
       return { cancel: () => {} };

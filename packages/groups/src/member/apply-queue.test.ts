@@ -66,6 +66,7 @@ function spread(clock: Clock): Clock {
     monotonic: () => clock.monotonic(),
     after: (ms, run) => clock.after(ms, run),
     soon: (run) => clock.soon(run),
+    load: (importing) => clock.load(importing),
   };
 }
 

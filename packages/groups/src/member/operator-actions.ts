@@ -18,6 +18,7 @@ import {
   retryHeartbeats,
 } from "../config.ts";
 import type { GroupStatus } from "../groups.ts";
+import { hasStopped } from "../groups.ts";
 import {
   type GroupSettings,
   positionMax,
@@ -36,7 +37,6 @@ import {
 } from "../raft/membership.ts";
 import type { GroupLog, SnapshotStage } from "../storage/port.ts";
 import type { RaftDriver } from "./raft-driver.ts";
-import { hasStopped } from "./status.ts";
 
 export interface OperatorActionsInit {
   readonly id: MemberId;

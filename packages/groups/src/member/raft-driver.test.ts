@@ -43,6 +43,10 @@ class Turns implements Clock {
     this.#soon.push(run);
   }
 
+  load<Module>(importing: Promise<Module>): Promise<Module> {
+    return importing;
+  }
+
   end(): void {
     const due = this.#soon;
     this.#soon = [];

@@ -1,6 +1,5 @@
 import {
   type Clock,
-  defineMetric,
   type GroupId,
   isMosaikError,
   type MosaikError,
@@ -10,7 +9,7 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { alarmsMax, conflictHeartbeats, conflictsMax, currentHeartbeats } from "../config.ts";
-import type { GroupAlarm, GroupMember, GroupStatus } from "../groups.ts";
+import { type GroupAlarm, type GroupMember, type GroupStatus, hasStopped } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import {
   findMember,
@@ -23,6 +22,7 @@ import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import { lostDataObstacle, type RaftStatus } from "../raft/node.ts";
 import { CatchUp, type SnapshotProgress } from "./catch-up.ts";
 import type { GroupProblems } from "./group-problems.ts";
+import { groupsMetrics } from "./metrics.ts";
 
 /** The initial status. */
 const blankStatus: GroupStatus = {
@@ -48,11 +48,6 @@ const blankStatus: GroupStatus = {
   settled: false,
   alarms: [],
 };
-
-/** True if the member can neither save nor replace its state. One that has halted before an entry can. */
-export function hasStopped({ state, haltedBy }: GroupStatus): boolean {
-  return state === "closed" || (state === "halted" && haltedBy !== "entry");
-}
 
 /** Position and lag of a member, as the leader last saw it. */
 type FollowerPosition = Pick<GroupMember, "position" | "lag">;
@@ -408,69 +403,6 @@ function positionAt(position: number | undefined, lastIndex: number): FollowerPo
   if (position === undefined) return unknownPosition;
   return { position, lag: Math.max(0, lastIndex - position) };
 }
-
-const gauge = (name: string, unit: string, help: string) =>
-  defineMetric(name, { kind: "gauge", unit, help, label: "group" });
-const counter = (name: string, unit: string, help: string) =>
-  defineMetric(name, { kind: "counter", unit, help, label: "group" });
-
-/** Metrics of groups. */
-export const groupsMetrics = {
-  members: gauge("mosaik_group_members", "members", "Members of the group."),
-  voters: gauge("mosaik_group_voters", "members", "Members that vote."),
-  bonds: gauge("mosaik_group_bonds", "members", "Authenticated links to other members."),
-  offline: gauge(
-    "mosaik_group_offline",
-    "members",
-    "1 while the group has no leader, or this member is not in it or has not caught up.",
-  ),
-  failureMargin: gauge(
-    "mosaik_group_failure_margin",
-    "members",
-    "Voters that may fail before the group cannot write, as the member sees it. Negative: no quorum.",
-  ),
-  halted: gauge("mosaik_group_halted", "members", "1 after this member stopped by an error."),
-  conflicts: gauge(
-    "mosaik_group_conflicts",
-    "instances",
-    "Other instances of the group in sight. Their writes never reach this one (split brain).",
-  ),
-  term: gauge("mosaik_group_term", "terms", "Current term."),
-  leads: gauge("mosaik_group_leads", "leaders", "1 at the leader, 0 elsewhere."),
-  committed: gauge("mosaik_group_committed", "positions", "Last position known to be committed."),
-  lag: gauge("mosaik_group_lag", "positions", "Committed positions that are not applied yet."),
-  elections: counter(
-    "mosaik_group_elections_total",
-    "elections",
-    "Elections in which this member was a candidate.",
-  ),
-  leaderChanges: counter(
-    "mosaik_group_leader_changes_total",
-    "changes",
-    "Changes of the leader, including its loss.",
-  ),
-  commandTime: defineMetric("mosaik_group_command_seconds", {
-    kind: "histogram",
-    help: "Time from a call of execute to its result.",
-    unit: "seconds",
-    label: "group",
-    buckets: [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5],
-  }),
-  logWriteTime: defineMetric("mosaik_group_log_write_seconds", {
-    kind: "histogram",
-    help: "Time to write to the log of the group, including the sync of a log on disk.",
-    unit: "seconds",
-    label: "group",
-    buckets: [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
-  }),
-  storageErrors: defineMetric("mosaik_group_storage_errors_total", {
-    kind: "counter",
-    help: "Failures of the storage of groups, by kind, such as corrupt (damaged files), full or io.",
-    unit: "errors",
-    label: "failure",
-  }),
-  alarms: counter("mosaik_group_alarms_total", "alarms", "Protocol violations and other alarms."),
-} as const;
 
 /** Emits events and metrics for changes of a group's status, and shows its problems, until it closes. */
 export function reportChanges(

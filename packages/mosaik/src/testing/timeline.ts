@@ -72,6 +72,7 @@ export class Timeline {
       now: () => machine.now() + this.#skippedMs,
       monotonic: () => machine.monotonic(),
       soon: (run) => machine.soon(run),
+      load: (importing) => machine.load(importing),
       // A timer that another timer sets is a repetition, such as the renewal of a lease, however long it is.
       after: (ms, run) => this.#after(machine, ms, run, this.#firingMs !== undefined),
     };
@@ -83,6 +84,7 @@ export class Timeline {
       now: () => machine.now() + this.#skippedMs,
       monotonic: () => machine.monotonic() + this.#skippedMs,
       soon: (run) => machine.soon(run),
+      load: (importing) => machine.load(importing),
       after: (ms, run) =>
         this.#after(machine, ms, run, ms === this.#firingMs && ms <= skipping.choreMs),
     };

@@ -5,10 +5,10 @@ import {
   encodeKey,
   getEntry,
   keyspaceGroupKey,
-  keyspaceMachine,
   readPage,
   setEntries,
 } from "@mosaik/store";
+import { keyspaceMachine } from "@mosaik/store/machine";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";

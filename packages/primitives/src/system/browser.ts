@@ -68,6 +68,7 @@ export const systemClock: Clock = {
     waiting.push(run);
     turns.postMessage(null);
   },
+  load: (importing) => importing,
 };
 
 /** Cryptographically secure randomness from the browser. */

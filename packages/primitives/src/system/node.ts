@@ -87,6 +87,7 @@ export const systemClock: Clock = {
   monotonic: () => performance.now(),
   after: (ms, run) => detached(() => startTimer(ms, run)),
   soon: (run) => void detached(() => setImmediate(run)),
+  load: (importing) => importing,
 };
 
 /** Cryptographically secure randomness from the operating system. */

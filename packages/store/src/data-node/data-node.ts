@@ -1,35 +1,20 @@
 import type { Discovery } from "@mosaik/discovery";
 import {
   defineMachine,
-  GroupKey,
+  type GroupKey,
   type GroupStatus,
   type Groups,
   type GroupTimings,
-  type GroupTuning,
   type JoinOptions,
   type LogStorage,
   type MachineDefinition,
   peerOf,
 } from "@mosaik/groups";
-import {
-  checkInteger,
-  checkOptions,
-  digest,
-  encodeId,
-  MosaikError,
-  type NetworkId,
-  OncePerTurn,
-  type OptionNames,
-} from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
-import {
-  missingGrant,
-  type Service,
-  type ServiceContext,
-  type ServiceFactory,
-} from "@mosaik/transport";
-import { localReaders } from "../client/local-readers.ts";
-import { logMemoryBytes, peerLimits, quotaBytesDefault, quotaBytesMin } from "../config.ts";
+import type { ServiceContext } from "@mosaik/transport";
+import type { LocalReader } from "../client/local-readers.ts";
+import { logMemoryBytes, peerLimits, quotaBytesDefault } from "../config.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
 import type { LoggedChange } from "../engine/change-log.ts";
@@ -48,7 +33,6 @@ import { KeyspaceMachine, type MachineHost } from "../engine/machine.ts";
 import { Registry } from "../engine/registry.ts";
 import { keepData } from "../engine/rights.ts";
 import { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";
-import { version } from "../version.ts";
 import {
   type DataNodeStatus,
   dataNodeOffer,
@@ -59,6 +43,7 @@ import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
+import type { DataNode, DataNodeOptions } from "./data-node-api.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseAudits } from "./lease-audits.ts";
 import { LeaseTimers } from "./lease-timers.ts";
@@ -71,55 +56,6 @@ import { ReadSlices } from "./read-slices.ts";
 import { Turns } from "./turns.ts";
 import { Watches } from "./watches.ts";
 import { WriteTurns } from "./write-turns.ts";
-
-/** Options of {@link dataNode}. */
-export interface DataNodeOptions {
-  /**
-   * The data nodes that start the key space together: their number, or their tags or peer ids (see `groups.join`).
-   *
-   * With `"this-node"` this node starts it alone and at once, **without looking for a running key space by mDNS**.
-   * With `"another-node"` it never starts one. Beside a single founder, a second data node stays a spare that may stop
-   * at any time; with a third, all three vote.
-   */
-  readonly founders: number | readonly string[] | "this-node" | "another-node";
-  /**
-   * The advice in the errors that clients get while the key space has not started. Default: to
-   * start the other founders.
-   */
-  readonly remedy?: string | undefined;
-  /**
-   * Whether running data nodes may have this node's address as their seed. A data node in memory cannot know that it
-   * has run before, so it then waits three seconds for them before it serves a key space alone. Default: false.
-   */
-  readonly mayBeSeed?: boolean | undefined;
-  /** Where this data node keeps its log. Default: the storage of the node's groups. */
-  readonly storage?: LogStorage | undefined;
-  /**
-   * Keeps the data in files beside a durable log, such as `sqliteEngine` of `@mosaik/store/node`. Default: the data
-   * is on the heap, and a restart loads it from a snapshot.
-   */
-  readonly engine?: DataEngine | undefined;
-  /**
-   * How much data this node can hold, in bytes. The smallest value among the data nodes is the quota of the key space.
-   * Default: 8 GiB with an `engine` on disk, and otherwise 256 MiB.
-   */
-  readonly quotaBytes?: number | undefined;
-  /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
-  readonly timings?: Partial<GroupTimings> | undefined;
-  /** Limits for experts, such as how often snapshots are taken. */
-  readonly tuning?: GroupTuning | undefined;
-}
-
-const optionNames: OptionNames<DataNodeOptions> = {
-  founders: true,
-  remedy: true,
-  mayBeSeed: "boolean",
-  storage: true,
-  quotaBytes: true,
-  engine: true,
-  timings: true,
-  tuning: true,
-};
 
 /** A change of leader must take well under the four seconds of a lease, or it would cost every holder its lock. */
 const keyspaceTimings: Partial<GroupTimings> = {
@@ -134,119 +70,73 @@ const keyspaceTimings: Partial<GroupTimings> = {
  */
 const loneFounderTag = "mosaik-founder";
 
-/** The part of a node that keeps the key space and serves it to clients: `node.dataNode`. */
-export interface DataNode extends Service {
-  /**
-   * True if this data node serves requests, has caught up, and reaches every voter, so that another data node may be
-   * stopped now. `/readyz` waits for it.
-   */
-  readonly settled: boolean;
-  /** This node's membership of the group that replicates the key space. */
-  readonly group: Pick<
-    KeyspaceGroup,
-    "id" | "me" | "status" | "when" | "configure" | "leave" | "transferLeadership"
-  >;
+/** What a data node is started with. */
+interface DataNodeInit {
+  readonly context: ServiceContext;
+  readonly discovery: Discovery;
+  readonly groups: Groups;
+  readonly options: DataNodeOptions;
+  readonly storage: LogStorage;
+  // Under tsx in a CommonJS project, this file has second copies of the modules that it imports. The
+  // key must be of the class that `groups` knows, and the readers must be those that the client asks.
+  readonly key: GroupKey;
+  readonly localReaders: WeakMap<Discovery, LocalReader>;
 }
 
-/**
- * Makes a node of `composeNode` a data node. It stores bytes and runs only built-in operations, so it needs none of
- * the application's definitions. `createNode` adds this service if it is given `dir` or `data: "memory"`.
- *
- * A node with `admit` or `grants` checks the grants of its clients. It needs the grant `keep:data` itself, and fails to
- * start with `NOT_ALLOWED` without it.
- *
- * @example
- * ```ts
- * import { dataNode } from "@mosaik/store";
- *
- * console.log(dataNode({ founders: 3 }).dependencies); // [ 'discovery', 'groups' ]
- * ```
- */
-export function dataNode(
-  options: DataNodeOptions,
-): ServiceFactory<DataNode, { discovery: Discovery; groups: Groups }> {
-  checkOptions("dataNode()", options, optionNames);
-  if (options.quotaBytes !== undefined)
-    checkInteger("quotaBytes", options.quotaBytes, quotaBytesMin);
-  return {
-    package: { name: "@mosaik/store", version },
-    dependencies: ["discovery", "groups"],
-    create: async (context, { discovery, groups }) => {
-      await checkMayKeepData(context);
-      const storage = options.storage ?? groups.storage;
-      // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
-      let running: RunningDataNode | undefined;
-      const host: MachineHost = {
-        changed: (source, changes) => running?.changed(source, changes),
-        settled: (source) => running?.applied(source),
-        failed: (error) =>
-          context.log.error("an operation of the key space failed; please report this", { error }),
-      };
-      const machine = keyspaceMachine(host, options.engine);
-      const { founders, remedy } = options;
-      const named = typeof founders === "string" ? [loneFounderTag] : founders;
-      const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
-      const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
-        key: keyspaceGroupKey(context.network, storage.durable),
-        machine,
-        storage,
-        founders: named,
-        givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
-        preference: "normal",
-        grant: keepData.grant,
-        timings: { ...keyspaceTimings, ...options.timings },
-        tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
-      };
-      // The group reads the tags when it is joined, and nobody else needs this tag.
-      if (founders === "this-node") discovery.addTags(loneFounderTag);
-      const group = await groups.join(joining);
-      if (founders === "this-node") discovery.removeTags(loneFounderTag);
-      const current = await group.query(null).then(
-        ({ value }) => value,
-        (error: unknown) => {
-          if (!isEngineFailure(error)) throw error;
-          // The engine has failed while the log was replayed. The group repairs that only if this
-          // node keeps running, so an empty machine, which serves nothing, stands in until the
-          // group has a new machine.
-          return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
-        },
-      );
-      running = new RunningDataNode({
-        context,
-        discovery,
-        group,
-        machine: current,
-        isDurable: storage.durable,
-        quotaBytes:
-          options.quotaBytes ??
-          quotaBytesDefault[storage.durable && options.engine ? "disk" : "memory"],
-        remedy,
-        mayBeSeed: options.mayBeSeed ?? false,
-      });
-      return running;
-    },
+/** Joins the group of the key space, and serves it. */
+export async function startDataNode(init: DataNodeInit): Promise<DataNode> {
+  const { context, discovery, groups, options, storage, key, localReaders } = init;
+  // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
+  let running: RunningDataNode | undefined;
+  const host: MachineHost = {
+    changed: (source, changes) => running?.changed(source, changes),
+    settled: (source) => running?.applied(source),
+    failed: (error) =>
+      context.log.error("an operation of the key space failed; please report this", { error }),
   };
-}
-
-/** Without the grant the other data nodes would refuse this node, and it might start a key space that no client uses. */
-async function checkMayKeepData({ gate, peer }: ServiceContext): Promise<void> {
-  if (!gate.checksGrants || (await gate.decide({ peer }, keepData))) return;
-  const { code, message, detail, data } = missingGrant(keepData.grant);
-  const remedy = "or pass `data: false` to run it as a client";
-  throw new MosaikError(code, `a data node cannot start, because ${message}, ${remedy}`, {
-    detail,
-    data,
+  const machine = keyspaceMachine(host, options.engine);
+  const { founders, remedy } = options;
+  const named = typeof founders === "string" ? [loneFounderTag] : founders;
+  const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
+  const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
+    key,
+    machine,
+    storage,
+    founders: named,
+    givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
+    preference: "normal",
+    grant: keepData.grant,
+    timings: { ...keyspaceTimings, ...options.timings },
+    tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
+  };
+  // The group reads the tags when it is joined, and nobody else needs this tag.
+  if (founders === "this-node") discovery.addTags(loneFounderTag);
+  const group = await groups.join(joining);
+  if (founders === "this-node") discovery.removeTags(loneFounderTag);
+  const current = await group.query(null).then(
+    ({ value }) => value,
+    (error: unknown) => {
+      if (!isEngineFailure(error)) throw error;
+      // The engine has failed while the log was replayed. The group repairs that only if this
+      // node keeps running, so an empty machine, which serves nothing, stands in until the
+      // group has a new machine.
+      return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
+    },
+  );
+  running = new RunningDataNode({
+    context,
+    discovery,
+    localReaders,
+    group,
+    machine: current,
+    isDurable: storage.durable,
+    quotaBytes:
+      options.quotaBytes ??
+      quotaBytesDefault[storage.durable && options.engine ? "disk" : "memory"],
+    remedy,
+    mayBeSeed: options.mayBeSeed ?? false,
   });
-}
-
-/**
- * The key of the group that replicates a network's key space. It is not a secret, because the grant
- * `keep:data` protects the group. In-memory data nodes use a different key from data nodes on disk,
- * so that neither kind ever takes over the other's log.
- */
-export function keyspaceGroupKey(network: NetworkId, isDurable: boolean): GroupKey {
-  const storage = isDurable ? "disk" : "memory";
-  return GroupKey.of(encodeId(digest("mosaik/keyspace/group", network, storage)));
+  return running;
 }
 
 /** The definition of the state machine. Without a host it serves to read a backup. */
@@ -267,6 +157,7 @@ export function keyspaceMachine(
 interface RunningInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
+  readonly localReaders: WeakMap<Discovery, LocalReader>;
   readonly group: KeyspaceGroup;
   readonly machine: KeyspaceMachine;
   readonly isDurable: boolean;
@@ -336,11 +227,11 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#crashes = new CrashedHolders(context, this.leases, changed);
     const loads = new PeerLoads(context.clock);
     const ownRights = new ClientRights(context.gate, this.registry, context.peer);
-    localReaders.set(discovery, {
+    init.localReaders.set(discovery, {
       readNow: (request, epoch) => this.#readNow(request, epoch, ownRights),
     });
     this.#resources = [
-      { [Symbol.dispose]: () => void localReaders.delete(discovery) },
+      { [Symbol.dispose]: () => void init.localReaders.delete(discovery) },
       this.#crashes,
       this.turns,
       this.audits,

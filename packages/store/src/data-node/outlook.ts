@@ -6,7 +6,7 @@ import {
   schedulesCollection,
 } from "../jobs/schedule/record-operations.ts";
 import { timesOf } from "../jobs/schedule/schedule-plan.ts";
-import type { DataNode } from "./data-node.ts";
+import type { DataNode } from "./data-node-api.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /** What will happen next in a key space if no client does anything. */

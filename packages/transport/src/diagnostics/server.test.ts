@@ -11,6 +11,7 @@ class WorkClock implements Clock {
   now = (): number => this.ms;
   monotonic = (): number => this.ms;
   soon = (run: () => void): void => void this.after(0, run);
+  load: Clock["load"] = (importing) => importing;
 
   after(ms: number, run: () => void): Timer {
     const timer = { atMs: this.ms + ms, run };

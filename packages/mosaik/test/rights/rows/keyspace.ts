@@ -1,4 +1,5 @@
-import { keyspaceGroupKey, keyspaceMachine } from "@mosaik/store";
+import { keyspaceGroupKey } from "@mosaik/store";
+import { keyspaceMachine } from "@mosaik/store/machine";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";

@@ -5,7 +5,7 @@ import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { all, withClients } from "../../../test/clients.ts";
 import { inCluster, leaderOf } from "../../../test/cluster.ts";
-import { dataNode } from "../../data-node/data-node.ts";
+import { dataNode } from "../../data-node/service.ts";
 import { defineMap, type SharedMap } from "../../index.ts";
 import { keyspaceClient } from "../../services.ts";
 

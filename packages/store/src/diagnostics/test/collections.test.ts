@@ -6,7 +6,7 @@ import { MetricsSection } from "@mosaik/transport/advanced";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../test/cluster.ts";
-import { dataNode } from "../../data-node/data-node.ts";
+import { dataNode } from "../../data-node/service.ts";
 import { putEntry } from "../../engine/entry-operations.ts";
 import { call } from "../../engine/operation.ts";
 import {

@@ -4,7 +4,7 @@ import { diagnostics } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { all } from "../../../test/clients.ts";
 import { inCluster } from "../../../test/cluster.ts";
-import { dataNode } from "../../data-node/data-node.ts";
+import { dataNode } from "../../data-node/service.ts";
 import { PermanentError } from "../../jobs/failure.ts";
 import { append, numbers, untilDone } from "./setup.ts";
 

@@ -5,7 +5,7 @@ import { MetricsSection } from "@mosaik/transport/advanced";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../../test/cluster.ts";
-import { dataNode } from "../../../data-node/data-node.ts";
+import { dataNode } from "../../../data-node/service.ts";
 import { browseLimits } from "../../../diagnostics/limits.ts";
 import { queueMetrics } from "../../../diagnostics/metrics.ts";
 import {

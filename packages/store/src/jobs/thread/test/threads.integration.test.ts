@@ -11,7 +11,7 @@ import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { dataNode } from "../../../data-node/data-node.ts";
+import { dataNode } from "../../../data-node/service.ts";
 import { keyspaceClient } from "../../../services.ts";
 import { defineQueue, type JobWorker, type QueueOptions, RetryLaterError } from "../../index.ts";
 import type { Task } from "./handler.ts";

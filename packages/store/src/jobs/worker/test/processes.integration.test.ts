@@ -8,7 +8,7 @@ import { createProcessReaper } from "@mosaik/testing/processes";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { expect, it, onTestFinished } from "vitest";
-import { dataNode } from "../../../data-node/data-node.ts";
+import { dataNode } from "../../../data-node/service.ts";
 import { keyspaceClient } from "../../../services.ts";
 import { numbers } from "../../test/setup.ts";
 
