@@ -1,7 +1,9 @@
 import { library } from "../../tooling/config/tsup.shared.ts";
 
-export default library({
+const entries = {
   index: "src/index.ts",
   memory: "src/storage/memory/index.ts",
   node: "src/storage/node/file-storage.ts",
-});
+};
+
+export default library(entries, [[entries.index, entries.memory]]);

@@ -1,5 +1,5 @@
 import { defineConfig } from "tsup";
-import { library } from "../../tooling/config/tsup.shared.ts";
+import { lazyBuiltins, library } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
@@ -24,6 +24,7 @@ const builtIn = [
 ];
 
 export default defineConfig({
-  ...library(entries),
+  ...library(entries, [[entries.index, entries.binary, entries.runtime]]),
+  plugins: [lazyBuiltins],
   noExternal: builtIn,
 });

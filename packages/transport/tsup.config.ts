@@ -1,5 +1,11 @@
 import { defineConfig } from "tsup";
-import { buildTypes, library, listBundled } from "../../tooling/config/tsup.shared.ts";
+import {
+  buildTypes,
+  lazyBuiltins,
+  library,
+  lightSources,
+  listBundled,
+} from "../../tooling/config/tsup.shared.ts";
 import { bundleLibraries, importLibraries } from "./tsup.libraries.ts";
 
 const entries = {
@@ -14,7 +20,8 @@ const entries = {
 
 export default defineConfig({
   ...library(entries),
-  esbuildPlugins: [importLibraries, listBundled],
+  esbuildPlugins: [importLibraries, lightSources([[entries.index, entries.advanced]]), listBundled],
+  plugins: [lazyBuiltins],
   async onSuccess() {
     await buildTypes(entries);
     await bundleLibraries();

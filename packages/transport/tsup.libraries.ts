@@ -1,10 +1,10 @@
 import { globSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
 import { join } from "node:path";
-import { rolldown } from "rolldown";
+import { type Plugin, rolldown } from "rolldown";
 import { esmExternalRequirePlugin } from "rolldown/plugins";
 import { recordBundled } from "../../tooling/config/bundled.ts";
-import type { Plugin } from "../../tooling/config/tsup.shared.ts";
+import { type Plugin as EsbuildPlugin, lazyBuiltins } from "../../tooling/config/tsup.shared.ts";
 import { unreachable } from "../../tooling/config/unreachable.ts";
 import manifest from "./package.json" with { type: "json" };
 
@@ -22,17 +22,17 @@ const fileOf = (specifier: string): string => specifier.replace("@", "").replace
 const prefix = "library:";
 
 /** The imported libraries by the names of their files. */
-const libraries = new Map<string, string>();
+const imported = new Map<string, string>();
 
 /** Lets modules import the bundled libraries: `#libraries/*` of package.json, which differ between Node and browsers. */
-export const importLibraries: Plugin = {
+export const importLibraries: EsbuildPlugin = {
   name: "import-libraries",
   setup(build) {
     build.onResolve({ filter: /^(@|[a-z])/ }, ({ path, kind }) => {
       if (kind === "entry-point" || path.startsWith("node:") || isInstalled(path)) return undefined;
       if (!Object.keys(manifest.devDependencies).some((name) => path.startsWith(name)))
         return undefined;
-      libraries.set(fileOf(path), path);
+      imported.set(fileOf(path), path);
       return { path: `#libraries/${fileOf(path)}`, external: true, sideEffects: false };
     });
   },
@@ -50,9 +50,10 @@ export async function bundleLibraries(): Promise<void> {
       platform,
       transform: { define: withoutAddons },
       logLevel: "silent",
+      experimental: { attachDebugInfo: "none" },
       plugins: [
         unreachable[platform],
-        ...(platform === "node" ? [requireAsImport] : []),
+        ...(platform === "node" ? [requireAsImport, optionalExport, lazyBuiltins, localLocks] : []),
         {
           name: "installed",
           resolveId: (id) => (isInstalled(id) ? { id, external: true } : undefined),
@@ -69,12 +70,14 @@ export async function bundleLibraries(): Promise<void> {
       ],
     });
     const { output } = await bundle.write({
+      // As in our own code, the lines stay readable for stack traces, and the text takes little memory.
+      minify: false,
+      comments: { jsdoc: false },
+      charset: "ascii",
       dir: join(folder, platform),
       entryFileNames: "[name].js",
       chunkFileNames: "[name]-[hash].js",
-      minify: { compress: false, mangle: false, codegen: true }, // names stay, for stack traces
-      // each file costs a start as much as 20 kB of code
-      codeSplitting: { groups: [{ name: "shared", minShareCount: 2 }] },
+      codeSplitting: { groups },
     });
     modules.push(...output.flatMap((part) => (part.type === "chunk" ? part.moduleIds : [])));
   }
@@ -89,6 +92,35 @@ const requireAsImport = esmExternalRequirePlugin({
   external: [...builtinModules, /^node:/, "asn1js"],
 });
 
+/** The code of that plugin reads an export only if it exists, but webpack refuses it as a missing import. */
+const optionalExport: Plugin = {
+  name: "optional-export",
+  renderChunk: (code) =>
+    code.replaceAll(/([\w$]+)\["module\.exports"\]/g, 'Reflect.get($1, "module.exports")'),
+};
+
+/**
+ * The files that libraries share, of which the first that fits gets a module. Each further file would
+ * cost a start as much as 20 kB of code.
+ */
+const groups = [
+  // Importing mosaik loads these two, to check addresses and to log.
+  { name: "addresses", test: /^library:(multiformats-multiaddr|libp2p-logger)$/ },
+  { name: "shared", minShareCount: 2 },
+];
+
+/**
+ * libp2p locks its peer store with `mortice`, always within one process. That library would still load
+ * `node:cluster` and `node:worker_threads`, to listen for other processes that ask for a lock.
+ */
+const localLocks: Plugin = {
+  name: "local-locks",
+  load: (id) =>
+    /[\\/]mortice[\\/]dist[\\/]src[\\/]node\.js$/.test(id)
+      ? "export default () => new EventTarget();"
+      : undefined,
+};
+
 /** Settings of `ws` that keep it from looking for its optional native addons. */
 const withoutAddons = {
   "process.env.WS_NO_BUFFER_UTIL": "true",
@@ -97,7 +129,7 @@ const withoutAddons = {
 
 /** A module per library with the names that are imported from it. */
 function entriesOf(built: readonly string[]): ReadonlyMap<string, string> {
-  const names = new Map([...libraries.keys()].map((name) => [name, new Set<string>()]));
+  const names = new Map([...imported.keys()].map((name) => [name, new Set<string>()]));
   for (const code of built) {
     for (const [, list = "", name = ""] of code.matchAll(
       /import \{([^}]*)\} from "#libraries\/([^"]+)"/g,
@@ -114,7 +146,7 @@ function entriesOf(built: readonly string[]): ReadonlyMap<string, string> {
   return new Map(
     [...names].map(([name, all]) => {
       const wanted = all.has("*") ? "*" : `{ ${[...all].join(", ")} }`;
-      return [`${prefix}${name}`, `export ${wanted} from ${JSON.stringify(libraries.get(name))};`];
+      return [`${prefix}${name}`, `export ${wanted} from ${JSON.stringify(imported.get(name))};`];
     }),
   );
 }

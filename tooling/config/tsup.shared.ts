@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
 import { join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
@@ -26,8 +27,57 @@ export const dropPlantedBugs: NonNullable<Options["esbuildOptions"]> = (options)
   options.dropLabels = ["PLANTED"];
 };
 
-/** The build of a platform-neutral package: one module and one declaration file per entry point. */
-export function library(entry: Entries): Options {
+/**
+ * Prepares the sources, so that a process starts with less work.
+ *
+ * @param together - lists of entry points that are always loaded together.
+ */
+export function lightSources(together: readonly (readonly string[])[] = []): Plugin {
+  const lists = together.map((sources) => sources.map((source) => resolve(source)));
+  return {
+    name: "light-sources",
+    setup(build) {
+      build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+        // V8 keeps the text of every module in memory, with two bytes for each character if a single one needs
+        // them. The declarations keep the docstrings, and every line stays where it is.
+        const code = readFileSync(path, "utf8").replaceAll(/^ *\/\*\*.*?\*\//gms, (docstring) =>
+          docstring.replaceAll(/.+/g, ""),
+        );
+        // esbuild writes a file for each set of entry points that reach some code, and a file costs a start as much
+        // as 20 kB of code. Entry points that import each other reach the same code.
+        const others = lists.find((list) => list.includes(path))?.filter((one) => one !== path);
+        const imports = (others ?? []).map((other) => `import {} from ${JSON.stringify(other)};`);
+        return { contents: code + imports.join(""), loader: "ts" };
+      });
+    },
+  };
+}
+
+/**
+ * Takes the modules of Node.js from `process.getBuiltinModule`. An import evaluates every export of
+ * such a module, also the lazy ones: it opens stdin for `node:process`, and reads all root
+ * certificates for `node:tls`. It is a plugin of both tsup and Rolldown.
+ */
+export const lazyBuiltins = {
+  name: "lazy-builtins",
+  renderChunk: (code: string) => ({
+    code: code.replaceAll(/^import (.+) from "(.+)";$/gm, (line, clause: string, id: string) => {
+      // A namespace, as in `* as name`, is not the same object as the module.
+      if (!isBuiltin(id) || clause.includes("*")) return line;
+      // The clause is `name`, `{ one, other as name }`, or both.
+      const targets = clause.replaceAll(" as ", ": ").match(/\{.*\}|[\w$]+/g) ?? [];
+      const module = `globalThis.process.getBuiltinModule("${id}")`;
+      return `const ${targets.map((target) => `${target} = ${module}`).join(", ")};`;
+    }),
+    map: null, // every line stays where it is
+  }),
+};
+
+/**
+ * The build of a platform-neutral package: one module and one declaration file per entry point. It is never
+ * minified, because Node.js prints the line of source and the name of the class with an uncaught error.
+ */
+export function library(entry: Entries, together?: readonly (readonly string[])[]): Options {
   return {
     entry,
     format: ["esm"],
@@ -38,7 +88,7 @@ export function library(entry: Entries): Options {
     splitting: true,
     treeshake: false,
     esbuildOptions: dropPlantedBugs,
-    esbuildPlugins: [listBundled],
+    esbuildPlugins: [lightSources(together), listBundled],
     onSuccess: () => buildTypes(entry),
   };
 }

@@ -6,10 +6,6 @@ const everywhere: Unreachable = {
     names: ["secp256k1"],
     why: "keys of peers are of the type Ed25519, not secp256k1",
   },
-};
-
-const inPages: Unreachable = {
-  ...everywhere,
   // two parts of @libp2p/crypto, as it imports them
   "./ecdsa/utils.js": {
     names: [
@@ -32,6 +28,10 @@ const inPages: Unreachable = {
     ],
     why: "keys of peers are of the type Ed25519, not RSA",
   },
+};
+
+const inPages: Unreachable = {
+  ...everywhere,
   "@multiformats/dns": {
     names: ["dns", "RecordType"],
     why: "the browser resolves names: /dnsaddr is not supported",

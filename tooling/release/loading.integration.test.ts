@@ -2,10 +2,13 @@
 // None of the projects has any configuration for mosaik.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { copyFile, cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, posix } from "node:path";
+import { fileURLToPath } from "node:url";
 import { freePort } from "@mosaik/testing/processes";
+import { createNode } from "mosaik";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { checkRoutes, checkShutdown, startProgram } from "../../examples/users-api.ts";
 import { pnpm, run } from "./src/run.ts";
@@ -87,6 +90,40 @@ it("runs with tsx in a CommonJS project", { timeout }, async () => {
   const cwd = await install("tsx", ["tsx@4.23.16"]);
   const printed = await run(command(cwd, "tsx"), ["main.ts"], { cwd, env, timeoutMs: runMs });
   expect(printed.trim()).toBe(expected);
+});
+
+it("loads only what a client needs", { timeout }, async () => {
+  const cwd = await install("client", []);
+  const seed = `127.0.0.1:${await freePort()}`;
+  const dataNode = await createNode({ network: "shop", data: "memory", listen: [seed] });
+  onTestFinished(() => dataNode.close());
+  const printed = await run(process.execPath, ["main.mjs", seed], { cwd, timeoutMs: runMs });
+  const loaded: Record<"files" | "builtins" | "locales", string[]> = JSON.parse(printed);
+  const files = loaded.files.map((url) => fileURLToPath(url).replaceAll("\\", "/"));
+
+  // A built file is made of the sources that its source map names.
+  const sources = files.flatMap((file) => {
+    if (!file.includes("mosaik/") || !existsSync(`${file}.map`)) return [file];
+    const map: { sources: string[] } = JSON.parse(readFileSync(`${file}.map`, "utf8"));
+    return map.sources.map((source) => posix.join(file, "..", source));
+  });
+  expect(sources.filter((path) => path.endsWith("/store/src/client/client.ts"))).toHaveLength(1);
+  const unneeded = [
+    /groups\/src\/(raft\/node|member\/group-node)\.ts/,
+    /store\/src\/(data-node\/data-node\.ts|engine\/(machine|store)\.ts|disk\/)/,
+    /mosaik\/src\/(node|operations|opentelemetry|testing|zones)\//,
+    /transport\/src\/libp2p\/(circuits|lan|relay|webrtc|websockets)\.ts/,
+    /libraries\/node\/(libp2p-(circuit|noise|tls|websockets)|multicast-dns)/,
+    /node_modules\/(@noble\/(ciphers|curves)|@chainsafe|@opentelemetry|jose)\//,
+  ];
+  expect(sources.filter((path) => unneeded.some((pattern) => pattern.test(path)))).toEqual([]);
+  const unneededOfNode = /^node:(http|https|sqlite|worker_threads|zlib)$/;
+  expect(loaded.builtins.filter((name) => unneededOfNode.test(name))).toEqual([]);
+  expect(loaded.locales).toEqual([]);
+
+  // Starting takes about a millisecond for each file, and fifty for each megabyte.
+  expect(files.length).toBeLessThan(65);
+  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(3_000_000);
 });
 
 describe("bundled by esbuild", () => {

@@ -5,8 +5,10 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
+  createGroupKey,
   createNode,
   defineFunction,
+  defineMachine,
   defineMap,
   defineQueue,
   defineStream,
@@ -21,6 +23,21 @@ const Tenant = defineFunction("tenant", { input: z.null(), output: z.string().op
 const Words = defineStream("words", { schema: z.object({ word: z.string() }) });
 const Stock = defineMap("stock", { schema: z.number() });
 const Doubles = defineQueue("doubles", { schema: z.number() });
+
+const answering = (answer: number) => () => ({
+  apply: (_: null) => answer,
+  query: (_: null) => answer,
+  snapshot: () => [],
+  restore: () => {},
+});
+const First = defineMachine("answer", { command: z.null(), create: answering(1) });
+const Second = defineMachine("answer", {
+  version: 2,
+  previous: First,
+  migrate: () => [],
+  command: z.null(),
+  create: answering(2),
+});
 
 /** Starts three nodes, uses them, and describes what arrived. */
 export async function runScenario(): Promise<string> {
@@ -62,6 +79,15 @@ export async function runScenario(): Promise<string> {
     doubles.work(new URL("data:text/javascript,export default (n) => 2 * n"));
     const double = await doubles.waitFor(await doubles.add(4));
     if (double !== 8) throw new Error(`a handler in a thread has returned ${double}`);
+
+    // The member of a group is loaded on first use, and must understand the versions of a machine.
+    const group = await server.groups.join({ key: createGroupKey(), machine: Second, founders: 1 });
+    const giveUpAt = Date.now() + 60_000;
+    while ((await group.query(null)).value !== 2) {
+      if (Date.now() > giveUpAt)
+        throw new Error("the group has not switched to the second version");
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
 
     // This error comes from code that is loaded on first use.
     const refusal = await createNode({ network, dir }).catch((error: unknown) => error);
