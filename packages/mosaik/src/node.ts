@@ -25,6 +25,7 @@ import {
 // application's compiler then knows that module, and can name its types when it emits declarations.
 import type { CheckedServices, ServiceFactories, ServicesOf } from "mosaik/advanced";
 import { checkDataOptions, type DataOptions, type DataTuning, dataNodeOf } from "./data-node.ts";
+import { warnOfUnsentAtExit } from "./exit-warning.ts";
 import {
   type DataFolder,
   type StandardServices,
@@ -216,6 +217,7 @@ export async function startNode(
   const data = dir === undefined ? undefined : await openFolder(dir, options);
   let rendezvous: { close(): Promise<void> } | undefined;
   let signals: Disposable | undefined;
+  let exitWarning: Disposable | undefined;
   let hasFailedHook = false;
   let node: NodeHandle | undefined;
   try {
@@ -231,10 +233,12 @@ export async function startNode(
       onClosed: (outcome) => {
         hasFailedHook = outcome.hasFailedHook;
         signals?.[Symbol.dispose]();
+        exitWarning?.[Symbol.dispose]();
         return rendezvous?.close();
       },
       tuning: { connections: tuning?.connections, system: tuning?.system },
     });
+    exitWarning = warnOfUnsentAtExit((node as Node).topics); // every node has the standard services
     if (dhtSecret !== undefined) {
       const { Rendezvous } = await import("#platform");
       const init = { node, secret: dhtSecret, log: log.child("dht") };

@@ -2,8 +2,8 @@ import { encodeHex, equalBytes, formatBytes, MosaikError } from "@mosaik/primiti
 import { presenceLimits } from "../topics/config.ts";
 import { encodeTopicValue, type TopicFormat } from "../topics/define-topic.ts";
 import type { Exchange } from "../topics/exchange.ts";
+import type { EncodedMessage } from "../topics/publisher/overflow.ts";
 import type { Publisher } from "../topics/publisher/publisher.ts";
-import type { EncodedMessage } from "../topics/publisher/subscriber-link.ts";
 import type { TopicIdentity } from "../topics/rights.ts";
 import {
   type Announcement,

@@ -18,10 +18,16 @@ export interface TopicsTuning {
    */
   readonly connectWaitMs?: number | undefined;
   /**
-   * How many bytes this node queues for each subscribing node of each topic. Further messages for
-   * that node are dropped. Default: 32 MiB.
+   * How many bytes this node queues for each subscribing node of each topic. Further messages
+   * wait for room, or are dropped for that node if it is slow. Default: 32 MiB.
    */
   readonly queueBytes?: number | undefined;
+  /**
+   * How many bytes of messages may wait on this node because they were published faster than their
+   * subscribers take them. Each message counts once, with 256 bytes extra. Beyond it, `publish()`
+   * rejects with `OVERLOADED`. Default: 512 MiB.
+   */
+  readonly burstBytes?: number | undefined;
   /**
    * The maximum total size of the buffers of all subscriptions on this node, in bytes. Beyond it,
    * the largest buffers drop their oldest messages. Default: 128 MiB.
@@ -40,13 +46,14 @@ export const topicsDefaults: Readonly<Record<keyof TopicsTuning, number>> = {
   peerWaitMs: 2_000,
   connectWaitMs: 15_000,
   queueBytes: 32 * mib,
+  burstBytes: 512 * mib,
   totalBufferBytes: 128 * mib,
 };
 
 /** The default size of a subscription's buffer, in bytes. It holds a full window of the smallest messages. */
 export const bufferBytesDefault: number = 16 * mib;
 
-/** What a message in a buffer counts besides its subject and value, in bytes: about the objects that hold it. */
+/** What a waiting message counts besides its subject and value, in bytes: about the objects that hold it. */
 export const bufferedOverheadBytes = 256;
 
 /** The longest subject or pattern, in UTF-16 units. */
@@ -66,6 +73,15 @@ export const backlogBytes: number = 1 * mib;
 
 /** See {@link backlogBytes}. In milliseconds. */
 export const slowMs = 1_000;
+
+/** The steps in which `slowMs` is counted, in milliseconds. However long this process is blocked, that counts as one step. */
+export const slowStepMs = 100;
+
+/**
+ * If a burst blocks this process for this long, its peers may give it up for dead. A link that breaks within as long
+ * afterwards is blamed on the burst. In milliseconds.
+ */
+export const blockedMs = 3_000;
 
 /** When this many bytes are queued for all links of a node together, no link queues more than twice `backlogBytes`. */
 export const totalQueueBytes: number = 256 * mib;

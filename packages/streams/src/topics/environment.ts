@@ -11,4 +11,6 @@ export interface TopicsEnvironment {
   readonly closed: AbortSignal;
   /** The bytes that are queued for all links of the node. */
   readonly queued: { bytes: number };
+  /** The bytes that wait in the overflows of all publishers of the node. */
+  readonly overflowing: { bytes: number };
 }

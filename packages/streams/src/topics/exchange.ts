@@ -27,7 +27,14 @@ export class Exchange {
 
   constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
     const closed = this.#closed.signal;
-    this.#environment = { context, discovery, tuning, closed, queued: { bytes: 0 } };
+    this.#environment = {
+      context,
+      discovery,
+      tuning,
+      closed,
+      queued: { bytes: 0 },
+      overflowing: { bytes: 0 },
+    };
     this.#server = context.serve(TopicProtocol, (link) => this.#accept(link));
     context.diagnostics.addSection(TopicsSection, () => ({
       published: describeAll(this.#publishers),
@@ -68,6 +75,10 @@ export class Exchange {
   /** The subscribers that have been started, by the ids of their topics. */
   get subscribers(): ReadonlyMap<Digest, Subscriber> {
     return this.#subscribers;
+  }
+
+  get unsentBytes(): number {
+    return this.#environment.queued.bytes + this.#environment.overflowing.bytes;
   }
 
   /** Ends the links to publishers, and drains the links to subscribers. */

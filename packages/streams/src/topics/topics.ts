@@ -15,6 +15,7 @@ import { type TopicsOptions, topicsDefaults } from "./config.ts";
 import { encodeTopicValue, type TopicDefinition } from "./define-topic.ts";
 import type { TopicsEnvironment } from "./environment.ts";
 import { Exchange, exchange } from "./exchange.ts";
+import { burstTooLarge } from "./publisher/overflow.ts";
 import { checkPattern, checkSubject } from "./subjects.ts";
 import { BufferedSubscription } from "./subscriber/buffered-subscription.ts";
 import { Buffers } from "./subscriber/buffers.ts";
@@ -75,20 +76,28 @@ export class Topics implements Service {
     this.#buffers = new Buffers(context.clock, tuning.totalBufferBytes);
   }
 
+  /** The memory that this node's messages take while they wait to be sent, in bytes. */
+  get unsentBytes(): number {
+    return this[exchange].unsentBytes;
+  }
+
   /**
    * Publishes a value to the current subscribers of a subject, on this node and on other nodes.
    * Messages are not stored. The messages that one node publishes to one topic arrive in order, and
    * at most once.
    *
-   * Resolves when the message is queued, not when it has arrived. Await it in a loop for
-   * backpressure: it then waits for busy nodes, so that they miss nothing. It never waits for a
-   * slow subscription, and waits only about a second for a stalled node. Close the node before the
-   * process exits, or the queued messages are lost.
+   * Resolves when the message is queued, not when it has arrived. It waits for busy nodes, so
+   * that they miss nothing, even of a burst of calls that are not awaited one by one. It never
+   * waits for a slow subscription, and waits only about a second for a stalled node. Close the node
+   * before the process exits, or the queued messages are lost.
    *
    * @param subject - Tokens separated by dots, such as `room.42`, without wildcards or whitespace.
    * @throws `RangeError` if the subject is invalid, `INVALID_VALUE` if the value does not match the
-   * schema, `TOO_LARGE` if it exceeds 4 MiB, and `CLOSED` if the node is closed. In each case
-   * nothing was published.
+   * schema, `TOO_LARGE` if it exceeds 4 MiB, `OVERLOADED` if 512 MiB of earlier messages are still
+   * waiting (`tuning.topics.burstBytes`), and `CLOSED` if the node is closed. In each case nothing
+   * was published.
+   * @throws `UNKNOWN_OUTCOME` if a burst has blocked this process for so long that a subscribing
+   * node has given up on it.
    * @example
    * ```ts
    * await node.topics.publish(Chat, "room.42", { text: "hello" });
@@ -104,7 +113,11 @@ export class Topics implements Service {
       checkTopic(definition);
       checkSubject(subject);
       const bytes = encodeTopicValue(definition, value);
-      const wait = this[exchange].publisher(definition).publish(subject, bytes);
+      const publisher = this[exchange].publisher(definition);
+      // This node's own loops cannot read before the caller yields, so their buffers hold a whole burst until then.
+      const { burstBytes } = publisher.environment.tuning;
+      if (this.#buffers.bytesInTurn >= burstBytes) throw burstTooLarge(definition.name, burstBytes);
+      const wait = publisher.publish(subject, bytes);
       this[exchange].subscribers.get(definition.id)?.dispatchOwn(subject, bytes);
       return wait ?? queued;
     } catch (error) {

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "@mosaik/primitives";
-import { backlogBytes, slowMs } from "../config.ts";
+import { backlogBytes, slowMs, slowStepMs } from "../config.ts";
 
 /**
  * Decides whether a publisher waits for a link that has a backlog. It waits for a healthy link, so that a fast loop
@@ -7,6 +7,7 @@ import { backlogBytes, slowMs } from "../config.ts";
  */
 export class LinkPace {
   readonly #clock: Clock;
+  readonly #onSlow: () => void;
   #isSlow = false;
   /** The credit that was returned since `#measuredFrom`. */
   #credited = 0;
@@ -14,8 +15,10 @@ export class LinkPace {
   #waiting: PromiseWithResolvers<void> | undefined;
   #timer: Timer | undefined;
 
-  constructor(clock: Clock) {
+  /** `onSlow` is called when a link that is waited for turns out slow. */
+  constructor(clock: Clock, onSlow: () => void) {
     this.#clock = clock;
+    this.#onSlow = onSlow;
   }
 
   get isSlow(): boolean {
@@ -26,7 +29,7 @@ export class LinkPace {
   wait(): Promise<void> | undefined {
     if (this.#isSlow) return undefined;
     if (this.#waiting === undefined) {
-      this.#waiting = Promise.withResolvers();
+      this.#waiting = createWait();
       this.#measure();
     }
     return this.#waiting.promise;
@@ -46,14 +49,26 @@ export class LinkPace {
     this.#release();
   }
 
+  /** Rejects the promise of `wait()`. */
+  fail(error: Error): void {
+    this.#waiting?.reject(error);
+  }
+
   #measure(): void {
     this.#credited = 0;
     this.#measuredFrom = this.#clock.monotonic();
     if (this.#waiting === undefined) return;
     this.#timer?.cancel();
-    this.#timer = this.#clock.after(slowMs, () => {
+    this.#countDown(slowMs);
+  }
+
+  /** A long burst blocks this process, which then neither sends nor reads credit. That must not make the link slow. */
+  #countDown(leftMs: number): void {
+    this.#timer = this.#clock.after(slowStepMs, () => {
+      if (leftMs > slowStepMs) return this.#countDown(leftMs - slowStepMs);
       this.#isSlow = true;
       this.#release();
+      this.#onSlow();
     });
   }
 
@@ -62,4 +77,11 @@ export class LinkPace {
     this.#waiting?.resolve();
     this.#waiting = undefined;
   }
+}
+
+/** A promise that many publishes share. It may be rejected although none of them has taken it. */
+export function createWait(): PromiseWithResolvers<void> {
+  const wait = Promise.withResolvers<void>();
+  wait.promise.catch(() => {});
+  return wait;
 }

@@ -2,6 +2,7 @@ import type { PeerInfo } from "@mosaik/discovery";
 import {
   type Counter,
   detached,
+  MosaikError,
   OncePerTurn,
   type PeerId,
   type Timer,
@@ -9,7 +10,7 @@ import {
 } from "@mosaik/primitives";
 import type { CloseReason } from "@mosaik/transport";
 import { itemCost } from "@mosaik/transport/advanced";
-import { backlogBytes, drainMs, registrarCount, turnBytes } from "../config.ts";
+import { backlogBytes, blockedMs, drainMs, registrarCount, turnBytes } from "../config.ts";
 import { type PublishedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
 import { limitPeerWait } from "../peer-wait.ts";
@@ -18,7 +19,8 @@ import { grantFor, type TopicIdentity } from "../rights.ts";
 import { PatternMap } from "../subjects.ts";
 import { Warnings } from "../warnings.ts";
 import type { TopicLink } from "../wire.ts";
-import { type EncodedMessage, type StateSnapshot, SubscriberLink } from "./subscriber-link.ts";
+import { burstTooLarge, Overflow, type WaitingMessage } from "./overflow.ts";
+import { type StateSnapshot, SubscriberLink } from "./subscriber-link.ts";
 
 /** The links that want a pattern. */
 interface Interest {
@@ -36,6 +38,7 @@ export class Publisher {
   readonly snapshot: StateSnapshot | undefined;
   /** Resolves when the subscribers that existed at the start have attached, or are no longer waited for. */
   readonly ready: Promise<void>;
+  readonly overflow: Overflow;
   readonly #links = new Map<PeerId, SubscriberLink>();
   readonly #interests = new PatternMap<Interest>();
   readonly #offer: Disposable;
@@ -44,8 +47,7 @@ export class Publisher {
   readonly #turnEnd: OncePerTurn;
   readonly #counters: { readonly published: Counter; readonly dropped: Counter };
   /** The first messages, until `ready`. */
-  #held: EncodedMessage[] | undefined;
-  #heldBytes = 0;
+  #held: WaitingMessage[] | undefined;
   /** Until `ready`: the peers that have attached, or that refuse to. */
   #answered: Set<PeerId> | undefined = new Set();
   /** Called when a link has attached or ended, for whoever waits for that. */
@@ -56,6 +58,9 @@ export class Publisher {
   #nextTurn: PromiseWithResolvers<void> | undefined;
   /** The end of the last turn in which a message was published, in monotonic time. */
   #publishedAt: number | undefined;
+  /** When the burst of this turn reached `turnBytes`, and when a burst last ended after `blockedMs`, in monotonic time. */
+  #burstFrom: number | undefined;
+  #unblockedAt = Number.NEGATIVE_INFINITY;
   #isEnding = false;
   /** True if this node knew no other when it stopped waiting for subscribers, and none has linked since. */
   #isAlone = false;
@@ -65,6 +70,7 @@ export class Publisher {
     this.environment = environment;
     this.topic = topic;
     this.snapshot = snapshot;
+    this.overflow = new Overflow(environment.overflowing);
     this.#held = snapshot === undefined ? [] : undefined;
     this.#offer = discovery.offer(offerKinds.publish, topic.id);
     this.#warnings = new Warnings(context, topic);
@@ -79,14 +85,23 @@ export class Publisher {
     this.ready = detached(() => this.#awaitSubscribers());
   }
 
-  /** Copies a message into the queue of each link that wants it. Returns a promise if the caller should wait. */
+  /**
+   * Copies a message into the queue of each link that wants it. Returns a promise if the caller should wait.
+   *
+   * @throws `OVERLOADED` if the message would have to wait and there is no room for that. No link gets it then.
+   */
   publish(subject: string, bytes: Uint8Array): Promise<void> | undefined {
-    const cost = itemCost(subject.length + bytes.byteLength);
+    const { overflowing, tuning } = this.environment;
+    if (overflowing.bytes >= tuning.burstBytes && this.#mustWait(subject)) {
+      throw burstTooLarge(this.topic.name, tuning.burstBytes);
+    }
     this.#counters.published.add();
-    const wait = this.#held ? this.#hold(subject, bytes, cost) : this.#send(subject, bytes);
+    const wait = this.#held ? this.#hold(subject, bytes) : this.#send(subject, bytes);
     this.#turnEnd.schedule();
-    this.#bytesInTurn += cost;
-    if (wait !== undefined || this.#bytesInTurn < turnBytes) return wait;
+    this.#bytesInTurn += itemCost(subject.length + bytes.byteLength);
+    if (this.#bytesInTurn < turnBytes) return wait;
+    this.#burstFrom ??= this.environment.context.clock.monotonic();
+    if (wait !== undefined) return wait;
     this.#nextTurn ??= Promise.withResolvers();
     return this.#nextTurn.promise;
   }
@@ -130,12 +145,31 @@ export class Publisher {
     if (interest.links.length === 0) this.#interests.delete(pattern);
   }
 
+  /** Counts a message that a link does not get, for each of the link's patterns that it matches. */
+  drop(link: SubscriberLink, subject: string): void {
+    this.#dropped++;
+    this.#counters.dropped.add();
+    if (this.snapshot !== undefined) return link.close("too-slow");
+    for (const { pattern } of this.#interests.match(subject)) link.countDropped(pattern);
+  }
+
   /** How long ago a message was last sent. It is rounded down, so that a subscriber never overlooks a loss. */
   idleTime(): { idleMs?: number } {
     if (this.#published === 0) return {};
     const now = this.environment.context.clock.monotonic();
     const publishedAt = this.#turnEnd.isScheduled ? now : (this.#publishedAt ?? now);
     return { idleMs: Math.floor(now - publishedAt) };
+  }
+
+  /** The error for the publishes that wait for a link which has just broken, if a burst is the likely cause. */
+  blameBurst(peer: PeerId): Error | undefined {
+    const now = this.environment.context.clock.monotonic();
+    const isBlocked = now - (this.#burstFrom ?? now) >= blockedMs;
+    if (!isBlocked && now - this.#unblockedAt >= blockedMs) return undefined;
+    // The next link brings a state again, so nothing of it is lost.
+    if (this.snapshot !== undefined) return undefined;
+    const message = `a burst of messages to the topic "${this.topic.name}" has blocked this process for seconds, and the link to the node ${peer} has broken, so that node may lack the message: await each publish, or publish in smaller bursts`;
+    return new MosaikError("UNKNOWN_OUTCOME", message);
   }
 
   /** Logs that a subscriber does not accept this node's messages for a pattern. */
@@ -191,42 +225,54 @@ export class Publisher {
     }
   }
 
-  #send(subject: string, bytes: Uint8Array): Promise<void> | undefined {
+  #mustWait(subject: string): boolean {
+    if (this.#held !== undefined) return true;
+    return this.#interests
+      .match(subject)
+      .some(({ links }) => links.some(({ admission }) => admission === "defer"));
+  }
+
+  /** `held` is the same message, if it is in the overflow already. */
+  #send(subject: string, bytes: Uint8Array, held?: WaitingMessage): Promise<void> | undefined {
     const number = ++this.#published;
+    let waiting = held;
     let wait: Promise<void> | undefined;
-    for (const { pattern, links } of this.#interests.match(subject)) {
+    for (const { links } of this.#interests.match(subject)) {
       for (const link of links) {
         PLANTED: if (globalThis.plantedBug === "once-per-pattern") link.lastMessage = 0;
-        if (link.lastMessage !== number) {
-          link.lastMessage = number;
-          // Waiting for one link is enough: if another still has a backlog, the next message waits for that.
-          wait = link.send(subject, bytes) ?? wait;
-          if (link.isDropping) this.#drop(link);
+        if (link.lastMessage === number) continue;
+        link.lastMessage = number;
+        switch (link.admission) {
+          case "send":
+            // Waiting for one link is enough: if another still has a backlog, the next message waits for that.
+            wait = link.send(subject, bytes) ?? wait;
+            break;
+          case "defer":
+            waiting ??= this.overflow.add(subject, bytes);
+            link.defer(waiting);
+            break;
+          case "drop":
+            this.drop(link, subject);
         }
-        if (link.isDropping) link.countDropped(pattern);
       }
     }
-    return wait;
+    return waiting === undefined ? wait : this.overflow.emptied;
   }
 
-  #drop(link: SubscriberLink): void {
-    this.#dropped++;
-    this.#counters.dropped.add();
-    if (this.snapshot !== undefined) link.close("too-slow");
-  }
-
-  #hold(subject: string, bytes: Uint8Array, cost: number): Promise<void> | undefined {
-    this.#held?.push({ subject, bytes: new Uint8Array(bytes) });
-    this.#heldBytes += cost;
-    // A caller that does not wait must not fill the memory. The subscribers that attach later are told of their loss.
-    if (this.#heldBytes >= this.environment.tuning.queueBytes) this.#release();
-    return this.#held !== undefined && this.#heldBytes > backlogBytes ? this.ready : undefined;
+  #hold(subject: string, bytes: Uint8Array): Promise<void> | undefined {
+    const message = this.overflow.add(subject, bytes);
+    message.holders++;
+    this.#held?.push(message);
+    return this.overflow.bytes > backlogBytes ? this.overflow.emptied : undefined;
   }
 
   #release(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
-    for (const { subject, bytes } of held) void this.#send(subject, bytes);
+    for (const message of held) {
+      void this.#send(message.subject, message.bytes, message);
+      this.overflow.release(message);
+    }
     if (held.length > 0) this.#turnEnd.schedule();
   }
 
@@ -269,6 +315,9 @@ export class Publisher {
 
   #endTurn(): void {
     this.#publishedAt = this.environment.context.clock.monotonic();
+    const burstMs = this.#publishedAt - (this.#burstFrom ?? this.#publishedAt);
+    if (burstMs >= blockedMs) this.#unblockedAt = this.#publishedAt;
+    this.#burstFrom = undefined;
     this.#bytesInTurn = 0;
     this.#nextTurn?.resolve();
     this.#nextTurn = undefined;

@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { inBatches, type PeerId } from "@mosaik/primitives";
+import { BoundedQueue, inBatches, type PeerId } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
   backlogBytes,
@@ -12,13 +12,8 @@ import { grantFor, rightTo, type TopicIdentity } from "../rights.ts";
 import { firstWildcard } from "../subjects.ts";
 import { type LinkMessage, oneMessage, type TopicLink } from "../wire.ts";
 import { LinkOutbox } from "./outbox.ts";
+import type { EncodedMessage, Overflow, WaitingMessage } from "./overflow.ts";
 import { LinkPace } from "./pace.ts";
-
-/** An encoded message. */
-export interface EncodedMessage {
-  readonly subject: string;
-  readonly bytes: Uint8Array;
-}
 
 /** Returns the present state of the subjects that match any of the patterns, for a link that begins to follow them. */
 export type StateSnapshot = (patterns: readonly string[]) => Iterable<EncodedMessage>;
@@ -28,11 +23,14 @@ interface LinkOwner {
   readonly environment: TopicsEnvironment;
   readonly topic: TopicIdentity;
   readonly snapshot: StateSnapshot | undefined;
+  readonly overflow: Overflow;
   attached(peer: PeerId): void;
+  drop(link: SubscriberLink, subject: string): void;
   detach(link: SubscriberLink, reason: CloseReason): void;
   addInterest(pattern: string, link: SubscriberLink): void;
   removeInterest(pattern: string, link: SubscriberLink): void;
   idleTime(): { idleMs?: number };
+  blameBurst(peer: PeerId): Error | undefined;
   warnRefused(peer: PeerId, pattern: string): void;
 }
 
@@ -40,8 +38,6 @@ interface LinkOwner {
 export class SubscriberLink implements LinkListener<LinkMessage> {
   /** The number of the last message that matched, so that a message which matches several patterns is sent once. */
   lastMessage = 0;
-  /** True if that message was dropped. */
-  isDropping = false;
   /** True once the subscriber has told all patterns that it had when it opened the link. */
   isAttached = false;
   /** The list of links for all patterns that only this link has. Sharing it saves memory and cache misses. */
@@ -49,6 +45,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   readonly #publisher: LinkOwner;
   readonly #link: TopicLink;
   readonly #outbox: LinkOutbox;
+  /** The messages that wait for room in the outbox. The publisher's overflow bounds them. */
+  readonly #deferred = new BoundedQueue<WaitingMessage>(Number.MAX_SAFE_INTEGER);
   readonly #pace: LinkPace;
   #info: PeerInfo;
   /** The subscriber's patterns, and for each whether it has the right to it. */
@@ -61,7 +59,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   /** Changes of interest that wait for an asynchronous rule. */
   #undecided: LinkMessage[] | undefined;
   #undecidedBytes = 0;
-  #isEnding = false;
+  /** `ending`: the notice that nothing follows still waits behind deferred messages. */
+  #state: "open" | "ending" | "ended" = "open";
 
   constructor(publisher: LinkOwner, link: TopicLink, info: PeerInfo) {
     const { context, queued } = publisher.environment;
@@ -69,7 +68,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     this.#link = link;
     this.#info = info;
     this.#outbox = new LinkOutbox(link, context.clock, queued, () => this.#flushed());
-    this.#pace = new LinkPace(context.clock);
+    this.#pace = new LinkPace(context.clock, () => this.#dropDeferred());
     const everything = rightTo(publisher.topic, "subscribe", ">");
     this.#mayReadAll = context.gate.allows(info, everything);
     if (this.#mayReadAll) return;
@@ -94,18 +93,33 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     return { patterns: this.#patterns.size, queuedBytes: this.#outbox.bytes, isSlow };
   }
 
-  /** Queues a message, or sets `isDropping`. Returns a promise if the publisher should wait before the next message. */
+  /** What must happen to the next message: `send()`, `defer()`, or nothing because it is dropped. */
+  get admission(): "send" | "defer" | "drop" {
+    if (this.#deferred.length > 0) return "defer";
+    if (!this.#isFull) return "send";
+    PLANTED: if (globalThis.plantedBug === "drops-burst") return "drop";
+    // The changes of a state need not wait, because a new link brings the state as it is then.
+    return this.#pace.isSlow || this.#publisher.snapshot !== undefined ? "drop" : "defer";
+  }
+
+  /** Queues a message. Returns a promise if the publisher should wait before the next message. */
   send(subject: string, value: Uint8Array): Promise<void> | undefined {
     const outbox = this.#outbox;
-    this.isDropping = this.#isFull;
-    if (this.isDropping) return undefined;
     if (this.#dropped.size > 0) this.#tellDropped();
     outbox.write(subject, value);
     return outbox.bytes > backlogBytes ? this.#pace.wait() : undefined;
   }
 
-  /** Counts a message that was dropped for a pattern. */
+  /** Holds a message until the queue has room for it, or until the link turns out slow or closes. */
+  defer(message: WaitingMessage): void {
+    message.holders++;
+    this.#deferred.push(message);
+    void this.#pace.wait();
+  }
+
+  /** Counts a message that was dropped for a pattern, if the link receives that pattern. */
   countDropped(pattern: string): void {
+    if (this.#patterns.get(pattern) !== true) return;
     this.#dropped.set(pattern, (this.#dropped.get(pattern) ?? 0) + 1);
   }
 
@@ -116,7 +130,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     const couldReadAll = this.#mayReadAll;
     const everything = rightTo(topic, "subscribe", ">");
     this.#mayReadAll = environment.context.gate.stillAllows(this.#info, everything);
-    if ((couldReadAll && this.#mayReadAll) || this.#isEnding) return;
+    if ((couldReadAll && this.#mayReadAll) || this.#state !== "open") return;
     const granted: string[] = [];
     const refused: string[] = [];
     for (const [pattern, wasAllowed] of this.#patterns) {
@@ -133,14 +147,15 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     if (refused.length === 0) return;
     for (const pattern of refused) this.#publisher.removeInterest(pattern, this);
     // A backlog must not be sent on without the right to it. The subscriber links again, and learns of the loss.
-    if (this.#outbox.bytes > backlogBytes) this.#link.close("cancelled", "a right has ended");
+    const hasBacklog = this.#outbox.bytes > backlogBytes || this.#deferred.length > 0;
+    if (hasBacklog) this.#link.close("cancelled", "a right has ended");
     else this.#tellRefused(refused);
   }
 
   /** Tells the subscriber that nothing follows. It closes the link when it has received everything. */
   end(): void {
-    this.#isEnding = true;
-    this.#notify({ kind: "end", ...this.#publisher.idleTime() });
+    this.#state = "ending";
+    this.#tellEndIfDue();
   }
 
   close(reason: "going-away" | "cancelled" | "too-slow"): void {
@@ -163,7 +178,14 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   closed(reason: CloseReason): void {
     for (const pattern of this.#patterns.keys()) this.#publisher.removeInterest(pattern, this);
     this.#patterns.clear();
+    // A subscriber that fails or leaves is no error of `publish()`, unless the publisher has driven it away.
+    const error = reason.name === "going-away" ? undefined : this.#publisher.blameBurst(this.peer);
+    if (error !== undefined) this.#pace.fail(error);
+    if (error !== undefined && this.#deferred.length > 0) this.#publisher.overflow.fail(error);
     this.#outbox.clear();
+    for (let next = this.#deferred.shift(); next !== undefined; next = this.#deferred.shift()) {
+      this.#publisher.overflow.release(next);
+    }
     this.#pace.caughtUp();
     this.#publisher.detach(this, reason);
   }
@@ -178,7 +200,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
 
   #changeInterest(message: LinkMessage & { kind: "interest" }): void {
     const { add, remove, more } = message;
-    if (this.#isEnding) return;
+    if (this.#state !== "open") return;
     if (this.#undecided !== undefined) {
       this.#undecided.push(message);
       const bytes = [...add, ...remove].reduce((sum, pattern) => sum + memoryOf(pattern), 0);
@@ -252,7 +274,28 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     for (const counts of parts) this.#outbox.notify({ kind: "dropped", counts });
   }
 
+  #tellEndIfDue(): void {
+    if (this.#state !== "ending" || this.#deferred.length > 0) return;
+    this.#state = "ended";
+    this.#notify({ kind: "end", ...this.#publisher.idleTime() });
+  }
+
+  #dropDeferred(): void {
+    for (let next = this.#deferred.shift(); next !== undefined; next = this.#deferred.shift()) {
+      this.#publisher.drop(this, next.subject);
+      this.#publisher.overflow.release(next);
+    }
+    this.#tellEndIfDue();
+  }
+
   #flushed(): void {
+    while (!this.#isFull) {
+      const next = this.#deferred.shift();
+      if (next === undefined) break;
+      void this.send(next.subject, next.bytes);
+      this.#publisher.overflow.release(next);
+    }
+    this.#tellEndIfDue();
     if (this.#outbox.bytes > 0) return;
     this.#pace.caughtUp();
     // No later message may come, so a loss at the end of a burst is told here.

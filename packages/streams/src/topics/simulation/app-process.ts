@@ -126,7 +126,9 @@ export class AppProcess implements Program {
     const isReckless = this.#stage.dice.chance(0.4);
     if (isReckless) this.facts.recklessMs = this.#stage.journal.now().ms;
     this.#trace(isReckless ? "floods without waiting" : "floods");
-    for (let left = 160; left > 0; left--) {
+    // The longer flood is more than a publisher may hold.
+    const count = isReckless ? this.#stage.dice.pick([160, 320]) : 160;
+    for (let left = count; left > 0; left--) {
       const publishing = this.#publish(this.#pick(subjects), floodBytes);
       if (!isReckless) await publishing;
     }
@@ -147,8 +149,16 @@ export class AppProcess implements Program {
     journal.publications.push(publication);
     this.#trace(`publishes ${serial} to ${subject}`);
     await this.#call("publish", async () => {
-      await this.node.topics.publish(Notes, subject, { serial, paddingBytes });
-      publication.resolved = journal.now();
+      try {
+        await this.node.topics.publish(Notes, subject, { serial, paddingBytes });
+        publication.resolved = journal.now();
+      } catch (error) {
+        const wasPaused = this.#process.pauses.length > 0;
+        publication.isInDoubt = wasPaused && isMosaikError(error, "UNKNOWN_OUTCOME");
+        publication.isRefused =
+          this.facts.recklessMs !== undefined && isMosaikError(error, "OVERLOADED");
+        if (!publication.isInDoubt && !publication.isRefused) throw error;
+      }
     });
   }
 
@@ -206,7 +216,7 @@ export class AppProcess implements Program {
   async #iterate(facts: SubscriptionFacts): Promise<TopicSubscription<Note>> {
     const { reader, pattern } = facts;
     const subscription = await this.node.topics.subscribe(Notes, pattern, {
-      bufferBytes: reader === "loop" ? 64 * 1024 * 1024 : 1_024,
+      bufferBytes: reader === "loop" ? 4 * 1024 * 1024 : 1_024,
       onMissed: (loss) => this.#noteLoss(facts, loss),
     });
     const read = async (): Promise<void> => {

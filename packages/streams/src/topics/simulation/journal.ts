@@ -18,7 +18,7 @@ export interface RunFacts {
   ended?: Moment;
   wasKilled?: boolean;
   firstPublishMs?: number;
-  /** When it published a flood without awaiting each call, which may overflow its queues. */
+  /** When it published a flood without awaiting each call, which overflows its queues. */
   recklessMs?: number;
 }
 
@@ -31,6 +31,10 @@ export interface Publication {
   /** The runs that counted as connected to the publisher at the time of the call. */
   readonly connected: ReadonlySet<RunFacts>;
   resolved?: Moment;
+  /** True if the call was rejected with `OVERLOADED`. */
+  isRefused?: boolean;
+  /** True if the call was rejected with `UNKNOWN_OUTCOME`, because its process was paused during a flood. */
+  isInDoubt?: boolean;
 }
 
 /** One subscription, and what it was given. */

@@ -42,6 +42,7 @@ function checkOrder(journal: Journal, { received }: SubscriptionFacts): string |
   for (const { serial } of received) {
     const run = journal.publications[serial]?.run;
     const before = latest.get(run) ?? -1;
+    if (journal.publications[serial]?.isRefused) return `got message ${serial}, which was refused`;
     if (seen.has(serial)) return `got message ${serial} twice`;
     if (serial < before) return `got message ${serial} after message ${before}`;
     seen.add(serial);
@@ -54,7 +55,8 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
   const { run, pattern, called, resolved, closed, missed, unknownLosses } = subscription;
   const received = new Set(subscription.received.map(({ serial }) => serial));
   const absent = journal.publications.filter(
-    ({ serial, subject }) => matches(pattern, subject) && !received.has(serial),
+    ({ serial, subject, isRefused }) =>
+      matches(pattern, subject) && !received.has(serial) && !isRefused,
   );
 
   // Messages that were under way when it subscribed may count as missed, but no older ones.
@@ -65,8 +67,7 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
     return `was told of ${missed} missed messages, but only ${missable.length} are absent`;
   }
   const isQuietNetwork =
-    journal.disturbances.length === 0 &&
-    journal.runs.every((it) => it.ended === undefined && !beginsRecklessly(it));
+    journal.disturbances.length === 0 && journal.runs.every((it) => it.ended === undefined);
   if (isQuietNetwork && unknownLosses.length > 0) {
     return "was told of a loss of unknown size, although nothing has failed";
   }
@@ -77,11 +78,9 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
   );
   const endMs = Math.min(closed?.ms ?? never, run.ended?.ms ?? never);
   if (keepsUp(subscription)) {
+    // This includes the messages of a flood, whether or not its publisher has awaited them one by one.
     const lost = promised.find(
-      (message) =>
-        !mayOverflow(message) &&
-        message.connected.has(run) &&
-        isPrompt(journal, message, run, endMs),
+      (message) => message.connected.has(run) && isPrompt(journal, message, run, endMs),
     );
     if (lost) return `never got message ${lost.serial} of run ${lost.run.number}, a healthy peer`;
   }
@@ -98,7 +97,7 @@ function checkLosses(journal: Journal, subscription: SubscriptionFacts): string 
     ({ step, ms }) =>
       step > (last?.step ?? -1) || (subscription.reader === "loop" && ms === last?.ms),
   );
-  const isDropping = !keepsUp(subscription) || absent.some(mayOverflow);
+  const isDropping = !keepsUp(subscription) || absent.some(isNearFlood);
   if (gaps > told || (gaps < told && !hasLateLoss && !isDropping)) {
     return `got messages that tell of ${gaps} missed messages, but was told of ${told}`;
   }
@@ -151,13 +150,9 @@ function checkDelays(journal: Journal, subscription: SubscriptionFacts): string 
   return undefined;
 }
 
-function mayOverflow({ run, called }: Publication): boolean {
+/** The queue for a node that a fault has stalled may be full then. */
+function isNearFlood({ run, called }: Publication): boolean {
   return Math.abs(called.ms - (run.recklessMs ?? never)) < settings.promptMs;
-}
-
-/** A flood that does not wait can overflow what a publisher holds back until its first subscribers have linked. */
-function beginsRecklessly({ firstPublishMs = 0, recklessMs = never }: RunFacts): boolean {
-  return recklessMs - firstPublishMs < settings.promptMs;
 }
 
 function keepsUp({ reader }: SubscriptionFacts): boolean {

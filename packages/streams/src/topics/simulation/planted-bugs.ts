@@ -11,6 +11,16 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ faults }) => faults.includes("pause-client") || faults.includes("isolate-client"),
   },
   {
+    name: "drops-burst",
+    bug: "a burst that overflows the queue for a healthy node is dropped",
+    needs: ({ hasFloods }) => hasFloods,
+  },
+  {
+    name: "drops-own-burst",
+    bug: "a burst overflows the buffer of a loop on its own node before the loop can run",
+    needs: ({ hasFloods }) => hasFloods,
+  },
+  {
     name: "ghost-of-crash",
     bug: "the entries of a node outlast its crash",
     needs: ({ endings }) => endings.includes("kill-client"),

@@ -8,13 +8,13 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import { AppProcess, type Stage } from "./app-process.ts";
-import { Journal } from "./journal.ts";
+import { Journal, type Publication } from "./journal.ts";
 import { checkTopics, checkWatch } from "./model.ts";
 import { type Ending, endings, type Plan, planOf, settings } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
-/** A flood overflows a queue of this size, unless its publisher waits. */
-const queueBytes = 4 * 1024 * 1024;
+/** A flood that is not awaited overflows a queue of this size, and a long flood also the room for a burst. */
+const tuning = { queueBytes: 4 * 1024 * 1024, burstBytes: 6 * 1024 * 1024 };
 /** The faults after which nodes disagree about who can be reached. */
 const partialCuts: readonly FaultName[] = ["mute", "deafen", "stall"];
 
@@ -84,7 +84,8 @@ class Story implements WorkloadRun {
     await sim.sleep(2 * settings.promptMs);
     await Promise.all(processes.map((process) => process.list(">")));
     this.#checkWatches(true);
-    if (journal.publications.some(({ run, resolved }) => !run.ended && !resolved))
+    const isPending = (it: Publication) => !it.resolved && !it.isRefused && !it.isInDoubt;
+    if (journal.publications.some((it) => !it.run.ended && isPending(it)))
       sim.violation("a publish has never resolved");
     // Only now can a message that has not arrived be called lost.
     for (const problem of checkTopics(journal)) sim.violation(problem);
@@ -93,6 +94,7 @@ class Story implements WorkloadRun {
   check(): string[] {
     const { sim, journal } = this.#stage;
     sim.count("published", journal.publications.length);
+    sim.count("refusedPublishes", journal.publications.filter((it) => it.isRefused).length);
     for (const { received, missed, unknownLosses } of journal.subscriptions) {
       sim.count("delivered", received.length);
       sim.count("missedMessages", missed);
@@ -108,7 +110,7 @@ class Story implements WorkloadRun {
   async #join(): Promise<AppProcess> {
     const machine = this.#stage.sim.addMachine({
       name: `topics client ${this.#processes.size}`,
-      options: { tuning: { topics: { queueBytes } } },
+      options: { tuning: { topics: tuning } },
       program: (process) => {
         const program = new AppProcess(this.#stage, process);
         this.#processes.set(process.machine, program);

@@ -1,6 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
-import { bufferBytesDefault, bufferedOverheadBytes } from "../config.ts";
+import { bufferBytesDefault } from "../config.ts";
 import type { TopicFormat } from "../define-topic.ts";
+import { memoryOfMessage } from "../publisher/overflow.ts";
 import type { Buffered, Buffers } from "./buffers.ts";
 import type { Incoming, Loss } from "./incoming.ts";
 import type { Subscriber } from "./subscriber.ts";
@@ -54,16 +55,18 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
 
   receive(message: Incoming): void {
     if (!this.wants(message)) return;
-    // A message that is larger than the whole buffer is kept too, alone.
-    this.shrinkTo(this.#bytesMax - costOf(message));
+    PLANTED: if (globalThis.plantedBug === "drops-own-burst") this.trim();
     const waiting: Waiting = { message, missed: this.#missedAtBack, next: undefined };
     this.#missedAtBack = 0;
     if (this.#newest === undefined) this.#oldest = waiting;
     else this.#newest.next = waiting;
     this.#newest = waiting;
     this.#firstOfTurn ??= waiting;
-    this.#add(costOf(message));
-    if (this.#reader === undefined) return this.#touch();
+    this.#add(memoryOfMessage(message));
+    if (this.#reader === undefined) {
+      this.#buffers.countInTurn(message);
+      return this.#touch();
+    }
     const value = this.#take();
     if (value !== undefined) this.#answer({ done: false, value });
   }
@@ -83,6 +86,12 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
       this.#dropped.set(publisher, (this.#dropped.get(publisher) ?? 0) + 1);
       this.#touch();
     }
+  }
+
+  trim(): void {
+    if (this.#newest === undefined) return;
+    // A message that is larger than the whole buffer is kept too, alone.
+    this.shrinkTo(Math.max(this.#bytesMax, memoryOfMessage(this.#newest.message)));
   }
 
   endTurn(): void {
@@ -152,7 +161,7 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
       this.#buffers.forget(this);
     }
     this.#missedAtFront += waiting.missed;
-    this.#add(-costOf(waiting.message));
+    this.#add(-memoryOfMessage(waiting.message));
     return waiting.message;
   }
 
@@ -165,8 +174,4 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
     if (!this.#isTouched) this.#buffers.touch(this);
     this.#isTouched = true;
   }
-}
-
-function costOf({ subject, bytes }: Incoming): number {
-  return subject.length + bytes.byteLength + bufferedOverheadBytes;
 }

@@ -28,8 +28,8 @@ export interface TopicSubscribeOptions<Value> {
   /** Called when messages were missed, even if no further message follows. Default: the loss is logged as a warning. */
   readonly onMissed?: ((loss: Loss) => unknown) | undefined;
   /**
-   * The size of the buffer for a `for await` loop, in bytes. If the buffer is full, its oldest
-   * messages are dropped. Default: 16 MiB.
+   * The size of the buffer for a `for await` loop, in bytes. If more is left unread at the end of
+   * a turn of the event loop, the oldest messages are dropped. Default: 16 MiB.
    */
   readonly bufferBytes?: number | undefined;
   /**

@@ -43,6 +43,124 @@ it("loses nothing of a loop at full speed, on other nodes or on its own", () =>
     expect(await Promise.all(reading.map(({ missed }) => missed))).toEqual([0, 0]);
   }));
 
+function burst(node: Node, count: number, value: Uint8Array = block): Promise<void>[] {
+  return range(count).map(() => node.topics.publish(Blocks, "a", value));
+}
+
+it.each([
+  { count: 200, bytes: 50_000, isFirst: true },
+  { count: 200, bytes: 50_000, isFirst: false },
+  { count: 30_000, bytes: 4, isFirst: false },
+])("loses nothing of a burst, on other nodes or on its own: %o", ({ count, bytes, isFirst }) =>
+  inCluster(async (cluster) => {
+    const publisher = await cluster.node({ topics: { queueBytes: 100_000 } });
+    const nodes = [publisher, await cluster.node(), await cluster.node()];
+    const subscriptions = await Promise.all(
+      nodes.map(({ topics }) => topics.subscribe(Blocks, "a", { bufferBytes: 100_000 })),
+    );
+    const reading = subscriptions.map(async (subscription) => {
+      const numbers: number[] = [];
+      for await (const { value } of subscription) {
+        if (numbers.push(new DataView(value.buffer, value.byteOffset).getUint32(0)) === count)
+          break;
+      }
+      return numbers;
+    });
+    if (!isFirst) {
+      await publisher.topics.publish(Blocks, "warm-up", block);
+      await cluster.sleep(500);
+    }
+    const value = new Uint8Array(bytes);
+    const publishes = range(count).map((number) => {
+      new DataView(value.buffer).setUint32(0, number);
+      return publisher.topics.publish(Blocks, "a", value);
+    });
+    // Closing must not overtake the messages that still wait.
+    await Promise.all([...publishes, publisher.topics.close()]);
+    const all = await cluster.within(1_000, Promise.all(reading));
+    expect(all).toEqual(nodes.map(() => range(count)));
+  }),
+);
+
+it.each(["another node", "its own loop"])(
+  "refuses the part of a burst that cannot wait for %s, and delivers the rest",
+  (reader) =>
+    inCluster(async (cluster) => {
+      const publisher = await cluster.node({ topics: { queueBytes: 1e6, burstBytes: 2e6 } });
+      const node = reader === "another node" ? await cluster.node() : publisher;
+      const own = await countBlocks(publisher, "a");
+      const subscription = await node.topics.subscribe(Blocks, "a");
+      let received = 0;
+      void (async () => {
+        for await (const _ of subscription) received++;
+      })();
+      await publisher.topics.publish(Blocks, "warm-up", block);
+      await cluster.sleep(500);
+      for (const round of [1, 2]) {
+        [received, own.received] = [0, 0];
+        const results = await Promise.allSettled(burst(publisher, 200));
+        const resolved = results.filter(({ status }) => status === "fulfilled").length;
+        await cluster.sleep(500);
+        expect(results.at(-1)).toMatchObject({ reason: { code: "OVERLOADED" } });
+        expect(resolved, `round ${round}`).toBeGreaterThanOrEqual(40);
+        expect([received, own.received, subscription.missed]).toEqual([resolved, resolved, 0]);
+      }
+    }),
+);
+
+it.each(["pause", "kill"] as const)(
+  "a burst is not delayed for a healthy node by the %s of another, and frees its room",
+  (fault) =>
+    inCluster(async (cluster) => {
+      const publisher = await cluster.node({ topics: { queueBytes: 2e6, burstBytes: 11e6 } });
+      const [healthy, victim] = [await cluster.node(), await cluster.node()];
+      const [all, some] = [await countBlocks(healthy, "a"), await countBlocks(victim, "a")];
+      await publisher.topics.publish(Blocks, "warm-up", block);
+      await cluster.sleep(500);
+      cluster[fault](victim);
+      for (const round of [1, 2]) {
+        const publishing = Promise.all(burst(publisher, 200));
+        await cluster.until(() => all.received === round * 200, 500);
+        await cluster.within(1_100, publishing);
+      }
+      if (fault === "kill") return;
+      cluster.resume(victim);
+      await cluster.sleep(500);
+      expect(some.missed).toBeGreaterThan(300);
+      expect(some.received + some.missed).toBe(400);
+    }),
+);
+
+it("does not take a node for slow because the publisher itself was blocked", () =>
+  inCluster(async (cluster) => {
+    const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
+    const counts = await countBlocks(await cluster.node(), "a");
+    await publisher.topics.publish(Blocks, "warm-up", block);
+    await cluster.sleep(500);
+    const publishing = Promise.all(burst(publisher, 200));
+    cluster.pause(publisher);
+    await cluster.sleep(2_000);
+    cluster.resume(publisher);
+    await publishing;
+    await cluster.sleep(500);
+    expect(counts).toEqual({ received: 200, missed: 0 });
+  }));
+
+it("rejects what still waits if a burst blocks the publisher until its links break", () =>
+  inCluster(async (cluster) => {
+    const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
+    await countBlocks(await cluster.node(), "a");
+    await publisher.topics.publish(Blocks, "warm-up", block);
+    await cluster.sleep(500);
+    const publishing = Promise.allSettled(burst(publisher, 200));
+    cluster.pause(publisher);
+    await cluster.sleep(10_000);
+    cluster.resume(publisher);
+    const codes = (await publishing).map((result) => "reason" in result && result.reason.code);
+    // The first messages had left before the process was blocked.
+    expect(new Set(codes.slice(70))).toEqual(new Set(["UNKNOWN_OUTCOME"]));
+  }));
+
 it("drops the oldest messages of a subscription that is not read, and of no other", () =>
   inCluster(async (cluster) => {
     const [publisher, node] = [await cluster.node(), await cluster.node()];

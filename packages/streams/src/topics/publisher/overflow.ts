@@ -1,0 +1,77 @@
+import { formatBytes, MosaikError } from "@mosaik/primitives";
+import { bufferedOverheadBytes } from "../config.ts";
+import { createWait } from "./pace.ts";
+
+/** An encoded message. */
+export interface EncodedMessage {
+  readonly subject: string;
+  readonly bytes: Uint8Array;
+}
+
+/** A message in the {@link Overflow}. */
+export interface WaitingMessage extends EncodedMessage {
+  /** The number of lists in which it waits. */
+  holders: number;
+}
+
+/**
+ * The messages of one publisher that wait for its first subscribers, or for room in the queue of a link. Each is copied
+ * and counted once, however many links it waits for.
+ */
+export class Overflow {
+  readonly #total: { bytes: number };
+  #bytes = 0;
+  #emptied: PromiseWithResolvers<void> | undefined;
+
+  /** `total` counts the bytes of all overflows of the node. */
+  constructor(total: { bytes: number }) {
+    this.#total = total;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Resolves when no message waits any more. `undefined` if none does. */
+  get emptied(): Promise<void> | undefined {
+    return this.#emptied?.promise;
+  }
+
+  /** Copies a message. Its holders must release it. */
+  add(subject: string, bytes: Uint8Array): WaitingMessage {
+    const message = { subject, bytes: new Uint8Array(bytes), holders: 0 };
+    this.#emptied ??= createWait();
+    this.#count(memoryOfMessage(message));
+    return message;
+  }
+
+  release(message: WaitingMessage): void {
+    if (--message.holders > 0) return;
+    this.#count(-memoryOfMessage(message));
+    if (this.#bytes > 0) return;
+    this.#emptied?.resolve();
+    this.#emptied = undefined;
+  }
+
+  /** Rejects `emptied` for those who wait for it now. */
+  fail(error: Error): void {
+    this.#emptied?.reject(error);
+    this.#emptied &&= createWait();
+  }
+
+  #count(bytes: number): void {
+    this.#bytes += bytes;
+    this.#total.bytes += bytes;
+  }
+}
+
+/** The memory that a message takes while it waits as an object, in bytes. */
+export function memoryOfMessage({ subject, bytes }: EncodedMessage): number {
+  return subject.length + bytes.byteLength + bufferedOverheadBytes;
+}
+
+/** The error of a message for which there is no room to wait. */
+export function burstTooLarge(topic: string, burstBytes: number): MosaikError {
+  const message = `the message was not published to the topic "${topic}", because ${formatBytes(burstBytes)} of earlier messages still wait for their subscribers: await each publish, publish in smaller bursts, or raise tuning.topics.burstBytes`;
+  return new MosaikError("OVERLOADED", message);
+}
