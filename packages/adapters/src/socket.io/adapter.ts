@@ -285,6 +285,7 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     const isForAll =
       rooms.length === 0 ||
       rooms.length > routedRoomsMax ||
+      (rooms.length > 1 && !this.#cluster.hasRoomForDuplicates) ||
       rooms.some((room) => this.#filling.has(room));
     const to = isForAll
       ? [subjects.namespace(namespace)]

@@ -16,7 +16,13 @@ import {
 import { defineTopic, type Loss, type Topics } from "@mosaik/streams/topics";
 import type { StoreNode } from "../stores/open.ts";
 import { ClientHolds } from "./client-hold.ts";
-import { answerPartBytes, askAgainBackoff, introductionMsMax, joinHoldMsMax } from "./config.ts";
+import {
+  answerPartBytes,
+  askAgainBackoff,
+  duplicateBytesMax,
+  introductionMsMax,
+  joinHoldMsMax,
+} from "./config.ts";
 import { MessageLog } from "./message-log.ts";
 import { Outbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
@@ -116,6 +122,8 @@ export class Cluster {
   /** Resolves when the other servers count this one. `undefined` from then on. */
   #introducing: Promise<void> | undefined;
   readonly #closed = new AbortController();
+  /** The bytes of the second and further copies of messages whose publishes have not resolved. */
+  #duplicateBytes = 0;
   #failures = 0;
   #sequence: number;
 
@@ -222,6 +230,11 @@ export class Cluster {
     return interest;
   }
 
+  /** False during a burst, in which a message should go to one subject only. */
+  get hasRoomForDuplicates(): boolean {
+    return this.#duplicateBytes < duplicateBytesMax;
+  }
+
   /** Sends a message to the servers that subscribe to any of the subjects. It never waits for the network. */
   publish(to: readonly string[], notice: Notice): void {
     const notBefore = notice.kind === "emit" ? this.#whenJoinsAreKnown() : undefined;
@@ -304,7 +317,11 @@ export class Cluster {
     }
     const { node, topic } = this.#init;
     const publish = (): void => {
-      for (const subject of to) node.topics.publish(topic, subject, frame).catch(fail);
+      const copies = to.map((subject) => node.topics.publish(topic, subject, frame).catch(fail));
+      if (copies.length < 2) return;
+      const bytes = (copies.length - 1) * frame.length;
+      this.#duplicateBytes += bytes;
+      void Promise.all(copies).then(() => (this.#duplicateBytes -= bytes));
     };
     this.#outbox.add(frame.length, publish, notBefore);
   }
@@ -392,7 +409,7 @@ export class Cluster {
     }
   }
 
-  /** Each part waits for room on the link, which would drop messages if it got all of them at once. */
+  /** Each part waits for room on the link, so that an answer of any size is not refused as too large a burst. */
   async #sendInParts(server: string, request: number, frame: Uint8Array): Promise<void> {
     const { node, topic } = this.#init;
     const reply = this.#sequence;

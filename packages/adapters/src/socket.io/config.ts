@@ -15,6 +15,12 @@ export const joinHoldMsMax = 250;
  */
 export const routedRoomsMax = 8;
 
+/**
+ * While this many bytes of such duplicates wait to be sent, a message for several rooms is published once for every
+ * server. A burst would otherwise take up to eight times its size.
+ */
+export const duplicateBytesMax = 2 ** 20;
+
 /** The most Socket.IO servers on one node and topic. Each has a slot, and finding servers costs a lookup for each slot. */
 export const serversPerNodeMax = 8;
 
@@ -33,8 +39,8 @@ export const answerPartBytes = 256 * 2 ** 10;
 /** For connection state recovery, the most bytes of recent messages that the event log keeps, and each server in its memory. */
 export const keptBytesMax = 64 * 2 ** 20;
 
-/** The most bytes of a server's messages that wait for the data nodes. Further messages are dropped. */
-export const unreadBytesMax = 16 * 2 ** 20;
+/** The most bytes of a server's messages that wait for the data nodes, in a burst or an outage. Further messages are dropped. */
+export const unreadBytesMax = 256 * 2 ** 20;
 
 /** When a server tries again to append to the event log, or to follow it. */
 export const logRetryBackoff: BackoffPolicy = { firstMs: 100, longestMs: 5_000 };

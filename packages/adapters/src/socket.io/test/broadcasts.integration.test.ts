@@ -55,6 +55,20 @@ describe("broadcasts", () => {
     expect(Math.floor((bytesTo(c) - beforeC) / 200_000)).toBe(0);
   });
 
+  test("a burst of 50 MB to several rooms arrives whole, and crosses the wire about once", async () => {
+    const { a, b, bytesTo } = await startSite();
+    const bob = await b.connect();
+    const rooms = ["x", "y", "z"];
+    await bob.remote.join(rooms);
+    const numbers = Array.from({ length: 1_000 }, (_, number) => number);
+    const text = "x".repeat(50_000);
+    for (const number of numbers) a.io.to(rooms).emit("page", number, text);
+    const [events] = await eventsOf(a.io, bob);
+    expect(events?.map(([, number]) => number)).toEqual(numbers);
+    expect(bytesTo(b)).toBeLessThan(55e6);
+    expect([...a.errors, ...b.errors]).toEqual([]);
+  });
+
   test("the clients of other servers get the same values as local clients", async () => {
     const { a, b } = await startSite();
     const [ann, bob] = [await a.connect(), await b.connect()];
