@@ -16,6 +16,7 @@ import {
 } from "../config.ts";
 import { storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
+import { changedFields, generationOf, withFieldsOf, withoutExpiry } from "./changes.ts";
 
 /** Options of {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -51,13 +52,21 @@ export interface StorableSession {
   };
 }
 
+/** A session as a request has read it, or as that request has last saved it. */
+interface KnownState {
+  readonly id: string;
+  readonly text: string;
+}
+
+type SessionRequest = Parameters<expressSession.Store["regenerate"]>[0];
+
 type SessionsInTransaction = Pick<SharedMap<string, string>, "get" | "ttl" | "set" | "delete">;
 
 type Callback<Value = void> = (error: unknown, value?: Value) => void;
 
 /**
  * A store for express-session and @fastify/session that keeps sessions in a shared map. Once a session is saved, the
- * next request finds it on every process. Expired sessions are removed by the data nodes.
+ * next request finds it on every process, and a slow request cannot undo a logout. Expired sessions are removed by the data nodes.
  *
  * Each method passes its error to its callback: `NO_QUORUM`, `UNAVAILABLE` or `UNKNOWN_OUTCOME` after ten seconds
  * without a majority of the data nodes, `TOO_LARGE` for a session of more than 500 KiB, and `QUOTA_EXCEEDED`.
@@ -82,8 +91,10 @@ export class SessionStore extends expressSession.Store {
   readonly #touchAfterMs: number;
   /** The touches that are under way, by session id. A page that loads fifty resources at once needs only one. */
   readonly #touches = new Map<string, { readonly ttlMs: number; readonly done: Promise<void> }>();
-  /** The latest `compareAndSet` of each request. Every request has its own session object. */
-  readonly #lastSaves = new WeakMap<StorableSession, Promise<void>>();
+  /** The latest save of each request. Every request has its own session object. */
+  readonly #lastSaves = new WeakMap<object, Promise<void>>();
+  /** A session that is not in here is new, and only a new session is stored under an id that has none. */
+  readonly #known = new WeakMap<object, KnownState>();
 
   /**
    * Creates the store. It does not contact the data nodes until the first request.
@@ -109,19 +120,59 @@ export class SessionStore extends expressSession.Store {
   override get<Session = SessionData>(id: string, callback: Callback<Session | null>): void {
     this.#answer(callback, async () => {
       const text = await (await this.#open()).get(id);
-      return text === undefined ? null : JSON.parse(text);
+      if (text === undefined) return null;
+      const session = JSON.parse(text);
+      this.#known.set(session, { id, text });
+      return session;
     });
   }
 
-  /** Saves a session until its cookie expires. If the cookie has expired already, the session is deleted. */
+  /** Only for express-session, which calls this to turn the result of `get` into `request.session`. */
+  override createSession(
+    request: SessionRequest,
+    data: SessionData,
+  ): expressSession.Session & SessionData {
+    const session = super.createSession(request, data);
+    const known = this.#known.get(data);
+    if (known !== undefined) this.#known.set(session, known);
+    return session;
+  }
+
+  /**
+   * Saves a session until its cookie expires. If the cookie has expired already, the session is deleted.
+   *
+   * If this session object was read from the store or saved before, only the fields that have changed since then are
+   * written. If the session has ended meanwhile, the call succeeds and stores nothing, as if it had come just before.
+   */
   override set(id: string, session: StorableSession, callback?: Callback): void {
-    this.#answer(callback, async () => {
-      const text = JSON.stringify(session);
-      const ttlMs = this.#ttlMsOf(session);
-      const sessions = await this.#open();
-      if (ttlMs === 0) await sessions.delete(id);
-      else await sessions.set(id, text, { ttlMs });
-    });
+    this.#answer(callback, () =>
+      this.#save(session, async (text, ttlMs) => {
+        const known = this.#known.get(session);
+        const sessions = await this.#open();
+        if (ttlMs === 0) await sessions.delete(id);
+        else if (known?.id === id) await this.#merge(known, text, ttlMs);
+        else await sessions.set(id, text, { ttlMs });
+        this.#known.set(session, { id, text });
+      }),
+    );
+  }
+
+  /**
+   * Only for express-session, which calls this for `request.session.regenerate()`. If the session has ended since the
+   * request read it, the error has the code `ENOENT` and there is no new session, which could carry on the login.
+   */
+  override regenerate(request: SessionRequest, callback: (error?: unknown) => unknown): void {
+    const known = this.#known.get(request.session);
+    PLANTED: if (globalThis.plantedBug === "regenerates-ended-session")
+      return super.regenerate(request, callback);
+    if (known === undefined) return super.regenerate(request, callback);
+    const destroy = async () => (await this.#open()).delete(known.id);
+    this.#answer<boolean>((error, hasExisted) => {
+      if (hasExisted === false) return void callback(sessionHasEnded());
+      // express-session adds this method to its store, and also calls it after a failure.
+      (this as this & { generate(request: SessionRequest): void }).generate(request);
+      callback(error);
+    }, destroy);
   }
 
   /**
@@ -146,6 +197,7 @@ export class SessionStore extends expressSession.Store {
   /**
    * Replaces a session atomically, unless it was destroyed or regenerated since it was read; in that case the error has
    * the code `ENOENT`. Only @fastify/session calls this. It does so in place of `touch` too, so `touchAfterMs` applies.
+   * A request that has not changed its session only renews the cookie.
    *
    * If several requests save one session at the same moment, all succeed and the session of one of them is kept.
    * A regeneration is retried instead, and fails with `CONFLICT` if other saves keep interfering for 30 seconds.
@@ -153,18 +205,15 @@ export class SessionStore extends expressSession.Store {
   compareAndSet(
     id: string,
     expectedGeneration: string,
-    session: StorableSession,
+    session: StorableSession & { isModified?(): boolean },
     callback?: Callback,
   ): void {
     this.#answer(callback, async () => {
-      const text = JSON.stringify(session);
-      const ttlMs = this.#ttlMsOf(session);
-      // Saves of different requests may take effect in any order, but those of one request may not.
-      const save = Promise.allSettled([this.#lastSaves.get(session)]).then(() =>
-        this.#replace(id, expectedGeneration, text, ttlMs),
+      // `isModified` compares with the last save that has finished, so it overlooks a change that undoes a pending save.
+      const hasOnlyRead = !this.#lastSaves.has(session) && session.isModified?.() === false;
+      await this.#save(session, (text, ttlMs) =>
+        this.#replace(id, expectedGeneration, text, ttlMs, hasOnlyRead),
       );
-      this.#lastSaves.set(session, save);
-      await save;
     });
   }
 
@@ -194,23 +243,74 @@ export class SessionStore extends expressSession.Store {
     this.#answer(callback, async () => (await this.#open()).clear());
   }
 
-  #replace(id: string, expectedGeneration: string, text: string, ttlMs: number): Promise<void> {
+  /** Saves of different requests may take effect in any order, but those of one request may not. */
+  async #save(
+    session: StorableSession,
+    write: (text: string, ttlMs: number) => Promise<void>,
+  ): Promise<void> {
+    const text = JSON.stringify(session);
+    const ttlMs = this.#ttlMsOf(session);
+    const earlier = this.#lastSaves.get(session);
+    // The first save starts at once, so that a `destroy` which follows it cannot overtake it.
+    const save = earlier
+      ? Promise.allSettled([earlier]).then(() => write(text, ttlMs))
+      : write(text, ttlMs);
+    this.#lastSaves.set(session, save);
+    await save;
+  }
+
+  /** Writing the whole session would undo what other requests have changed, such as a logout that removed the user. */
+  #merge({ id, text: before }: KnownState, text: string, ttlMs: number): Promise<void> {
+    const changed = changedFields(before, text);
+    let firstRead: string | undefined;
+    return this.#update(id, ttlMs, (stored) => {
+      PLANTED: if (globalThis.plantedBug === "revives-session" && stored === undefined) return text;
+      if (stored === undefined) return undefined;
+      PLANTED: if (globalThis.plantedBug === "saves-whole-session") return text;
+      firstRead ??= stored;
+      // As in `#replace`, a field that was written since our first attempt counts as written after ours.
+      const overwritten = changedFields(firstRead, stored);
+      const fields = changed.filter((name) => !overwritten.includes(name));
+      return withFieldsOf(stored, text, fields);
+    });
+  }
+
+  #replace(
+    id: string,
+    expectedGeneration: string,
+    text: string,
+    ttlMs: number,
+    hasOnlyRead: boolean,
+  ): Promise<void> {
     const endsGeneration = ttlMs === 0 || generationOf(id, text) !== expectedGeneration;
     let firstRead: string | undefined;
+    return this.#update(id, ttlMs, (stored) => {
+      if (stored === undefined || generationOf(id, stored) !== expectedGeneration) {
+        throw sessionHasEnded();
+      }
+      // This save must be written even after another save, which could not have followed it.
+      if (endsGeneration) return text;
+      if (hasOnlyRead) return withFieldsOf(stored, text, ["cookie"]);
+      firstRead ??= withoutExpiry(stored);
+      // If another request has changed the session since our first attempt read it, the result is the same as if ours
+      // had been stored just before, and we are done. If every loser wrote again, n parallel saves would send up to
+      // n² / 2 writes.
+      return withoutExpiry(stored) === firstRead ? text : undefined;
+    });
+  }
+
+  /** Atomically stores what `change` makes of a session, unless that is `undefined` or hardly moves the expiry. */
+  #update(
+    id: string,
+    ttlMs: number,
+    change: (stored: string | undefined) => string | undefined,
+  ): Promise<void> {
     return this.#transact(async (sessions) => {
       const [stored, leftMs] = await Promise.all([sessions.get(id), sessions.ttl(id)]);
-      if (stored === undefined || generationOf(id, stored) !== expectedGeneration) {
-        const error = new Error("the session was destroyed or regenerated by another request");
-        throw Object.assign(error, { code: "ENOENT" });
-      }
-      firstRead ??= stored;
-      // Another request has saved the session since our first attempt read it. A save replaces the whole session, so
-      // the result is the same as if ours had been stored just before that save, and we are done. If every loser wrote
-      // again, n parallel saves would send up to n² / 2 writes. A save that ends the generation must still be written,
-      // because the other save could not have followed it.
-      if (stored !== firstRead && !endsGeneration) return;
+      const text = change(stored);
+      if (text === undefined) return;
       const isFresh = leftMs !== undefined && this.#isCloseEnough(leftMs, ttlMs);
-      if (isFresh && withoutExpiry(stored) === withoutExpiry(text)) return;
+      if (isFresh && stored !== undefined && withoutExpiry(stored) === withoutExpiry(text)) return;
       if (ttlMs === 0) await sessions.delete(id);
       else await sessions.set(id, text, { ttlMs });
     });
@@ -252,13 +352,9 @@ export class SessionStore extends expressSession.Store {
   }
 }
 
-/** The generation of a stored session, as @fastify/session defines it. */
-function generationOf(id: string, text: string): unknown {
-  return JSON.parse(text).__fastifySessionMetadata?.generation ?? id;
-}
-
-/** The text of a session without the dates that @fastify/session moves with every request. */
-function withoutExpiry(text: string): string {
-  const { cookie, ...data } = JSON.parse(text);
-  return JSON.stringify([data, { ...cookie, expires: undefined, originalExpires: undefined }]);
+/** Both libraries know this code for a session that does not exist. */
+function sessionHasEnded(): Error {
+  const message =
+    "the session has expired, or another request has destroyed or regenerated it, so nothing was saved: let the user log in again";
+  return Object.assign(new Error(message), { code: "ENOENT" });
 }

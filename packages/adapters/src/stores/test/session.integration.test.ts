@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { promisify } from "node:util";
 import fastifyCookie from "@fastify/cookie";
 import fastifySession from "@fastify/session";
+import type { Request } from "express";
 import fastify from "fastify";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
 import { describe, expect, it, vi } from "vitest";
@@ -52,6 +53,44 @@ describe("with express-session", () => {
     expect((await visit(`${first.url}/me`, cookie)).text).toBe("nobody");
   });
 
+  const call = ({ session }: Request, method: "save" | "destroy" | "regenerate") =>
+    promisify(session[method]).call(session);
+  const change = (request: Request) => Object.assign(request.session, { seen: true });
+  type Step = (request: Request, node: TestNode) => unknown;
+
+  it.each<[string, Step, Step]>([
+    ["destroy", (request) => call(request, "destroy"), change],
+    ["regenerate", (request) => call(request, "regenerate"), change],
+    ["removing the user", (request) => delete request.session.user, change],
+    ["clear", (_, node) => withPromises(new SessionStore(node)).clear(), change],
+    ["expiry", (_, node) => node.advance(25 * hour), change],
+    [
+      "destroy, even if it moves the user to a new session",
+      (request) => call(request, "destroy"),
+      async (request) => {
+        await expect(call(request, "regenerate")).rejects.toMatchObject({ code: "ENOENT" });
+        change(request).user = "ann";
+      },
+    ],
+  ])("a slow request on another server does not undo a logout by %s", async (_, logOut, goOn) => {
+    await using node = await createTestNode();
+    const start = (step: Step) =>
+      listen(
+        loginApp({ store: new SessionStore(node) }).get("/step", async (request, response) => {
+          await step(request, node);
+          response.send("done");
+        }),
+      );
+    using other = await start(logOut);
+    const { cookie } = await visit(`${other.url}/login?user=ann`);
+    using slow = await start(async (request) => {
+      await visit(`${other.url}/step`, cookie);
+      await goOn(request, node);
+    });
+    expect(await visit(`${slow.url}/step`, cookie)).toMatchObject({ text: "done", cookie: "" });
+    expect((await visit(`${other.url}/me`, cookie)).text).toBe("nobody");
+  });
+
   it("requests keep a session alive with one write a minute, and then it expires and frees its space", async () => {
     await using node = await createTestNode();
     const start = () =>
@@ -91,14 +130,13 @@ describe("with express-session", () => {
 });
 
 describe("with @fastify/session", () => {
-  async function startFastify(node: TestNode, duringSlow = async () => {}, rolling = true) {
+  async function startFastify(node: TestNode, duringSlow = async () => {}) {
     const app = fastify();
     await app.register(fastifyCookie);
     await app.register(fastifySession, {
       secret: "s".repeat(32),
       cookie: { secure: false, maxAge: hour },
       saveUninitialized: false,
-      rolling,
       store: new SessionStore(node),
     });
     app.get("/login", async (request) => {
@@ -222,24 +260,18 @@ describe("with @fastify/session", () => {
     expect((await store.get("id"))?.user).toBe("last");
   });
 
-  it.each([
-    { rolling: true, user: "ann" },
-    { rolling: false, user: "bob" },
-  ])(
-    "with rolling: $rolling, a slow request that only reads leaves $user in the session",
-    async ({ rolling, user }) => {
-      await using node = await createTestNode();
-      const other = await startFastify(node);
-      const { cookie } = await other("/login");
-      const slow = await startFastify(
-        node,
-        async () => void (await other("/bob", cookie)),
-        rolling,
-      );
-      await slow("/slow-read", cookie);
-      expect((await other("/me", cookie)).text).toBe(user);
-    },
-  );
+  it("a slow request that only reads renews the session, and keeps the change of another", async () => {
+    await using node = await createTestNode();
+    const other = await startFastify(node);
+    const { cookie } = await other("/login");
+    const slow = await startFastify(node, async () => {
+      await other("/bob", cookie);
+      await node.advance(hour / 2);
+    });
+    await slow("/slow-read", cookie);
+    await node.advance(hour - 1_000);
+    expect((await other("/me", cookie)).text).toBe("bob");
+  });
 });
 
 describe("a session store", () => {
@@ -253,6 +285,30 @@ describe("a session store", () => {
     expect((await store.get("id"))?.user).toBe("ann");
     await store.destroy("id");
     await touch();
+    expect(await store.get("id")).toBeNull();
+  });
+
+  it("keeps the fields of parallel saves, and writes a field that all of them change once", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node));
+    await store.set("id", { cookie: {} });
+    const saveAll = async (fieldsOf: (n: number) => object) => {
+      const copies = await Promise.all(Array.from({ length: 30 }, () => store.get("id")));
+      await Promise.all(
+        copies.map((copy, n) => store.set("id", Object.assign(copy ?? {}, fieldsOf(n)))),
+      );
+    };
+    expect(await writesDuring(node, () => saveAll((n) => ({ seen: n })))).toBe(30);
+    await saveAll((n) => ({ [`field ${n}`]: n }));
+    expect(Object.keys((await store.get("id")) ?? {})).toHaveLength(32);
+  });
+
+  it("does not store a new session again after a destroy, even if its first save was not awaited", async () => {
+    await using node = await createTestNode();
+    const store = withPromises(new SessionStore(node));
+    const session = sessionOf("ann", hour);
+    await Promise.all([store.set("id", session), store.destroy("id")]);
+    await store.set("id", Object.assign(session, { user: "late" }));
     expect(await store.get("id")).toBeNull();
   });
 
