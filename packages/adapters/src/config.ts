@@ -1,3 +1,5 @@
+import type { BackoffPolicy } from "@mosaik/primitives";
+
 /** The maps that the stores use unless they are given a `name`. */
 export const defaultNames = {
   sessions: "sessions",
@@ -19,3 +21,12 @@ export const touchAfterShareMax = 0.1;
 export const plainKeyLengthMax = 250;
 /** A Keyv store logs at most one failure in this time, in milliseconds. */
 export const failureLogIntervalMs = 10_000;
+/**
+ * How many keys of failed writes a node remembers for each Keyv map, until it can delete them. That takes some
+ * tens of megabytes. Further keys keep their old values, and the store logs that.
+ */
+export const staleKeysMax = 100_000;
+/** When a node tries again to delete those keys. Other processes can read the old values until then. */
+export const staleRetryBackoff: BackoffPolicy = { firstMs: 20, longestMs: 500 };
+/** How long a refused write waits for that deletion unless the store has a `timeoutMs`, in milliseconds. */
+export const staleWaitMsDefault = 10_000;

@@ -3,8 +3,10 @@ import {
   cborCodec,
   checkOptions,
   checkType,
+  isMosaikError,
   type Logger,
   type OptionNames,
+  waitAtMost,
 } from "@mosaik/primitives";
 import {
   type CacheLimitOptions,
@@ -15,10 +17,11 @@ import {
 } from "@mosaik/store";
 import type { KeyvEntry } from "keyv";
 import * as v from "valibot";
-import { defaultNames, failureLogIntervalMs } from "../config.ts";
+import { defaultNames, failureLogIntervalMs, staleKeysMax, staleWaitMsDefault } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
 import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
+import { type EntryKey, StaleKeys } from "./stale-keys.ts";
 
 /** Options of {@link KeyvStore}. */
 export interface KeyvStoreOptions {
@@ -45,7 +48,6 @@ const keySchema = v.tuple([v.string(), v.string()]);
 /** Keyv's text as it is. If the key was hashed, the original key is kept beside the text, for the iterator. */
 const valueSchema = v.union([v.string(), v.object({ key: v.string(), text: v.string() })]);
 
-type EntryKey = [namespace: string, key: string];
 type EntryValue = v.InferOutput<typeof valueSchema>;
 type Entries = SharedMap<EntryKey, EntryValue>;
 
@@ -56,6 +58,8 @@ type Entries = SharedMap<EntryKey, EntryValue>;
  * Its methods reject with `NO_QUORUM`, `UNAVAILABLE` or `UNKNOWN_OUTCOME` after ten seconds without a majority of the
  * data nodes, with `TOO_LARGE` for a value of more than 500 KiB, and with `QUOTA_EXCEEDED`. Keyv often turns an error
  * into a cache miss, so the store also logs a warning, at most every ten seconds.
+ *
+ * If a `set` or a `delete` fails, the store deletes the earlier value as soon as it can, and this node no longer reads it.
  *
  * @example
  * ```ts
@@ -77,9 +81,11 @@ export class KeyvStore {
   readonly #name: string;
   readonly #open: () => Promise<Entries>;
   readonly #withinTime: TimeLimit;
+  readonly #stale: StaleKeys;
+  readonly #staleWaitMs: number;
   readonly #clock: Clock;
   readonly #log: Logger;
-  #loggedAtMs = Number.NEGATIVE_INFINITY;
+  readonly #loggedAtMs = new Map<string, number>();
   #keyvCount = 0;
 
   /**
@@ -101,6 +107,8 @@ export class KeyvStore {
     const { clock, log } = node.data.client.context;
     this.#name = name;
     this.#withinTime = createTimeLimit(clock, name, timeoutMs);
+    this.#stale = StaleKeys.of(node, name, async (keys) => (await this.#open()).deleteMany(keys));
+    this.#staleWaitMs = timeoutMs ?? staleWaitMsDefault;
     this.#clock = clock;
     this.#log = log.child("keyv");
   }
@@ -123,19 +131,25 @@ export class KeyvStore {
 
   /** Returns the serialized value of a key, or `undefined` if it has none. */
   async get(key: string): Promise<string | undefined> {
-    return this.#use(async (entries, wait) => textOf(await entries.get(this.#keyOf(key), wait)));
+    const entryKey = this.#keyOf(key);
+    const isStale = this.#isStale(entryKey);
+    const value = await this.#use((entries, wait) => entries.get(entryKey, wait));
+    return isStale ? undefined : textOf(value);
   }
 
   /** Returns the serialized values of several keys, in the order of the keys. */
   async getMany(keys: string[]): Promise<(string | undefined)[]> {
-    return this.#use(async (entries, wait) =>
-      (await entries.getMany(this.#keysOf(keys), wait)).map(textOf),
-    );
+    const entryKeys = this.#keysOf(keys);
+    const areStale = entryKeys.map((key) => this.#isStale(key));
+    const values = await this.#use((entries, wait) => entries.getMany(entryKeys, wait));
+    return values.map((value, at) => (areStale[at] ? undefined : textOf(value)));
   }
 
   /** Returns true if a key has a value. */
   async has(key: string): Promise<boolean> {
-    return this.#use((entries, wait) => entries.has(this.#keyOf(key), wait));
+    const entryKey = this.#keyOf(key);
+    const isStale = this.#isStale(entryKey);
+    return (await this.#use((entries, wait) => entries.has(entryKey, wait))) && !isStale;
   }
 
   /** Returns for each key whether it has a value. */
@@ -144,19 +158,19 @@ export class KeyvStore {
   }
 
   /**
-   * Stores a text under a key of any length. If this fails with `TOO_LARGE`, the key keeps its earlier value.
+   * Stores a text under a key of any length. If this fails, the earlier value of the key is deleted.
    *
    * @param ttlMs - rounded up to whole milliseconds. With 0 or `undefined` the entry never expires, and with a negative
    * number it is deleted.
    */
   async set(key: string, text: unknown, ttlMs = 0): Promise<boolean> {
-    return this.#use(async (entries, wait) => {
+    const entryKey = this.#keyOf(key);
+    return this.#write([entryKey], async (entries, wait) => {
       if (typeof text !== "string") {
         throw new TypeError(
           `KeyvStore stores text, but got a value of type ${typeof text}: leave the serialization of Keyv turned on`,
         );
       }
-      const entryKey = this.#keyOf(key);
       const value = entryKey[1] === key ? text : { key, text };
       const keptMs = ttlMs === 0 ? undefined : storedTtlMs("the ttl of an entry", ttlMs);
       if (keptMs === 0) await entries.delete(entryKey, wait);
@@ -167,19 +181,24 @@ export class KeyvStore {
 
   /** Stores several entries, each with its own TTL. It is not atomic. */
   async setMany(entries: KeyvEntry[]): Promise<boolean[]> {
-    return Promise.all(entries.map(({ key, value, ttl }) => this.set(key, value, ttl)));
+    const writes = entries.map(({ key, value, ttl }) => this.set(key, value, ttl));
+    // When the caller learns of one failure, none of the earlier values may be left.
+    await Promise.allSettled(writes);
+    return Promise.all(writes);
   }
 
   /** Deletes an entry, and returns whether it existed. */
   async delete(key: string): Promise<boolean> {
-    return this.#use((entries, wait) => entries.delete(this.#keyOf(key), wait));
+    const entryKey = this.#keyOf(key);
+    return this.#write([entryKey], (entries, wait) => entries.delete(entryKey, wait));
   }
 
   /** Deletes several entries, and returns whether all of them existed. Keyv 6 repeats that answer for each key. */
   async deleteMany(keys: string[]): Promise<boolean> {
-    return this.#use(
-      async (entries, wait) =>
-        (await entries.deleteMany(this.#keysOf(keys), wait)) === new Set(keys).size,
+    const entryKeys = this.#keysOf(keys);
+    return this.#write(
+      entryKeys,
+      async (entries, wait) => (await entries.deleteMany(entryKeys, wait)) === new Set(keys).size,
     );
   }
 
@@ -198,9 +217,11 @@ export class KeyvStore {
 
   /** Yields the keys and texts of this namespace. It reads them in pages, and is not a snapshot. */
   async *iterator(): AsyncGenerator<[key: string, text: string], void> {
+    const wasStale = this.#stale.snapshot();
     const entries = await this.#open();
-    for await (const [[, key], value] of entries.entries({ prefix: [this.#storedNamespace()] })) {
-      yield typeof value === "string" ? [key, value] : [value.key, value.text];
+    for await (const [key, value] of entries.entries({ prefix: [this.#storedNamespace()] })) {
+      if (wasStale(key)) continue;
+      yield typeof value === "string" ? [key[1], value] : [value.key, value.text];
     }
   }
 
@@ -217,6 +238,39 @@ export class KeyvStore {
     return keys.map((key) => this.#keyOf(key));
   }
 
+  /** Call it before a read, because the key may be deleted and its mark removed while the answer is on its way. */
+  #isStale(key: EntryKey): boolean {
+    PLANTED: if (globalThis.plantedBug === "serves-stale-key") return false;
+    return this.#stale.markOf(key) !== undefined;
+  }
+
+  /** Keyv hides a failed write from most applications, which would then go on reading the value that it was to replace. */
+  async #write<Result>(
+    keys: readonly EntryKey[],
+    work: (entries: Entries, wait: WaitOptions) => Promise<Result>,
+  ): Promise<Result> {
+    const earlierMarks = keys.map((key) => this.#stale.markOf(key));
+    try {
+      const result = await this.#use(work);
+      for (const mark of earlierMarks) this.#stale.remove(mark);
+      return result;
+    } catch (error) {
+      PLANTED: if (globalThis.plantedBug === "keeps-replaced-value") throw error;
+      const marks = keys.map((key) => this.#stale.add(key));
+      if (marks.includes(undefined)) {
+        this.#warn(
+          `the writes of more than ${staleKeysMax} keys of a Keyv store have failed, so further keys keep their old values: clear the cache when the data nodes are back`,
+          error,
+        );
+      }
+      if (isRefusalOfValue(error)) {
+        const deleted = Promise.all(marks.map((mark) => mark?.removed.promise));
+        await waitAtMost(this.#clock, this.#staleWaitMs, deleted);
+      }
+      throw error;
+    }
+  }
+
   #use<Result>(work: (entries: Entries, wait: WaitOptions) => Promise<Result>): Promise<Result> {
     return this.#logFailure(() => this.#withinTime(async (wait) => work(await this.#open(), wait)));
   }
@@ -226,14 +280,25 @@ export class KeyvStore {
       return await work();
     } catch (error) {
       // Keyv 5 drops the error of a `get` without even emitting it, so an outage would look like a cold cache.
-      const nowMs = this.#clock.monotonic();
-      if (nowMs - this.#loggedAtMs >= failureLogIntervalMs) {
-        this.#loggedAtMs = nowMs;
-        this.#log.warn("a call of a Keyv store has failed", { map: this.#name, error });
-      }
+      this.#warn("a call of a Keyv store has failed", error);
       throw error;
     }
   }
+
+  #warn(message: string, error: unknown): void {
+    const nowMs = this.#clock.monotonic();
+    const loggedAtMs = this.#loggedAtMs.get(message) ?? Number.NEGATIVE_INFINITY;
+    if (nowMs - loggedAtMs < failureLogIntervalMs) return;
+    this.#loggedAtMs.set(message, nowMs);
+    this.#log.warn(message, { map: this.#name, error });
+  }
+}
+
+/** True if a deletion can succeed where this write has failed. In an outage, waiting for it would double the delay. */
+function isRefusalOfValue(error: unknown): boolean {
+  return (
+    !isMosaikError(error) || ["TOO_LARGE", "QUOTA_EXCEEDED", "OVERLOADED"].includes(error.code)
+  );
 }
 
 function textOf(value: EntryValue | undefined): string | undefined {

@@ -115,9 +115,22 @@ describe.each(Object.entries(versions))("%s", (_version, keyvOf) => {
     const key = "€".repeat(5_000);
     await keyv.set(key, "long");
     expect(await entriesOf(keyv)).toEqual([[key, "long"]]);
+    expect([await keyv.get(key), await keyv.get(`${key}.`)]).toEqual(["long", undefined]);
     await keyv.set("€".repeat(250), "x".repeat(500_000));
     await expect(keyv.set(key, "x".repeat(600_000))).rejects.toMatchObject({ code: "TOO_LARGE" });
-    expect([await keyv.get(key), await keyv.get(`${key}.`)]).toEqual(["long", undefined]);
+    expect(await keyv.get(key)).toBeUndefined();
+  });
+
+  it("leaves no earlier value on any node when a write is refused", async () => {
+    await using cluster = await createTestCluster();
+    const options = { name: "cache", limit: { bytes: 10_000 } };
+    const keyv = keyvOf(new KeyvStore(await cluster.addNode(), options));
+    const other = keyvOf(new KeyvStore(await cluster.addNode(), options));
+    const keys = ["fits", "too large", "over the limit"];
+    await keyv.setMany(keys.map((key) => ({ key, value: "old" })));
+    const values = ["new", "x".repeat(600_000), "x".repeat(20_000)];
+    await keyv.setMany(keys.map((key, at) => ({ key, value: values[at] }))).catch(String);
+    expect(await other.getMany(keys)).toEqual(["new", undefined, undefined]);
   });
 });
 
@@ -126,7 +139,9 @@ it("a negative TTL deletes an entry, and a TTL or a value of the wrong type is r
   const store = new KeyvStore(node);
   await store.set("key", "text");
   await expect(store.set("key", "text", Number.NaN)).rejects.toThrow(/ttl.*NaN/);
+  expect(await store.has("key")).toBe(false);
   await expect(store.set("key", { value: 1 })).rejects.toThrow(/serialization/);
+  await store.set("key", "text");
   await store.set("key", "text", -1);
   expect(await store.has("key")).toBe(false);
 });
@@ -158,7 +173,8 @@ it("without a quorum each library fails or misses as the guide says, and the sto
   const loud6 = new Keyv6({ store: new KeyvStore(node) });
   const quiet6 = new Keyv6({ store: new KeyvStore(node) });
   quiet6.on("error", () => {});
-  await quiet5.set("key", "kept");
+  await quiet5.set("key", "old");
+  await quiet5.set("untouched", "kept");
   const restore = await loseQuorum(cluster);
 
   const outcomes = [quiet5, quiet6, loud5, loud6].map((keyv: AnyKeyv) =>
@@ -186,7 +202,36 @@ it("without a quorum each library fails or misses as the guide says, and the sto
   await expect(hasty.get("key")).rejects.toMatchObject({ code: "TIMEOUT" });
 
   await restore();
-  expect(await loud5.get("key")).toBe("kept");
+  expect(await loud5.getMany(["key", "untouched"])).toEqual([undefined, "kept"]);
+});
+
+it("the values that writes failed to replace in an outage are hidden at once, and deleted after it", async () => {
+  await using cluster = await createTestCluster();
+  const node = await cluster.addNode();
+  const [store, sibling] = [new KeyvStore(node, { timeoutMs: 200 }), new KeyvStore(node)];
+  const other = new KeyvStore(await cluster.addNode());
+  const keys = ["set", "deleted", "rewritten"];
+  for (const key of keys) await store.set(key, "old");
+  const restore = await loseQuorum(cluster);
+  const startMs = node.now();
+  await Promise.allSettled([
+    store.set("set", "new"),
+    store.delete("deleted"),
+    store.set("rewritten", "new"),
+  ]);
+  expect(node.now() - startMs).toBeLessThan(300);
+  const reads = Promise.all([
+    sibling.get("set"),
+    sibling.has("deleted"),
+    sibling.iterator().next(),
+  ]);
+  const rewrite = sibling.set("rewritten", "newer");
+  await restore();
+  const [value, isThere, first] = await reads;
+  expect([value, isThere, first.done]).toEqual([undefined, false, true]);
+  await rewrite;
+  await cluster.advance(2_000);
+  expect(await other.getMany(keys)).toEqual([undefined, undefined, "newer"]);
 });
 
 it("the limit of one store cannot evict the entries of a store with another limit", async () => {
