@@ -1,3 +1,4 @@
+import { webStores } from "../../../packages/adapters/src/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/src/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/src/data-node/simulation/greedy.ts";
@@ -30,8 +31,9 @@ const solitary: readonly Workload[] = [
   shop,
   // It may end with two key spaces.
   firstNode,
-  // Its model judges only the faults that it names.
+  // Their models judge only the faults that they name.
   webClients,
+  webStores,
 ];
 
 /** What `pnpm sim` can run, by name. */

@@ -16,14 +16,18 @@ export interface WebServer {
   sent: number;
 }
 
-interface Stage {
+interface Stage<Server = WebServer> {
   readonly sim: Simulation;
   readonly dice: Dice;
-  readonly servers: ReadonlySet<WebServer>;
+  readonly servers: ReadonlySet<Server>;
 }
 
 /** Waits until the load balancer has a server for a client. */
-async function chooseServer({ sim, dice, servers }: Stage): Promise<WebServer> {
+export async function chooseServer<Server extends Pick<WebServer, "process">>({
+  sim,
+  dice,
+  servers,
+}: Stage<Server>): Promise<Server> {
   const ready = () => [...servers].filter(({ process }) => !process.isPaused && !process.isClosing);
   while (ready().length === 0) await sim.sleep(100);
   return dice.pick(ready());

@@ -1,5 +1,6 @@
 import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
+import { webStores } from "./stores-workload.ts";
 import { webClients } from "./workload.ts";
 
 it.each([1, 2, 3])(
@@ -9,5 +10,16 @@ it.each([1, 2, 3])(
     expect([...errors, ...violations]).toEqual([]);
     expect(counts["recovered"]).toBeGreaterThan(0);
     expect(counts["itemEvents"]).toBeGreaterThan(0);
+  },
+);
+
+it.each([1, 2, 3])(
+  "no logout is undone, and no cache serves a value that was to be replaced (seed %i)",
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([webStores], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    for (const name of ["lateRequests", "refusedWrites", "cacheHits"]) {
+      expect(counts[name], name).toBeGreaterThan(0);
+    }
   },
 );

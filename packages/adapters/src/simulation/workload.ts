@@ -10,7 +10,8 @@ import { plantedBugs } from "./planted-bugs.ts";
 
 const Ticks = defineEventLog("web.ticks", { schema: z.number(), retain: { forMs: 2_000 } });
 
-const faults: readonly FaultName[] = [
+/** The faults that web servers must cope with. */
+export const faults: readonly FaultName[] = [
   "kill-leader",
   "kill-client",
   "restart-client",
