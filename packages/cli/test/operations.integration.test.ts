@@ -29,20 +29,13 @@ test("the data survives the loss of two of three disks, as the handbook says", a
     expect(exitCode, err).toBe(0);
     return out;
   };
-  for (const name of ["secret", "read"]) {
-    await invoke(["keygen", "--network-secret", "--out", `keys/${name}`], { cwd: folder });
-  }
-  await invoke(["keygen", "--out", "admin.key"], { cwd: folder });
-  const { out: authority } = await invoke(["id", "peer", "admin.key", "-o", "value"], {
-    cwd: folder,
-  });
+  await invoke(["keygen", "--network-secret", "--out", "keys/secret"], { cwd: folder });
 
   const secret = readFileSync(join(folder, "keys/secret"), "utf8").trim();
   await using seed = await createNode({ network: "shop", secret, listen: ["127.0.0.1:0"] });
   const [address = ""] = seed.addresses;
-  const joining = ["--network", "shop", "--seed", address, "--secret-file", "keys/secret"];
-  const read = [...joining, "--read-key-file", "keys/read"];
-  const write = [...read, "--authority-key", "admin.key", "--yes"];
+  const read = ["--network", "shop", "--seed", address, "--secret-file", "keys/secret"];
+  const write = [...read, "--yes"];
   /** Starts a process, and waits for its first output. */
   const run = async (args: readonly string[]): Promise<[ChildProcess, string]> => {
     const child = spawn(process.execPath, ["--conditions=mosaik-source", ...args], {
@@ -58,7 +51,6 @@ test("the data survives the loss of two of three disks, as the handbook says", a
   const start = async (disk: string): Promise<ChildProcess> => {
     const adapted = command
       .replaceAll("\\\n", "")
-      .replace('"$(cat keys/authority)"', authority.trim())
       .replace("--dir data", `--dir ${disk}`)
       .replace('"name=$(hostname)"', `name=${disk}`)
       .replaceAll(/db-\d:4180/g, address)
@@ -78,6 +70,7 @@ test("the data survives the loss of two of three disks, as the handbook says", a
   await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 500 });
   const [, printed] = await run(["client.mts"]);
   expect(printed).toBe("3\n");
+  await mosaik("data", "backup", "shop.backup", ...read);
   for (const child of lost) child.kill("SIGKILL");
   for (const disk of ["two", "three"]) rmSync(join(folder, disk), { recursive: true });
 

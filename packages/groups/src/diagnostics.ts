@@ -1,6 +1,6 @@
 import { type GroupId, type Infer, summarizeValue } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { defineAction, defineSection } from "@mosaik/transport/advanced";
+import { type Action, defineAction, defineSection, type Section } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import type { GroupStatus } from "./groups.ts";
 import type { MachineDefinition } from "./machine-definition.ts";
@@ -213,35 +213,44 @@ export function describeGroups(
     );
     return Object.fromEntries(all);
   });
-  diagnostics.addSection(GroupLogSection, ({ group, from }) => logOf(memberOf(group), from));
+  // The key of a group protects it from the other peers. Only the group of the data nodes has a public key.
+  const isPrivate = ({ group }: { readonly group: string }): boolean =>
+    memberships.get(group as GroupId)?.grant !== "keep:data"; // as above
+  const addContent = <Value, Query extends { readonly group: string }>(
+    section: Section<Value, Query>,
+    describe: (query: Query) => Value | Promise<Value>,
+  ) => diagnostics.addSection(section, describe, undefined, isPrivate);
+  const addAction = <Input extends { readonly group: string }, Output>(
+    action: Action<Input, Output>,
+    act: (input: Input) => Output | Promise<Output>,
+  ) => diagnostics.addAction(action, act, isPrivate);
+  addContent(GroupLogSection, ({ group, from }) => logOf(memberOf(group), from));
   const snapshots = new SnapshotExport(context, hash);
-  diagnostics.addSection(GroupSnapshotSection, (query) =>
-    snapshots.answer(query, memberOf(query.group)),
-  );
-  diagnostics.addAction(StepDownAction, ({ group, to }) => {
+  addContent(GroupSnapshotSection, (query) => snapshots.answer(query, memberOf(query.group)));
+  addAction(StepDownAction, ({ group, to }) => {
     const member = memberOf(group);
     const transferee = to === undefined ? transfereeOf(member) : findTransferee(member, to);
     if (transferee === undefined) throw new Error("no other voter can lead");
     member.transfer(transferee);
     return { to: transferee };
   });
-  diagnostics.addAction(ConfigureAction, async ({ group, settings }) => {
+  addAction(ConfigureAction, async ({ group, settings }) => {
     const member = memberOf(group);
     await member.operator.configure(settingsOf(settings));
     return settingsOf(member.limits);
   });
-  diagnostics.addAction(JoinInstanceAction, ({ group, instance, position }) => {
+  addAction(JoinInstanceAction, ({ group, instance, position }) => {
     const joined = memberships.get(group as GroupId); // as above
     if (joined === undefined) throw new RangeError("this node is not in that group");
     return joined.joinInstance(instance, position);
   });
-  diagnostics.addAction(RecoverAction, async ({ group }) => {
+  addAction(RecoverAction, async ({ group }) => {
     const member = memberOf(group);
     const instance = await member.operator.recover();
     return { instance, position: member.status.value.lastIndex };
   });
   const uploads = new SnapshotUploads(context.clock, hash);
-  diagnostics.addAction(RestoreAction, async (part) => {
+  addAction(RestoreAction, async (part) => {
     const instance = await uploads.add(memberOf(part.group), part);
     return instance === undefined ? {} : { instance };
   });

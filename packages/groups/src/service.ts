@@ -208,6 +208,7 @@ class GroupsService implements Groups {
       storage,
       preference,
       group: identity.id,
+      grant: options.grant,
       level: this.#protocol.version,
       openMachine: definition.open,
       givesWay: options.givesWay,

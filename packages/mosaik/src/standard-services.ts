@@ -48,7 +48,10 @@ export interface StandardServices extends KeyspaceServices {
 
 /** The options of `createNode` that configure the standard services. */
 export interface StandardServicesOptions extends Pick<DiscoveryOptions, "catalog"> {
-  /** Who may read the diagnostics of this node and run its actions. Default: programs on this machine may read. */
+  /**
+   * Who may read the diagnostics of this node. Default: programs on this machine, and the node's operators. If the
+   * network has only a `secret`, everyone who knows it is an operator.
+   */
   readonly diagnostics?: Omit<DiagnosticsOptions, "localKey">;
 }
 

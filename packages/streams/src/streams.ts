@@ -95,6 +95,8 @@ export function streams(
 
 /** A producer and its fan-out, which handles subscriptions, diagnostics and closing. */
 interface Produced {
+  /** True if its options have an `allow` rule, in addition to the rules of its definition. */
+  readonly hasOwnRule: boolean;
   readonly producer: Producer<unknown>;
   readonly fanOut: FanOut;
 }
@@ -182,7 +184,7 @@ export class Streams implements Service {
     const translation = translationOf(definition, () => this.#environment.context.log.child(name));
     const fanOut = new FanOut(this.#environment, definition, options, onClose, translation);
     const producer = new Producer(definition, fanOut, this.#environment.context.tracer);
-    this.#producers.set(id, { producer, fanOut });
+    this.#producers.set(id, { producer, fanOut, hasOwnRule: options.allow !== undefined });
     return producer;
   }
 
@@ -416,20 +418,34 @@ export class Streams implements Service {
         [...this.#consumers].map(([consumer, number]) => [String(number), consumer.describe()]),
       ),
     }));
-    diagnostics.addSection(StreamSampleSection, ({ stream }) => {
-      const consumers = [...this.#consumers.keys()];
-      const source =
-        find(stream)?.fanOut ?? consumers.find(({ definition }) => definition.id === stream);
-      if (source === undefined) {
-        throw new RangeError("this node neither produces nor consumes the stream");
-      }
-      return source.sampler.describe();
-    });
-    diagnostics.addAction(PublishAction, ({ stream, item }) => {
-      const producer = find(stream)?.producer;
-      if (producer === undefined) throw new RangeError("this node does not produce the stream");
-      return { outcome: producer.trySend(parseItem(item, producer.definition)) };
-    });
+    // A node that only consumes a stream does not know the rules of its producers.
+    const mayHaveRules = ({ stream }: { readonly stream: string }): boolean => {
+      const produced = find(stream);
+      return !produced || produced.hasOwnRule || produced.producer.definition.allow !== undefined;
+    };
+    diagnostics.addSection(
+      StreamSampleSection,
+      ({ stream }) => {
+        const consumers = [...this.#consumers.keys()];
+        const source =
+          find(stream)?.fanOut ?? consumers.find(({ definition }) => definition.id === stream);
+        if (source === undefined) {
+          throw new RangeError("this node neither produces nor consumes the stream");
+        }
+        return source.sampler.describe();
+      },
+      undefined,
+      mayHaveRules,
+    );
+    diagnostics.addAction(
+      PublishAction,
+      ({ stream, item }) => {
+        const producer = find(stream)?.producer;
+        if (producer === undefined) throw new RangeError("this node does not produce the stream");
+        return { outcome: producer.trySend(parseItem(item, producer.definition)) };
+      },
+      mayHaveRules,
+    );
   }
 }
 

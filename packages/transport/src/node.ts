@@ -61,6 +61,9 @@ export interface ComposeNodeOptions<M = object> {
    * `mosaik keygen --network-secret`. Peers that cannot prove that they know it are refused.
    * **Default: none, so every peer that knows the network's name can join.**
    *
+   * The secret also lets its holders inspect and operate this node, unless the node has
+   * `authorities`, `admit`, `grants`, `tickets` or a `diagnostics.readKey`.
+   *
    * To rotate the secret without downtime, pass a list of up to 4 secrets, or a string with one
    * secret per line. The node presents the first secret and accepts all of them. Restart all nodes
    * with `[current, next]`, then with `[next, current]`, and finally with `next`.
@@ -94,7 +97,7 @@ export interface ComposeNodeOptions<M = object> {
   /**
    * The peer ids of the keys that may ban peers, revoke tickets and appoint operators. Give all
    * nodes the same list. **Do not store these keys on the nodes.** Default: none, so nothing can be
-   * revoked.
+   * revoked, and in a network without tickets the `secret` gives an operator's rights.
    */
   readonly authorities?: readonly string[];
   /**
@@ -203,7 +206,8 @@ const inviteNames: OptionNames<InviteOptions> = {
 /** Options of {@link NodeHandle.invite}. By default, an invite contains no secrets. */
 export interface InviteOptions {
   /**
-   * Includes the network's secret, if it has one. **Anyone who reads such an invite can join.**
+   * Includes the network's secret, if it has one. **Anyone who reads such an invite can join**,
+   * and can operate the nodes if the network has only a secret.
    * Default: false.
    */
   readonly withSecret?: boolean;
@@ -492,6 +496,7 @@ async function startNode<const M extends ServiceFactories>(
     network: id,
     local: identity.peer,
     keys: networkKeys(secrets),
+    hasSecret: secrets.length > 0,
     admit: init.admit,
     grants: init.grants,
     authorities: init.authorities ?? [],

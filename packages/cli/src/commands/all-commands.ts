@@ -459,7 +459,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--holder <peer-id>", "end only this node's leases, even if it is still waiting")
         .option("--force", "pass the lease on before its holder has been told")
-        .addHelpText("after", examples("mosaik data end-lease deploy --authority-key keys/admin"))
+        .addHelpText("after", examples("mosaik data end-lease deploy"))
         .action(run(async () => (await import("./data/end-lease.ts")).endChosenLeases)),
       command("schedules", listing, "list the schedules with their last and next runs").action(
         run(async () => (await import("./data/coordination.ts")).printSchedules),
@@ -479,10 +479,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("restore", acting, "replace all shared data with a backup")
         .argument("<file>", "file created by mosaik data backup")
         .option("--save <file>", "file to save the current data to (default: <file>.before)")
-        .addHelpText(
-          "after",
-          examples("mosaik data restore shop-2026-01-31.backup --authority-key keys/admin"),
-        )
+        .addHelpText("after", examples("mosaik data restore shop-2026-01-31.backup"))
         .action(run(async () => (await import("./data/backup.ts")).restore)),
       command(
         "recover",
@@ -537,10 +534,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("[value]", "value as JSON, or - for stdin")
         .option("--ttl <duration>", "time to live of the entry (default: no expiry)", parseDuration)
         .option("--priority <number>", "priority of the entry (priority queues only)", Number)
-        .addHelpText(
-          "after",
-          examples("mosaik collections set prices apple 3 --ttl 1h --authority-key keys/admin"),
-        )
+        .addHelpText("after", examples("mosaik collections set prices apple 3 --ttl 1h"))
         .action(run(async () => (await import("./collections/edit.ts")).setEntry)),
       command("delete", acting, "delete an entry")
         .argument("<name>", collectionText)

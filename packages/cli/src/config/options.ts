@@ -81,7 +81,7 @@ export function inspecting(command: Command) {
     .option("--read-key-env <name>", "environment variable that contains the read key")
     .option(
       "--authority-key <path>",
-      "authority's key file, needed to change nodes and read their data",
+      "authority's key file, to operate nodes that have more keys than the secret",
     )
     .optionsGroup(optionGroups.own);
 }

@@ -61,6 +61,11 @@ export interface Right<Peer = Applicant> {
 export interface Gate {
   /** True if peers have only the grants that they were given, because the node has `admit` or `grants`. */
   readonly checksGrants: boolean;
+  /**
+   * True if the network's secret is the only credential that this node knows of: it has a secret, and no `admit`,
+   * `grants`, `authorities` or tickets. Every connected peer has proved that secret.
+   */
+  readonly hasOnlySecret: boolean;
   /** True if a peer has a right at this moment. Cheap enough for every request. If false, see {@link Gate.pending}. */
   allows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
   /**
@@ -96,6 +101,8 @@ export interface GateInit {
   readonly local: PeerId;
   readonly clock: Clock;
   readonly log: Pick<Logger, "error">;
+  /** True if peers must prove a secret before they are admitted. Default: false. */
+  readonly hasSecret?: boolean;
   /** The rule that admits peers to the network, and reads the grants in their tickets. Default: all are admitted. */
   readonly admit?: TicketRule | undefined;
   readonly grants?: ConfiguredGrants | undefined;
@@ -136,6 +143,14 @@ export class NodeGate implements Gate {
     );
     this.#nextReview = new OncePerTurn(init.clock, () => this.review());
     if (admit !== undefined) this.#answersOf(admit, init.log);
+  }
+
+  get hasOnlySecret(): boolean {
+    const { hasSecret = false, operators, local } = this.#init;
+    const hasAuthorities = operators !== undefined && operators.authorities.length > 0;
+    // Tickets are handed out before they are required, and a node may have lost its `admit` by mistake.
+    const hasTickets = (this.#shown.get(local) ?? noTickets).length > 0;
+    return hasSecret && !this.checksGrants && !hasAuthorities && !hasTickets;
   }
 
   allows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean {
@@ -185,10 +200,12 @@ export class NodeGate implements Gate {
   show(peer: PeerId, tickets: readonly string[]): void {
     const { admit } = this.#init;
     const isChange = this.#shown.has(peer);
+    // A node's first ticket ends what the secret alone has allowed, even if it has no rules.
+    const mayEndSecret = isChange && peer === this.#init.local && this.hasOnlySecret;
     this.#shown.set(peer, tickets);
     this.#operatorEnds.delete(peer);
     if (admit !== undefined) this.#answers.get(admit)?.renew(peer);
-    if (isChange && this.#stopReviews !== undefined) this.#nextReview.schedule();
+    if (mayEndSecret || (isChange && this.#stopReviews !== undefined)) this.#nextReview.schedule();
   }
 
   /** Forgets the tickets of a peer whose last connection has closed. */

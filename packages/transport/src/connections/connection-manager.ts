@@ -136,7 +136,7 @@ export class ConnectionManager {
       | "retired"
       | "ended"
     > &
-      Pick<GateInit, "admit" | "grants"> &
+      Pick<GateInit, "hasSecret" | "admit" | "grants"> &
       ConstructorParameters<typeof Revocations>[0] & {
         /** The initial tickets of this node. */
         readonly ownTickets: readonly string[];

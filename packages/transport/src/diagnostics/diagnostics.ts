@@ -61,21 +61,26 @@ export interface Diagnostics {
    * @param grantOf - For a section with `isContent`, returns the grant that would let a peer get
    * the same answer from the service itself. A peer with that grant may read the section too.
    * Default: only operators may read it.
+   * @param isRestricted - For a section with `isContent`, returns true if the answer is protected by
+   * more than the network's secret, such as a rule or a group key. The secret alone then never opens it.
    * @throws `RangeError` if a section of that name already exists.
    */
   addSection<Value, Query>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
     grantOf?: (query: Query) => Grant | undefined,
+    isRestricted?: (query: Query) => boolean,
   ): Disposable;
   /**
    * Adds an action. If `act` throws, the error is sent to the client.
    *
+   * @param isRestricted - As for {@link addSection}.
    * @throws `RangeError` if an action of that name already exists.
    */
   addAction<Input, Output>(
     action: Action<Input, Output>,
     act: (input: Input) => Output | Promise<Output>,
+    isRestricted?: (input: Input) => boolean,
   ): Disposable;
   /** Emits an event. Use events for rare things, because only the newest 4,096 are kept. */
   emit(name: string, facts?: DiagnosticEvent["facts"]): void;
@@ -100,14 +105,14 @@ export interface Section<Value, Query = undefined> {
   /** The schema of the query that a client sends when it reads the section. */
   readonly query: Schema<Query>;
   /**
-   * True if the section shows application data. Only clients with the grant `operate:node` may then
-   * read it. If the node checks no grants, programs of the same user on its machine may read it
+   * True if the section shows application data. Only operators may then read it.
+   * If the node checks no grants, programs of the same user on its machine may read it
    * too. Default: `false`.
    */
   readonly isContent?: boolean;
 }
 
-/** An operation of a node that clients with the grant `operate:node` can run. */
+/** An operation of a node that its operators can run. */
 export interface Action<Input, Output> {
   readonly name: string;
   readonly version: number;

@@ -35,7 +35,10 @@ export type DiagnosticsResponse =
 /** The value of a section. The promise never rejects. */
 type SectionResponse = DiagnosticsResponse | Promise<DiagnosticsResponse>;
 
+type Restriction = ((request: unknown) => boolean) | undefined;
+
 interface RegisteredSection {
+  readonly isRestricted: Restriction;
   readonly grantOf: ((query: unknown) => Grant | undefined) | undefined;
   readonly section: Section<unknown, unknown>;
   readonly describe: (query: unknown) => unknown;
@@ -47,6 +50,7 @@ interface RegisteredSection {
 }
 
 interface RegisteredAction {
+  readonly isRestricted: Restriction;
   readonly action: Action<unknown, unknown>;
   readonly act: (input: unknown) => unknown;
 }
@@ -87,11 +91,13 @@ export class DiagnosticsRegistry implements Diagnostics {
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
     grantOf?: (query: Query) => Grant | undefined,
+    isRestricted?: (query: Query) => boolean,
   ): Disposable {
     return add(this.#sections, section.name, {
       section,
       describe: describe as (query: unknown) => unknown, // a query is checked before it is given
       grantOf: grantOf as RegisteredSection["grantOf"], // likewise
+      isRestricted: isRestricted as Restriction, // likewise
       refresh: new RefreshLimit(diagnosticsLimits),
       queries: new RefreshLimit({ ...diagnosticsLimits, freshMs: 0 }),
       made: undefined,
@@ -101,9 +107,13 @@ export class DiagnosticsRegistry implements Diagnostics {
   addAction<Input, Output>(
     action: Action<Input, Output>,
     act: (input: Input) => Output | Promise<Output>,
+    isRestricted?: (input: Input) => boolean,
   ): Disposable {
-    const registered = { action, act: act as (input: unknown) => unknown }; // checked before it is given
-    return add(this.#actions, action.name, registered);
+    return add(this.#actions, action.name, {
+      action,
+      act: act as (input: unknown) => unknown, // an input is checked before it is given
+      isRestricted: isRestricted as Restriction, // likewise
+    });
   }
 
   emit(name: string, facts: DiagnosticEvent["facts"] = {}): void {
@@ -147,6 +157,22 @@ export class DiagnosticsRegistry implements Diagnostics {
     if (registered?.grantOf === undefined) return undefined;
     const asked = validate(registered.section.query, query);
     return asked.ok ? registered.grantOf(asked.value) : undefined;
+  }
+
+  /** True if the network's secret alone does not allow this query of a section. */
+  isRestrictedQuery(name: string, query: unknown): boolean {
+    const registered = this.#sections.get(name);
+    if (registered?.isRestricted === undefined) return false;
+    const asked = validate(registered.section.query, query);
+    return asked.ok && registered.isRestricted(asked.value);
+  }
+
+  /** True if the network's secret alone does not allow an action with this input. */
+  isRestrictedAction(name: string, input: unknown): boolean {
+    const registered = this.#actions.get(name);
+    if (registered?.isRestricted === undefined) return false;
+    const asked = validate(registered.action.input, input);
+    return asked.ok && registered.isRestricted(asked.value);
   }
 
   /** Calls `listener` after every event. */
@@ -228,15 +254,17 @@ export class DiagnosticsScope implements Diagnostics {
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
     grantOf?: (query: Query) => Grant | undefined,
+    isRestricted?: (query: Query) => boolean,
   ): Disposable {
-    return this.registry.addSection(section, describe, grantOf);
+    return this.registry.addSection(section, describe, grantOf, isRestricted);
   }
 
   addAction<Input, Output>(
     action: Action<Input, Output>,
     act: (input: Input) => Output | Promise<Output>,
+    isRestricted?: (input: Input) => boolean,
   ): Disposable {
-    return this.registry.addAction(action, act);
+    return this.registry.addAction(action, act, isRestricted);
   }
 
   emit(name: string, facts: DiagnosticEvent["facts"] = {}): void {

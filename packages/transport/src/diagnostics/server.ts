@@ -155,7 +155,7 @@ export class DiagnosticsServer {
     await gate.decide({ peer: this.#link.peer }, operating);
     if (this.#link.closed) return;
     this.#entrance = entranceOf(this.#rules, { proof, isHere, localKey }, challenge);
-    const mayAct = this.#isOperator();
+    const mayAct = this.#isOperator() || this.#isSecretEnough();
     if (this.#entrance === undefined && !mayAct) return this.#refuse();
     this.#deadline?.cancel();
     this.#hasEntered = true;
@@ -175,9 +175,18 @@ export class DiagnosticsServer {
     return this.#link.peer === peer || gate.allows({ peer: this.#link.peer }, operating);
   }
 
+  /**
+   * True if every client is an operator, because the network has no finer key than its secret. Such a client could
+   * join as a data node anyway. What a rule or a group key protects stays closed to it.
+   */
+  #isSecretEnough(): boolean {
+    return this.#context.gate.hasOnlySecret && this.#rules.readKey === undefined;
+  }
+
   /** Ends what the client may no longer read, because a ticket has expired or was revoked. */
   #review(): void {
-    if (this.#entrance === undefined && !this.#isOperator()) return this.#refuse();
+    const mayStay = this.#entrance !== undefined || this.#isOperator() || this.#isSecretEnough();
+    if (!mayStay) return this.#refuse();
     for (const [id, { followed }] of this.#open) {
       const refusal = followed && this.#refusalOf(followed);
       if (refusal !== undefined) this.#fail(id, refusal);
@@ -187,6 +196,7 @@ export class DiagnosticsServer {
   /** The answer to a client that may not read a section at this moment; `undefined` if it may. */
   #refusalOf({ name, query }: SectionRequest): DiagnosticsResponse | undefined {
     if (!this.#registry.isContent(name) || this.#isOperator()) return undefined;
+    if (this.#isSecretEnough() && !this.#registry.isRestrictedQuery(name, query)) return undefined;
     const { gate } = this.#context;
     const grant = this.#registry.grantFor(name, query);
     const isGranted = grant !== undefined && gate.allows({ peer: this.#link.peer }, { grant });
@@ -229,7 +239,10 @@ export class DiagnosticsServer {
   }
 
   #act({ id, name, version, input }: Request<"act">): void {
-    if (!this.#isOperator()) return this.#answer(id, refusedWithout(operating.grant, "acting"));
+    const isAllowed =
+      this.#isOperator() ||
+      (this.#isSecretEnough() && !this.#registry.isRestrictedAction(name, input));
+    if (!isAllowed) return this.#answer(id, refusedWithout(operating.grant, "acting"));
     void this.#registry.act(name, version, input).then((answer) => this.#answer(id, answer));
   }
 

@@ -17,14 +17,16 @@ import { type DiagnosticsLink, DiagnosticsProtocol } from "./wire.ts";
 /**
  * Options of the diagnostics service: who may read the diagnostics of this node.
  *
- * No key allows actions. They need the grant `operate:node`, which also allows reading everything. A peer gets it from
- * a ticket of one of the node's `authorities` or of the issuer in `admit`, or from the node's `grants`.
+ * If the network's secret is a node's only key, every peer that knows it may read and act. On any other node, actions
+ * need the grant `operate:node`, which also allows reading everything. A peer gets it from a ticket of one of the
+ * node's `authorities` or of the issuer in `admit`, or from the node's `grants`.
  */
 export interface DiagnosticsOptions {
   /**
    * The key that clients need to read the diagnostics. Generate it with
    * `mosaik keygen --network-secret`. It reveals no application data that the client could not read
-   * directly. Default: none, so only operators have access from other machines.
+   * directly. With a read key, the network's secret no longer gives an operator's rights.
+   * Default: none, so only operators have access from other machines.
    */
   readonly readKey?: string;
   /**
@@ -125,8 +127,7 @@ export class DiagnosticsService implements Service {
    * Connects to the diagnostics of a peer, or of this node itself. Close the client when you are
    * done.
    *
-   * @throws `NOT_ALLOWED` if this node has neither the peer's read key nor the grant
-   * `operate:node`.
+   * @throws `NOT_ALLOWED` if this node is not an operator of the peer, and lacks its read key.
    * @throws `UNAVAILABLE` if the peer cannot be reached, and the other errors of
    * {@link ServiceContext.open}.
    * @example

@@ -1,0 +1,113 @@
+import {
+  downloadSnapshot,
+  GroupLogSection,
+  noMachine,
+  RecoverAction,
+  uploadSnapshot,
+  verifySnapshot,
+} from "@mosaik/groups";
+import { invariant } from "@mosaik/primitives";
+import { ed25519 } from "@mosaik/primitives/system";
+import { EditEntriesAction, EntriesSection } from "@mosaik/store";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams";
+import { NodeSection } from "@mosaik/transport/advanced";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { defineMap, defineStream, GroupKey, type NodeOptions } from "../../src/index.ts";
+import { insiders, Scene } from "./scene.ts";
+
+const secret = "7c1e9a40b35fd8266e04c7f1a9b28d53";
+const readKey = "acf34345b4d512bec12999285075b726";
+const authority = ed25519.identity(new Uint8Array(32).fill(2)).peer;
+const Prices = defineMap("prices", { schema: z.number() });
+
+/** Starts a data node, and a visitor that has only its secret and counts as another machine. */
+async function meet(scene: Scene, options: Partial<NodeOptions>) {
+  const diagnostics = { loopback: false, localKey: async () => undefined, ...options.diagnostics };
+  const node = await scene.visit([], { data: "memory", founders: 1, ...options, diagnostics });
+  const visitor = await scene.visit([], options.secret === undefined ? {} : { secret });
+  await visitor.connect(node.addresses[0] ?? "");
+  return { node, inspect: () => visitor.diagnostics.inspect(node.peer, { key: secret }) };
+}
+
+test("a secret that is the only key allows reading, editing, a backup and a restore", async () => {
+  const scene = new Scene();
+  const story = async (): Promise<void> => {
+    const { node, inspect } = await meet(scene, { secret });
+    const prices = await node.open(Prices);
+    await prices.set("nail", 3);
+    invariant(node.dataNode !== undefined, "the node keeps data");
+    const { id: group } = node.dataNode.group;
+    const client = await inspect();
+    expect(client.mayAct).toBe(true);
+    await client.read(EntriesSection, { query: { collection: "prices" } });
+
+    const backup: Uint8Array[] = [];
+    for await (const chunk of downloadSnapshot(client, group)) backup.push(chunk);
+    await verifySnapshot(backup);
+    const entries = [{ key: "nail", value: "4" }];
+    await client.act(EditEntriesAction, { collection: "prices", change: "set", entries });
+    expect(await prices.get("nail")).toBe(4);
+    await uploadSnapshot(client, group, backup);
+    expect(await prices.get("nail")).toBe(3);
+  };
+  await scene.world.settle(story());
+});
+
+test.each<[string, Partial<NodeOptions>]>([
+  ["no secret", {}],
+  ["authorities", { secret, authorities: [authority] }],
+  ["admit", { secret, admit: () => ({ until: Infinity }), data: false, founders: undefined }],
+  ["grants", { secret, grants: { "*": ["keep:data"] } }],
+  ["a ticket", { secret, tickets: ["{}"] }],
+  ["a read key", { secret, diagnostics: { readKey } }],
+])("a node with %s does not take its peers for operators", async (_, options) => {
+  const scene = new Scene();
+  const { inspect } = await scene.world.settle(meet(scene, options));
+  await expect(scene.world.settle(inspect())).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+});
+
+test("the secret stops working when the node gets its first ticket", async () => {
+  const scene = new Scene();
+  const { node, inspect } = await scene.world.settle(meet(scene, { secret }));
+  const client = await scene.world.settle(inspect());
+  await scene.world.settle(client.read(NodeSection));
+  node.discovery.addTicket("{}");
+  await scene.world.run(1_000);
+  expect(client.closed).toBe(true);
+});
+
+test("the secret does not open what a rule or a group key protects", async () => {
+  const scene = new Scene();
+  const story = async (): Promise<void> => {
+    const { node, inspect } = await meet(scene, { secret });
+    const Open = defineStream<number>("open");
+    const Defined = defineStream<number>("defined", { allow: { consume: insiders } });
+    const Produced = defineStream<number>("produced");
+    const Consumed = defineStream<number>("consumed");
+    node.streams.produce(Open);
+    node.streams.produce(Defined);
+    node.streams.produce(Produced, { allow: insiders });
+    node.streams.consume(Consumed);
+    const key = GroupKey.of(new Uint8Array(32).fill(3));
+    const { id: group } = await node.groups.join({ key, machine: noMachine, founders: 1 });
+
+    const client = await inspect();
+    const item = { json: "1" };
+    await client.read(StreamSampleSection, { query: { stream: Open.id } });
+    await client.act(PublishAction, { stream: Open.id, item });
+    const attempts = [
+      ...[Defined, Produced, Consumed].flatMap(({ id: stream }) => [
+        () => client.read(StreamSampleSection, { query: { stream } }),
+        () => client.act(PublishAction, { stream, item }),
+      ]),
+      () => client.read(GroupLogSection, { query: { group, from: 1 } }),
+      () => verifySnapshot(downloadSnapshot(client, group)),
+      () => client.act(RecoverAction, { group }),
+    ];
+    for (const attempt of attempts) {
+      await expect(attempt()).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+    }
+  };
+  await scene.world.settle(story());
+});
