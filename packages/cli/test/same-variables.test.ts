@@ -1,8 +1,10 @@
 import { optionsFromEnv } from "mosaik";
 import { expect, test } from "vitest";
 import { createCommands } from "../src/commands/all-commands.ts";
+import { withSubcommands } from "../src/config/options.ts";
 import { openSources, variableOf } from "../src/config/sources.ts";
 import type { Environment } from "../src/environment.ts";
+import { invoke } from "./invoke.ts";
 
 function environmentWith(env: Record<string, string>): Environment {
   const nowhere = "/no/such/folder";
@@ -56,4 +58,57 @@ test.each([
       text,
     ).toEqual(outcomeOf(() => option && sources.find(option)?.value));
   }
+});
+
+test("optionsFromEnv() refuses the plural of each of its variables, and no variable of any command", () => {
+  const refusalOf = (name: string): unknown => {
+    try {
+      optionsFromEnv({ network: "shop" }, { [name]: "1" });
+    } catch (error) {
+      return /did you mean (\w+)/.exec(String(error))?.[1];
+    }
+    return undefined;
+  };
+  const own = options.map(variableOf).filter((name) => !ofTheCommand.includes(name.slice(7)));
+  expect(own.map((name) => refusalOf(`${name}S`))).toEqual(own);
+  const commands = createCommands(environmentWith({})).flatMap(withSubcommands);
+  const all = commands.flatMap((command) => command.options.map(variableOf));
+  // Whoever sets this one means the secret, and not the switch of `keygen`.
+  expect(all.filter(refusalOf)).toEqual(["MOSAIK_NETWORK_SECRET"]);
+});
+
+test.each([
+  ["MOSAIK_SEEDS", "MOSAIK_SEED"],
+  ["MOSAIK_SECERT", "MOSAIK_SECRET"],
+  ["MOSAIK_SECRETFILE", "MOSAIK_SECRET_FILE"],
+  ["MOSAIK_AUTHORITIES", "MOSAIK_AUTHORITY"],
+  ["MOSAIK_NETWORK_SECRET", "MOSAIK_SECRET"],
+  ["mosaik_admit", "MOSAIK_ADMIT"],
+])("both refuse %s, and do not show its value", async (name, meant) => {
+  const env = { [name]: "hush" };
+  expect(() => optionsFromEnv({ network: "shop" }, env)).toThrow(`did you mean ${meant}?`);
+  const { exitCode, err } = await invoke(["status", "--network", "shop"], { env });
+  expect(exitCode).toBe(2);
+  expect(err).toContain(`did you mean ${meant}?`);
+  expect(err).not.toContain("hush");
+});
+
+test("both ignore the variables of Kubernetes and of the application", async () => {
+  const env = {
+    MOSAIK_PORT: "tcp://10.0.0.7:4180",
+    MOSAIK_PORT_4180_TCP_ADDR: "10.0.0.7",
+    MOSAIK_SERVICE_HOST: "10.0.0.7",
+    MOSAIK_DATA_PORT: "tcp://10.0.0.8:4180",
+    MOSAIK_SEED_SERVICE_PORT: "4180",
+    MOSAIK_DELAY: "5",
+    MOSAIK_DB: "orders",
+    MOSAIK_SECRET_ENV: "MOSAIK_NETWORK_SECRET",
+    MOSAIK_NETWORK_SECRET: "7c1e9a40b35fd8266e04c7f1a9b28d53",
+  };
+  expect(optionsFromEnv({ network: "shop" }, env).secret).toBe(env.MOSAIK_NETWORK_SECRET);
+  const { err } = await invoke(["status", "--network", "shop"], { env });
+  expect(err).toContain("no seed was given");
+  const inspect = createCommands(environmentWith({})).find((each) => each.name() === "inspect");
+  const port = inspect?.options.find(({ long }) => long === "--port");
+  expect(port && [openSources(environmentWith(env), undefined).find(port)]).toEqual([undefined]);
 });

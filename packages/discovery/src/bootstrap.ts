@@ -11,6 +11,7 @@ import {
   WatchSource,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
+import { failedDials, formatAddress } from "@mosaik/transport/advanced";
 import { bootstrapLimits } from "./config.ts";
 
 /**
@@ -50,7 +51,9 @@ interface SeedFailures {
   /** The error detail or code that the node's status currently shows. */
   kind: string | undefined;
   problem: Disposable | undefined;
-  /** The error of the last dial, if the seed has another network name or secret. */
+  /** The error of the last dial. */
+  error?: unknown;
+  /** The same error, if the seed has answered and refused this node. */
   refusal?: MosaikError | undefined;
 }
 
@@ -80,6 +83,10 @@ export class Bootstrap {
   #searchTimer: Timer | undefined;
   #timer: Timer | undefined;
   #staysConnected = false;
+  /** How often the tickets of this node have changed. A refusal counts only for the tickets that were shown. */
+  #ticketChanges = 0;
+  /** The last refusal by a node that the transport has discovered. */
+  #refusalNearby: string | undefined;
   #closed = false;
 
   constructor(context: ServiceContext, listener: BootstrapListener) {
@@ -114,11 +121,34 @@ export class Bootstrap {
     });
   }
 
-  /** The error of one seed, if no peer is connected and every seed has another network name or secret. */
+  /** The error of one seed, if no peer is connected and every seed refuses this node. */
   get refusal(): MosaikError | undefined {
     if (this.#context.connections.value.size > 0) return undefined;
     const errors = this.#otherSeeds().map(({ failures }) => failures?.refusal);
     return errors.includes(undefined) ? undefined : errors[0];
+  }
+
+  /** Why no peer is connected, with the remedy. */
+  get whyAlone(): string | undefined {
+    if (this.#context.connections.value.size > 0) return undefined;
+    const seeds = this.#otherSeeds();
+    if (seeds.length === 0) {
+      return this.#refusalNearby ?? "it has no seeds that lead to another node, and has found none";
+    }
+    const reasons = seeds
+      .slice(0, bootstrapLimits.seedsInErrorMax)
+      .map((seed) => `${labelOf(seed)}: ${reasonOf(seed.failures?.error)}`);
+    return `it cannot join through its seeds (${reasons.join("; ")}): check their addresses, and that nodes run there`;
+  }
+
+  /** Forgets the refusals that new tickets may have ended, and dials those seeds again. */
+  ticketsChanged(): void {
+    this.#ticketChanges += 1;
+    const refusing = [...this.#contacts.values()].filter(({ failures }) =>
+      isMosaikError(failures?.refusal, "NOT_ALLOWED"),
+    );
+    for (const { failures } of refusing) if (failures !== undefined) failures.refusal = undefined;
+    if (refusing.length > 0) this.hurry();
   }
 
   /** From now on, dials a seed whenever it is not connected, and with short pauses. */
@@ -366,12 +396,19 @@ export class Bootstrap {
     if (peer !== undefined && connections.value.has(peer)) return peer; // it had no time to compare catalogs
     contact.failures ??= { sinceMs: clock.monotonic(), kind: undefined, problem: undefined };
     using deadline = new Deadline(clock, bootstrapLimits.dialTimeoutMs);
+    const ticketChanges = this.#ticketChanges;
     for (const address of contact.addresses) {
       try {
         return await this.#context.connect(address, { signal: deadline.signal });
       } catch (error) {
         log.debug("cannot connect to a seed or a discovered address", { address, error });
-        if (isSeed(contact) && !this.#closed) this.#failed(contact, address, error);
+        const isOutdated =
+          ticketChanges !== this.#ticketChanges && isMosaikError(error, "NOT_ALLOWED");
+        if (this.#closed || isOutdated) continue;
+        if (isSeed(contact)) this.#failed(contact, address, error);
+        else if (isRefusal(error)) {
+          this.#refusalNearby = `it cannot join the node at ${formatAddress(address)} (${error.message})`;
+        }
       }
     }
     return undefined;
@@ -381,10 +418,12 @@ export class Bootstrap {
    * Reports a failing seed once for each cause. A seed that refuses this node is reported at once,
    * and other failures only while no peer is connected.
    */
-  #failed({ failures }: Contact, address: string, error: unknown): void {
+  #failed(contact: Contact, address: string, error: unknown): void {
+    const { failures } = contact;
     const { clock, connections, diagnostics, log } = this.#context;
     if (failures === undefined) return;
-    failures.refusal = isMosaikError(error, "WRONG_NETWORK") ? error : undefined;
+    failures.error = error;
+    failures.refusal = isRefusal(error) ? error : undefined;
     const { code = "", detail } = isMosaikError(error) ? error : {};
     const kind = detail ?? code;
     const remedy = detail && refusals[detail];
@@ -395,12 +434,31 @@ export class Bootstrap {
     failures.problem?.[Symbol.dispose]();
     const name = remedy === undefined ? "seed.unreachable" : "seed.refused";
     const advice =
-      remedy ?? (detail && hindrances[detail]) ?? "check that a node listens there, still trying";
-    const message = `cannot join through the seed ${address}: ${advice}`;
+      remedy ??
+      (detail && hindrances[detail]) ??
+      `${reasonOf(error)}; check its address and that a node runs there, still trying`;
+    const message = `cannot join through the seed ${labelOf(contact)}: ${advice}`;
     log.warn(message, { error });
     failures.kind = kind;
     failures.problem = diagnostics.addProblem(name, message, { address, code, detail, error });
   }
+}
+
+/** A seed as the user has given it, with the address that its name was resolved to. */
+function labelOf({ name, addresses: [address = ""] }: Contact): string {
+  const text = formatAddress(address);
+  return name === undefined ? text : `${formatAddress(name)} at ${text}`;
+}
+
+/** Why a dial has failed, without its address. */
+function reasonOf(error: unknown): string {
+  if (!isMosaikError(error) || error.code === "TIMEOUT") return "no answer in time";
+  return failedDials(error)[0]?.reason ?? error.message;
+}
+
+/** True if a node has answered, and the settings of the two nodes do not let them connect. */
+function isRefusal(error: unknown): error is MosaikError {
+  return isMosaikError(error) && error.detail !== undefined && error.detail in refusals;
 }
 
 function isSeed({ origin }: Contact): boolean {
@@ -422,7 +480,8 @@ function sample(addresses: readonly string[], count: number, random: Random): re
 const refusals: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "different-network": "use the same `network` on all nodes, or another seed",
   "wrong-secret": "use the same `secret` on all nodes",
-  "not-admitted": "pass a valid ticket as `tickets`, unless this node was shut out",
+  "not-admitted":
+    "give both nodes a valid ticket as `tickets`, and the same `admit`, unless one was shut out",
   "peer-version": "use releases that work together",
 };
 

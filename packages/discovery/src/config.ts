@@ -336,6 +336,8 @@ export const bootstrapLimits = {
    * nodes behind it may never meet.
    */
   selfDialsMax: 8,
+  /** How many seeds an error lists. A DNS name may stand for many. */
+  seedsInErrorMax: 3,
   /** Timeout of a dial to a seed. */
   dialTimeoutMs: 5_000,
   /** How often the DNS names among the seeds are resolved again, because their addresses change. */

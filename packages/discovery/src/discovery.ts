@@ -188,10 +188,16 @@ export interface Discovery extends Service {
    */
   readonly isJoining: boolean;
   /**
-   * A `WRONG_NETWORK` error while no peer is connected and every seed refuses this node's network name or secret, and
-   * otherwise `undefined`. The node keeps trying its seeds.
+   * The error of a seed while no peer is connected and every seed refuses this node, and otherwise `undefined`. It is
+   * `WRONG_NETWORK` for another network name or secret, `NOT_ALLOWED` for a missing ticket, and `INCOMPATIBLE` for
+   * another release. The node keeps trying its seeds.
    */
   readonly refusal: MosaikError | undefined;
+  /**
+   * Why this node is not connected to any peer, as the end of a sentence such as "This node is alone, because …". It is
+   * `undefined` while a peer is connected.
+   */
+  readonly whyAlone: string | undefined;
   /**
    * Keeps a connection to each seed from now on, and dials a lost seed every second. A seed that restarts without any
    * memory of its peers then meets this node at once. Data nodes in memory call it.

@@ -226,6 +226,10 @@ class RunningDiscovery implements Discovery {
     return this.#bootstrap.refusal;
   }
 
+  get whyAlone(): string | undefined {
+    return this.#bootstrap.whyAlone;
+  }
+
   keepSeedsConnected(): void {
     this.#bootstrap.stayConnected();
   }
@@ -360,6 +364,7 @@ class RunningDiscovery implements Discovery {
   #changeTickets(change: Parameters<CatalogStore["change"]>[0]): void {
     this.#store.change(change);
     this.#context.showTickets(this.#store.catalog.me.tickets);
+    this.#bootstrap.ticketsChanged();
   }
 
   #rememberPeers(addressBook: AddressBook): void {

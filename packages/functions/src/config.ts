@@ -224,3 +224,6 @@ export const abandonedMax = 10_000;
 
 /** Time after the end of a streaming call at which a generator that has not ended is reported, in milliseconds. */
 export const abandonedReportMs = 10_000;
+
+/** How often waiting calls check whether every seed has refused a node that has not joined yet, in milliseconds. */
+export const seedCheckMs = 250;

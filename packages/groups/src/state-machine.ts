@@ -96,8 +96,9 @@ export class Rejection extends Error {
 
   /** Also recognises a second copy of this class: after a hot reload, a machine may have another copy than its node. */
   static override [Symbol.hasInstance](value: unknown): boolean {
+    // If the class named itself here, esbuild would rename it to `_Rejection`.
     // biome-ignore lint/complexity/noThisInStatic: `this` is the class after `instanceof`, which may be a subclass
-    if (this !== Rejection) return super[Symbol.hasInstance](value);
+    if (!Object.hasOwn(this, Symbol.hasInstance)) return super[Symbol.hasInstance](value);
     return rejectionBrand in Object(value);
   }
 }

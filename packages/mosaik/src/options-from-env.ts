@@ -1,5 +1,5 @@
 import { isLabel } from "@mosaik/discovery";
-import { checkType, isId, MosaikError } from "@mosaik/primitives";
+import { checkType, checkVariables, isId, MosaikError } from "@mosaik/primitives";
 import { isInvite, parseInvite, type TicketRule } from "@mosaik/transport";
 import { parseSecretKey } from "@mosaik/transport/advanced";
 import { isServiceName, libp2pTransport, parseAddress } from "@mosaik/transport/libp2p";
@@ -7,6 +7,32 @@ import type { NodeOptions } from "./node.ts";
 
 /** Environment variables by name, such as `process.env`. */
 type Variables = Readonly<Record<string, string | undefined>>;
+
+const variableNames = [
+  "ADMIT",
+  "ANNOUNCE",
+  "AUTHORITY",
+  "BEHIND_PROXY",
+  "DATA",
+  "DIR",
+  "FOUNDERS",
+  "KEY_FILE",
+  "LISTEN",
+  "MDNS",
+  "NETWORK",
+  "ORIGIN",
+  "QUOTA",
+  "READ_KEY",
+  "READ_KEY_ENV",
+  "READ_KEY_FILE",
+  "RELAY",
+  "SECRET",
+  "SECRET_ENV",
+  "SECRET_FILE",
+  "SEED",
+  "TAG",
+  "TICKET_FILE",
+];
 
 /**
  * Reads the options of a node from environment variables. The `mosaik` command reads the same
@@ -26,8 +52,8 @@ type Variables = Readonly<Record<string, string | undefined>>;
  * @param defaults - the options that apply if their variables are not set. `MOSAIK_DIR` also
  * overrides a default for `data`.
  * @param env - the variables to read. Default: `process.env`.
- * @throws `INVALID_CONFIG` if no network is given, a value is invalid, or a file cannot be read.
- * The message names the variable, and never contains a secret.
+ * @throws `INVALID_CONFIG` if no network is given, a value is invalid, a file cannot be read, or a
+ * variable is misspelt, such as `MOSAIK_SEEDS`. The message names the variable, and never contains a secret.
  * @example
  * ```ts
  * await using node = await createNode({ ...optionsFromEnv({ network: "shop" }), tags: ["api"] });
@@ -40,6 +66,10 @@ export function optionsFromEnv(
   const expected = "default options such as { network }";
   const isOptions = Object(defaults) === defaults && defaults !== globalThis.process?.env;
   checkType("the first argument of optionsFromEnv()", expected, defaults, isOptions);
+  // A variable that holds a secret may have any name.
+  const named = [env["MOSAIK_SECRET_ENV"] ?? "", env["MOSAIK_READ_KEY_ENV"] ?? ""];
+  const variables = variableNames.map((name) => `MOSAIK_${name}`);
+  checkVariables(env, variables, named);
   const read = new Reader(env);
   const diagnostics = withoutUndefined({
     readKey: read.secret("READ_KEY"),

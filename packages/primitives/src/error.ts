@@ -61,8 +61,11 @@ export class MosaikError<Code extends ErrorCode = ErrorCode> extends Error {
    * can have two: in a CommonJS project, tsx loads a module once for `require` and once for `import()`.
    */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    // biome-ignore lint/complexity/noThisInStatic: subclasses inherit this method and keep the usual test
-    return this === MosaikError ? isMosaikError(value) : super[Symbol.hasInstance](value);
+    // Subclasses inherit this method and keep the usual test. The class must not name itself here,
+    // because a bundler such as esbuild would then rename it, and errors would print as `_MosaikError`.
+    // biome-ignore lint/complexity/noThisInStatic: `this` is the class after `instanceof`
+    if (!Object.hasOwn(this, Symbol.hasInstance)) return super[Symbol.hasInstance](value);
+    return isMosaikError(value);
   }
 }
 

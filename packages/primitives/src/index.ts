@@ -114,6 +114,7 @@ export { microtasks, OncePerTurn } from "./once-per-turn.ts";
 export {
   checkDefineArguments,
   checkOptions,
+  checkVariables,
   type OptionNames,
   readTuning,
   waitOptions,

@@ -1,4 +1,4 @@
-import { checkType } from "./error.ts";
+import { checkType, MosaikError } from "./error.ts";
 
 /**
  * The names of all options of a function. As a record, the list does not compile if an option is
@@ -154,6 +154,54 @@ export function readTuning<Name extends string>(
     values[name] = value;
   }
   return values;
+}
+
+/** Variables that people try, because the option has that name or another tool uses it. */
+const variableSynonyms: Readonly<Record<string, string>> = {
+  MOSAIK_AUTHORITIES: "MOSAIK_AUTHORITY",
+  MOSAIK_DATA_DIR: "MOSAIK_DIR",
+  MOSAIK_NETWORK_NAME: "MOSAIK_NETWORK",
+  MOSAIK_NETWORK_SECRET: "MOSAIK_SECRET",
+  MOSAIK_QUOTA_BYTES: "MOSAIK_QUOTA",
+  MOSAIK_SECRET_KEY: "MOSAIK_KEY_FILE",
+  MOSAIK_SECRET_PATH: "MOSAIK_SECRET_FILE",
+  MOSAIK_TICKET: "MOSAIK_TICKET_FILE",
+  MOSAIK_TICKETS: "MOSAIK_TICKET_FILE",
+};
+
+/**
+ * Refuses a `MOSAIK_` variable that was probably meant as another, such as `MOSAIK_SEEDS` for `MOSAIK_SEED`. Unknown
+ * variables are otherwise ignored, because applications and Kubernetes use the prefix too. So is a near miss beside
+ * the right variable, since that one takes effect.
+ *
+ * @param wanted - The variables that the caller reads.
+ * @param others - Further variables that are known to be correct.
+ * @throws `INVALID_CONFIG`. The message contains names, and never a value.
+ */
+export function checkVariables(
+  env: Readonly<Record<string, string | undefined>>,
+  wanted: readonly string[],
+  others: readonly string[] = [],
+): void {
+  for (const name of Object.keys(env)) {
+    const upper = name.toUpperCase();
+    if (!upper.startsWith("MOSAIK_") || !env[name]) continue;
+    if (wanted.includes(name) || others.includes(name)) continue;
+    const meant = wanted.find(
+      (known) => variableSynonyms[upper] === known || isNearMiss(upper, known),
+    );
+    if (meant === undefined || env[meant]) continue;
+    const message = `${name} is set, but mosaik has no such variable: did you mean ${meant}? If it is your own variable, give it another name`;
+    throw new MosaikError("INVALID_CONFIG", message);
+  }
+}
+
+function isNearMiss(name: string, known: string): boolean {
+  const word = name.slice("MOSAIK_".length);
+  const other = known.slice("MOSAIK_".length);
+  if (word === other || word === `${other}S`) return true;
+  // One edit turns a short word into an unrelated word, and so does another first letter: DELAY is not RELAY.
+  return other.length > 3 && word[0] === other[0] && editDistance(word, other) === 1;
 }
 
 function advice(name: string, known: readonly string[]): string {

@@ -53,7 +53,7 @@ export {
 } from "./diagnostics/sections.ts";
 export type { DiagnosticsService, InspectPeerOptions } from "./diagnostics/service.ts";
 // For services that distinguish a crashed peer from a silent peer.
-export { wasRefused } from "./failed-dials.ts";
+export { failedDials, formatAddress, wasRefused } from "./failed-dials.ts";
 // For services that send raw data beside messages: the format of data frames.
 export {
   type FrameKind,

@@ -315,3 +315,6 @@ export const revocationsAtOnce = 256;
 
 /** How many discovered peers are remembered until a service listens for them. */
 export const discoveredEarlyMax = 16;
+
+/** How often a node with `joinWithinMs` checks whether every seed has refused it, in milliseconds. */
+export const refusalCheckMs = 100;

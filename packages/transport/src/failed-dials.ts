@@ -36,3 +36,14 @@ export function reachedSelf(error: unknown): boolean {
   const dials = failedDials(error);
   return dials.length > 0 && dials.every(({ outcome }) => outcome === "self");
 }
+
+/**
+ * Returns an address as people write it, such as `10.0.0.2:4180` for `/ip4/10.0.0.2/tcp/4180/p2p/12D3…`. An address
+ * that has no such form is returned unchanged.
+ */
+export function formatAddress(address: string): string {
+  const form = /^\/(ip[46]|dns[46]?)\/([^/]+)\/tcp\/(\d+)(?:\/(wss?))?(?:\/p2p\/\w+)?$/;
+  const [, family, host, port, scheme] = form.exec(address) ?? [];
+  if (host === undefined) return address;
+  return `${scheme ? `${scheme}://` : ""}${family === "ip6" ? `[${host}]` : host}:${port}`;
+}

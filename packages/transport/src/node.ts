@@ -126,7 +126,7 @@ export interface ComposeNodeOptions<M = object> {
   readonly services: M & CheckedServices<M, keyof NodeHandle & string>;
   /**
    * If set, starting waits until the node has joined its network, and fails with the reason after
-   * this many milliseconds. A node without seeds counts as joined immediately. Default: starting
+   * this many milliseconds, or at once if every seed refuses it. A node without seeds counts as joined immediately. Default: starting
    * does not wait, and the node keeps dialling its seeds in the background.
    */
   readonly joinWithinMs?: number;
@@ -568,7 +568,8 @@ async function startNode<const M extends ServiceFactories>(
     if (withinMs !== undefined) {
       const { signal = stop.signal } = init;
       const ready = Object.values(running).flatMap((service) => service.ready ?? []);
-      await joinWithin({ withinMs, clock, ready, dials: () => connections.dials, signal });
+      const refusal = () => Object.values(running).find((service) => service.refusal)?.refusal;
+      await joinWithin({ withinMs, clock, ready, dials: () => connections.dials, refusal, signal });
     }
   } catch (error) {
     await cleanup.close();

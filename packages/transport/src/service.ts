@@ -4,6 +4,7 @@ import type {
   Identity,
   Logger,
   Meter,
+  MosaikError,
   NetworkId,
   PeerId,
   Random,
@@ -20,6 +21,8 @@ import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
 export interface Service {
   /** True once the service can work with other nodes. `composeNode` with `joinWithinMs` waits for it. */
   readonly ready?: Watch<boolean>;
+  /** The reason why waiting for `ready` is of no use, if there is one. `joinWithinMs` then fails at once. */
+  readonly refusal?: MosaikError | undefined;
   /** Closes the service and everything that it started. It must be safe to call twice. */
   close(): Promise<void>;
 }

@@ -6,7 +6,7 @@ import {
   InvalidArgumentError,
   type Option,
 } from "@commander-js/extra-typings";
-import { checkOptions } from "@mosaik/primitives";
+import { checkOptions, checkVariables } from "@mosaik/primitives";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { collect, programOf, secretOf, withSubcommands } from "./options.ts";
@@ -56,9 +56,7 @@ export function openSources(environment: Environment, context: string | undefine
       const candidates: (readonly [source: string, raw: unknown])[] = [
         [
           variable,
-          isForTransport(variable, environment)
-            ? undefined
-            : environment.env[variable] || undefined,
+          isForOthers(variable, environment) ? undefined : environment.env[variable] || undefined,
         ],
         ["mosaik.config.json", config[key]],
         [`context ${used}`, fields[key]],
@@ -81,9 +79,13 @@ export function openSources(environment: Environment, context: string | undefine
   };
 }
 
-/** True if `MOSAIK_MDNS` is `off` or a port. The transport reads those values itself. */
-function isForTransport(variable: string, { env }: Environment): boolean {
-  return variable === "MOSAIK_MDNS" && /^(off|\d{2,})$/.test(env[variable] ?? "");
+/** True if the variable of an option has a value that is not meant for the option. */
+function isForOthers(variable: string, { env }: Environment): boolean {
+  const value = env[variable] ?? "";
+  // Kubernetes sets this variable in every pod if a Service is called "mosaik".
+  if (variable === "MOSAIK_PORT") return /^(tcp|udp|sctp):\/\//.test(value);
+  // The transport itself reads "off", and the number of a port.
+  return variable === "MOSAIK_MDNS" && /^(off|\d{2,})$/.test(value);
 }
 
 /** The environment variable of an option: `MOSAIK_SECRET_FILE` of `--secret-file`. */
@@ -249,6 +251,14 @@ export async function fillFromSources(environment: Environment, command: Command
   if (command.parent?.name() !== "context") {
     sources.checkNames(known.map((option) => option.attributeName()));
   }
+  // A variable that holds a secret may have any name.
+  const named = command.options
+    .filter((option) => option.long?.endsWith("-env"))
+    .map((option) => command.getOptionValue(option.attributeName()) ?? sources.find(option)?.value);
+  // MOSAIK_NETWORK_SECRET is meant as the secret, and not as the switch of `keygen`.
+  const others = known.filter(({ long }) => long !== "--network-secret");
+  const correct = [...others.map(variableOf), ...named.map(String)];
+  checkVariables(environment.env, command.options.map(variableOf), correct);
   const best = new Map<string, readonly [Option, SettingValue]>();
   for (const option of command.options) {
     const secret = secretOf(option);

@@ -20,6 +20,7 @@ import {
   idleLinkMs,
   inputBytesMax,
   pendingCallsMax,
+  seedCheckMs,
   timeoutMsDefault,
   timeoutMsMax,
 } from "../config.ts";
@@ -121,6 +122,7 @@ export class Caller implements CallerContext {
   readonly #rules = new WeakMap<PeerRule, { readonly serve: PeerRule; readonly rule: PeerRule }>();
   readonly #nextReview: OncePerTurn;
   #sweep: Timer | undefined;
+  #seedCheck: Timer | undefined;
   #isClosed = false;
 
   constructor(environment: FunctionsEnvironment) {
@@ -227,10 +229,15 @@ export class Caller implements CallerContext {
     this.#isClosed = true;
     this.#catalogListener[Symbol.dispose]();
     this.#sweep?.cancel();
+    this.#seedCheck?.cancel();
     this.#reviews[Symbol.dispose]();
     for (const call of [...this.#calls]) call.close();
     this.#deadlines.close();
     for (const link of this.#links.values()) link.close();
+  }
+
+  get discovery(): CallerContext["discovery"] {
+    return this.#environment.discovery;
   }
 
   monotonic(): number {
@@ -239,6 +246,12 @@ export class Caller implements CallerContext {
 
   wait(call: PendingCall): void {
     this.#waiting.add(call);
+    if (this.discovery.joined.value) return;
+    // The catalog does not change when a seed refuses this node.
+    this.#seedCheck ??= this.#environment.context.clock.after(seedCheckMs, () => {
+      this.#seedCheck = undefined;
+      this.#reviewWaiting();
+    });
   }
 
   settled(call: PendingCall, outcome: string): void {

@@ -1,4 +1,4 @@
-import type { PeerEntry } from "@mosaik/discovery";
+import type { Discovery, PeerEntry } from "@mosaik/discovery";
 import { isMosaikError, MosaikError, onAbort, type PeerId, type Span } from "@mosaik/primitives";
 import { valueBytesMax } from "../config.ts";
 import {
@@ -22,6 +22,8 @@ import type { CallContent, OpenLink, OutgoingCall } from "./open-link.ts";
 
 /** The parts of a calling node that its calls use. */
 export interface CallerContext {
+  /** Says why this node has not joined its network. */
+  readonly discovery: Pick<Discovery, "joined" | "refusal" | "whyAlone">;
   monotonic(): number;
   /** Calls `attempt()` when a handler may have become available. */
   wait(call: PendingCall): void;
@@ -128,7 +130,10 @@ export class PendingCall implements OutgoingCall {
     } catch (error) {
       return this.#fail(error); // of the `peers` rule
     }
-    if (choice === "waiting") return this.#context.wait(this);
+    if (choice === "waiting") {
+      const refusal = this.#seedRefusal();
+      return refusal === undefined ? this.#context.wait(this) : this.#fail(refusal);
+    }
     if (choice === "refused") {
       return this.#silent?.size ? this.#context.wait(this) : this.#fail(this.#unavailable(false));
     }
@@ -448,15 +453,27 @@ export class PendingCall implements OutgoingCall {
     return this.#unknownOutcome("lost", "the connection to its handler was lost");
   }
 
+  /** The error for a node that every seed refuses. A node that has joined before keeps waiting for its peers. */
+  #seedRefusal(): MosaikError | undefined {
+    const { discovery } = this.#context;
+    if (discovery.joined.value || this.handlers.all.length > 0) return undefined;
+    const { refusal } = discovery;
+    if (refusal === undefined) return undefined;
+    const message = `every seed refuses this node, because ${refusal.message}`;
+    return new MosaikError(refusal.code, message, { detail: refusal.detail });
+  }
+
   /** Creates the error for a call that no handler has taken. */
   #unavailable(isLate: boolean): MosaikError {
     const { definition, timeoutMs } = this.request;
     if (this.#lost !== undefined) return this.#lostError();
     const refusals = this.#refusals();
     const within = isLate ? ` within ${timeoutMs} ms` : "";
+    const { whyAlone } = this.#context.discovery;
+    const alone = whyAlone === undefined ? "" : `. This node is alone, because ${whyAlone}`;
     const message =
       refusals.size === 0
-        ? `no node serves "${definition.name}" version ${definition.version}; the call waited ${timeoutMs} ms and did not run`
+        ? `no node serves "${definition.name}" version ${definition.version}; the call waited ${timeoutMs} ms and did not run${alone}`
         : `no node took the call of "${definition.name}"${within} (${summary(refusals)}); it did not run`;
     return new MosaikError("UNAVAILABLE", message, {
       data: { refusals: Object.fromEntries(refusals) },

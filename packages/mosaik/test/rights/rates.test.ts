@@ -56,4 +56,4 @@ test("the lowest rate applies until its ticket is revoked", () =>
 test("a ticket with a malformed limit admits nobody", () =>
   expect(
     withLimits([{ requestsPerSecond: 0 }], async (client) => void (await client.open(Counts))),
-  ).rejects.toThrow("has not joined"));
+  ).rejects.toThrow("does not admit this node"));

@@ -43,7 +43,7 @@ export interface ConnectionListener {
   detached(): void;
   /** The data nodes no longer admit this node, so waiting for them is of no use until it has a new ticket. */
   refused(error: MosaikError): void;
-  /** Every seed has another network name or secret, so requests need not wait for a data node. */
+  /** Every seed refuses this node, so requests need not wait for a data node. */
   cannotJoin(error: MosaikError): void;
   /** The data node at the other end of the link in use has sent its status, or the link is new. */
   status(status: DataNodeStatus): void;
@@ -163,7 +163,7 @@ export class DataNodeConnection {
     const failure = answering.find(({ status }) => status?.hasFailed)?.status?.problem;
     if (failure !== undefined) return new MosaikError("NO_QUORUM", failure);
     const { refusal } = this.#discovery;
-    if (refusal !== undefined && !this.#isUsable(this.#current)) {
+    if (refusal !== undefined && !this.#isRefused && !this.#isUsable(this.#current)) {
       const message = `every seed refuses this node, because ${refusal.message}`;
       // Settings that have worked before may work again, so running workers and elections must keep trying.
       if (this.#hasBeenServed) return new MosaikError("UNAVAILABLE", message, { cause: refusal });
@@ -192,16 +192,26 @@ export class DataNodeConnection {
       const message = "all data nodes have stopped, or this node is cut off from them; check both";
       return new MosaikError("UNAVAILABLE", message, { cause: this.#lastDialError });
     }
-    const message = this.#discovery.joined.value
-      ? 'the network has no data node: pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir`'
-      : "this node has not joined its network, so it knows no data node: check that its seeds run, and read its warnings";
-    return new MosaikError("UNAVAILABLE", message);
+    return new MosaikError("UNAVAILABLE", this.#whyNoDataNode());
   }
 
   close(): void {
     this.#closing.abort();
     this.#disconnects[Symbol.dispose]();
     for (const candidate of [...this.#candidates.values()]) this.#drop(candidate);
+  }
+
+  #whyNoDataNode(): string {
+    const { joined, whyAlone } = this.#discovery;
+    if (!joined.value) {
+      const cause = whyAlone ?? "it has not received the catalog of its seeds: read its warnings";
+      return `this node knows no data node, because ${cause}`;
+    }
+    const start =
+      'pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir`';
+    if (whyAlone === undefined) return `the network has no data node: ${start}`;
+    // Starting a data node here would found a second network if the first was only not found.
+    return `this node knows no data node, because ${whyAlone}. To join a running network, pass its \`seeds\` and its \`secret\`. To start a new network, ${start}`;
   }
 
   #refusedBy(peer: PeerId): void {

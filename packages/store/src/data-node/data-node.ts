@@ -183,6 +183,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly capacity: Capacity;
   readonly isDurable: boolean;
   readonly #remedy: string | undefined;
+  readonly #discovery: Discovery;
   readonly #others: OtherKeyspaces;
   readonly #duties: LeaderDuties;
   readonly #crashes: CrashedHolders;
@@ -209,6 +210,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.isDurable = isDurable;
     this.capacity = { peer: context.peer, bytes: quotaBytes };
     this.#remedy = remedy;
+    this.#discovery = discovery;
     this.watches = new Watches(machine);
     this.readSlices = new ReadSlices(context.clock);
     this.turns = new Turns(context.clock);
@@ -416,11 +418,19 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     if (status.state === "closed") return "a data node has stopped: it was closed";
     const failure = whyFailed(status, this.context.peer);
     if (failure !== undefined) return failure;
-    if (!status.online) return this.#others.refusal ?? whyOffline(status, this.#remedy);
+    if (!status.online)
+      return this.#others.refusal ?? whyOffline(status, this.#remedy ?? this.#whyNotJoined());
     if (this.#others.problem !== undefined) return this.#others.problem;
     if (this.clock.stamp() === undefined)
       return "the data nodes have not compared their clocks yet";
     return this.hasBegun ? undefined : "the key space is starting";
+  }
+
+  /** A node that cannot reach its seeds must not be advised to found a key space, because they may have one. */
+  #whyNotJoined(): string | undefined {
+    const { joined, whyAlone } = this.#discovery;
+    if (joined.value || whyAlone === undefined) return undefined;
+    return `this data node has met no other, because ${whyAlone}`;
   }
 
   #stopServing(): void {

@@ -691,7 +691,9 @@ function admissionError(reason: CloseReason): MosaikError {
     case "not-admitted":
       return new MosaikError(
         "NOT_ALLOWED",
-        "the peer does not admit this node: it needs a valid ticket, or was shut out",
+        reason.by === "local"
+          ? "this node does not admit the peer: the peer has no ticket that `admit` accepts, or was shut out"
+          : "the peer does not admit this node: it needs a valid ticket, or was shut out",
         { detail: "not-admitted", data },
       );
     case "incompatible":

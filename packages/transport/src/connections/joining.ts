@@ -4,9 +4,11 @@ import {
   Deadline,
   type ErrorCode,
   type ErrorDetail,
+  every,
   MosaikError,
   type Watch,
 } from "@mosaik/primitives";
+import { refusalCheckMs } from "../config.ts";
 import type { DialAttempt } from "../diagnostics/sections.ts";
 
 /** Refusals by a peer, which say more than "unreachable". The most specific is first. */
@@ -40,8 +42,8 @@ export function dialFailure(
 /**
  * Waits until a node has joined its network.
  *
- * @throws a `MosaikError` that explains the failure after `withinMs`, or the reason of `signal` if
- * it aborts.
+ * @throws a `MosaikError` that explains the failure after `withinMs`, or as soon as every seed
+ * has refused the node, or the reason of `signal` if it aborts.
  */
 export async function joinWithin(init: {
   readonly withinMs: number;
@@ -49,6 +51,8 @@ export async function joinWithin(init: {
   /** The services that say when they can work with other nodes. */
   readonly ready: readonly Watch<boolean>[];
   readonly dials: () => Readonly<Record<string, readonly DialAttempt[]>>;
+  /** The error of a seed, if all of them refuse the node. */
+  readonly refusal: () => MosaikError | undefined;
   readonly signal: AbortSignal;
 }): Promise<void> {
   const message = `no seed answered within ${init.withinMs} ms`;
@@ -58,5 +62,15 @@ export async function joinWithin(init: {
       dialFailure(init.dials()) ??
       new MosaikError("UNAVAILABLE", message, { detail: "unreachable" }),
   });
-  for (const ready of init.ready) await condition(ready, (is) => is, { signal: deadline.signal });
+  const refused = new AbortController();
+  const stopChecking = every(init.clock, refusalCheckMs, () => {
+    const refusal = init.refusal();
+    if (refusal !== undefined) refused.abort(refusal);
+  });
+  const signal = AbortSignal.any([deadline.signal, refused.signal]);
+  try {
+    for (const ready of init.ready) await condition(ready, (is) => is, { signal });
+  } finally {
+    stopChecking();
+  }
 }

@@ -1,5 +1,5 @@
 import { type Clock, Deadline, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
-import type { FailedDial } from "../failed-dials.ts";
+import { type FailedDial, formatAddress } from "../failed-dials.ts";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
 import { dialAddressesMax, dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
@@ -148,7 +148,9 @@ const dialReasons: readonly (readonly [RegExp, string])[] = [
 
 /** Creates the error of a dial whose addresses all failed. */
 export function unreachable(failures: readonly FailedDial[]): MosaikError {
-  const listed = failures.map(({ address, reason }) => `${address}: ${reason}`).join("; ");
+  const listed = failures
+    .map(({ address, reason }) => `${formatAddress(address)}: ${reason}`)
+    .join("; ");
   return new MosaikError("UNAVAILABLE", `no address answered (${listed || "none given"})`, {
     detail: "unreachable",
     data: { attempts: failures },
@@ -193,10 +195,14 @@ export function listenFailure(cause: unknown, addresses: readonly string[]): Mos
   const text = textOf(cause);
   const known = listenReasons.find(([code]) => text.includes(code));
   const reason = known?.[1] ?? text.split("\n", 1)[0];
-  return new MosaikError("LISTEN_FAILED", `cannot listen on ${addresses.join(", ")}: ${reason}`, {
-    cause,
-    data: { addresses },
-  });
+  return new MosaikError(
+    "LISTEN_FAILED",
+    `cannot listen on ${addresses.map(formatAddress).join(", ")}: ${reason}`,
+    {
+      cause,
+      data: { addresses },
+    },
+  );
 }
 
 /** libp2p joins the errors of its listeners into one message, so their system codes exist only as text. */

@@ -184,7 +184,7 @@ describe("a client of the key space", () => {
     inCluster(async (cluster) => {
       await expect(read(await cluster.client(), "nail")).rejects.toMatchObject({
         code: "UNAVAILABLE",
-        message: expect.stringContaining("the network has no data node: pass `dir`"),
+        message: expect.stringMatching(/it has no seeds.*pass its `seeds`.*pass `dir`/),
       });
     }));
 

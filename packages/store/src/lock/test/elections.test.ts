@@ -100,7 +100,9 @@ describe("node.elect", () => {
       const problems = () =>
         node.status.value.problems.filter(({ name }) => name === "election.blocked");
       await cluster.sleep(12_000);
-      expect(problems()).toMatchObject([{ message: expect.stringContaining("has no data node") }]);
+      expect(problems()).toMatchObject([
+        { message: expect.stringContaining("knows no data node") },
+      ]);
       await cluster.dataNode({ founders: "this-node" });
       await election.leader(5_000);
       await cluster.until(() => problems().length === 0);
