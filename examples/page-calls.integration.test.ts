@@ -22,7 +22,7 @@ test.skipIf(executablePath === undefined)(
       const page = await browser.newPage();
       await page.goto(url);
       await page.getByText("a nail costs 4 cents").waitFor({ timeout: 0 });
-      await server.said(/page [0-9a-f]{8} asks for the price of a nail\n/);
+      await server.said(/page@\S+\/[0-9a-f]{4} asks for the price of a nail\n/);
     } finally {
       await browser.close();
     }

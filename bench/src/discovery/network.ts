@@ -16,6 +16,7 @@ import type {
   ReasonTable,
   ServiceContext,
 } from "@mosaik/transport";
+import { PeerNames } from "@mosaik/transport/advanced";
 import {
   connectionDefaults,
   simultaneousDialMs,
@@ -155,6 +156,7 @@ export class Host {
         emit: () => {},
       },
       seeds: this.#seeds,
+      names: new PeerNames(),
       addresses: still([this.address]),
       connections: this.#connections,
       onDisconnect: (lost) => {

@@ -59,11 +59,11 @@ test("top shows peers, streams and groups, handles keys, and restores the termin
   await top.shows(/^PEER/);
   expect(top.terminal.buffer.active.type).toBe("alternate");
   await top.shows(/station/);
-  await top.shows(/… +hub +\d/); // both were inspected
+  await top.shows(/\/[0-9a-f]{4} +hub +\d/); // both were inspected
   const [, names = "", , titles = ""] = top.lines();
   expect(names).toMatch(/0 overview {2} ?1 peers {2} ?2 streams {2} ?3 groups/);
   expect(titles).toMatch(/^PEER\^ +TAGS +LINKS +RELAYED +RTT +SENT\/S +RECEIVED\/S +UP$/);
-  expect(top.lines().filter((line) => /^[0-9a-f]{8}…/.test(line))).toHaveLength(2);
+  expect(top.lines().filter((line) => /^\S+@\S+\/[0-9a-f]{4} /.test(line))).toHaveLength(2);
 
   const screens = [overview, top.lines()];
 
@@ -75,7 +75,7 @@ test("top shows peers, streams and groups, handles keys, and restores the termin
 
   top.process.write("\t");
   await top.shows(/^GROUP\^ +FAULT TOLERANCE/);
-  await top.shows(/ the next loss stops writes +[0-9a-f]{8}… /);
+  await top.shows(/ the next loss stops writes +\S+@\S+ /);
   screens.push(top.lines());
 
   top.process.write("/nothing\r");
@@ -85,9 +85,10 @@ test("top shows peers, streams and groups, handles keys, and restores the termin
 
   top.process.write("q");
   expect(await top.ended).toBe(0);
-  const named = ["station1", "the-hub2"].map((name, at) => ({ name, peer: nodes[at]?.peer ?? "" }));
+  const named = (line: string): string =>
+    nodes.reduce((all, node, at) => all.replaceAll(node.nameOf(node.peer), `node-${at + 1}`), line);
   const reported = screens.map((lines) =>
-    normalised(`${lines.filter(Boolean).join("\n")}\n`, named),
+    normalised(`${lines.filter(Boolean).map(named).join("\n")}\n`, []),
   );
   await expect(`$ mosaik top\n${reported.join("\n")}\nexit 0\n`).toMatchFileSnapshot(
     "golden/top-screen.txt",

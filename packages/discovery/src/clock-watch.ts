@@ -82,7 +82,7 @@ export class ClockWatch {
       const [here, there] = [hereMs, hereMs + ms].map((at) => new Date(at).toISOString());
       const text = isOwn
         ? `the clock of this machine is ${differenceOf(-ms)} those of its peers, which refuse this node: set it, for example with NTP`
-        : `the clock of a peer is ${differenceOf(ms)} that of this machine, so one refuses the other: set the wrong clock, for example with NTP`;
+        : `the clock of the peer ${this.#context.names.of(peer)} is ${differenceOf(ms)} that of this machine, so one refuses the other: set the wrong clock, for example with NTP`;
       const facts = { here, there, ...(isOwn ? {} : { peer }) };
       log.warn(text, facts);
       this.#problems.set(peer, this.#context.diagnostics.addProblem("clock.differs", text, facts));

@@ -263,7 +263,7 @@ export interface Discovery extends Service {
    * ```ts
    * async function logDepartures() {
    *   for await (const event of node.discovery.events()) {
-   *     if (event.kind === "departed") console.log(shortId(event.entry.peer), event.reason);
+   *     if (event.kind === "departed") console.log(node.nameOf(event.entry.peer), event.reason);
    *   }
    * }
    * ```

@@ -251,8 +251,9 @@ export class Replication {
   #unreachable(peer: PeerId, version: EntryVersion, cause: CheckReason): void {
     const isRemoved = this.#store.lose(peer, version);
     if (isRemoved) {
-      const message = "a peer cannot be reached and was removed from the catalog";
-      this.#context.log.info(message, { peer, reason: cause });
+      const { log, names } = this.#context;
+      const message = `${names.of(peer)} cannot be reached and was removed from the catalog`;
+      log.info(message, { reason: cause });
     }
     // A neighbour that disputes the removal joined after the others were told, and would otherwise
     // never learn of it.

@@ -468,6 +468,7 @@ class RunningDiscovery implements Discovery {
 
   #note(event: DiscoveryEvent): void {
     if (event.kind === "lagged") return;
+    if (event.kind !== "departed") this.#context.names.learn(event.entry.peer, event.entry.tags);
     this.#offers.apply(event);
     this.#server?.changed(event.entry.peer);
     if (event.kind !== "updated") this.#disappeared.apply(event, this.#context.clock.now());

@@ -9,7 +9,7 @@ import { Cluster } from "./cluster.ts";
 const startNode = (options: Parameters<typeof discovery>[0] = {}) =>
   composeNode({
     network: "test",
-    tags: ["hub"],
+    tags: ["hub", "name=one"],
     transport: createMemoryNetwork({ clock: systemClock, random: seededRandom(1) }).transport(),
     services: { discovery: discovery(options) },
   });
@@ -40,7 +40,7 @@ test("it can be disposed of while it is in use", async () => {
     kept = network.discovery;
     kept.addTags("late");
   }
-  expect(kept.catalog.value.me.tags).toEqual(new Set(["hub", "late"]));
+  expect(kept.catalog.value.me.tags).toEqual(new Set(["hub", "name=one", "late"]));
   const offer = kept.offer("x", digest("test"));
   offer[Symbol.dispose]();
   await expect(kept.sync(network0())).rejects.toMatchObject({ code: "CLOSED" });
@@ -56,12 +56,15 @@ function network0() {
 test("the local peer shows what was said of it, at once", async () => {
   await using network = await startNode();
   const { discovery } = network;
-  expect(discovery.catalog.value.me).toMatchObject({ peer: network.peer, tags: new Set(["hub"]) });
+  expect(discovery.catalog.value.me).toMatchObject({
+    peer: network.peer,
+    tags: new Set(["hub", "name=one"]),
+  });
   const before = discovery.signedEntry;
   discovery.addTags("a", "b");
   discovery.removeTags("a", "zzz");
   const ticket = discovery.addTicket("header.body.signature");
-  expect(discovery.catalog.value.me.tags).toEqual(new Set(["hub", "b"]));
+  expect(discovery.catalog.value.me.tags).toEqual(new Set(["hub", "name=one", "b"]));
   expect(discovery.catalog.value.me.tickets).toEqual(["header.body.signature"]);
   expect(discovery.signedEntry).not.toEqual(before);
   ticket[Symbol.dispose]();

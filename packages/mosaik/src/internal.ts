@@ -65,7 +65,6 @@ export {
   streamsOf,
 } from "./operations/snapshot/streams.ts";
 export {
-  givenName,
   isInspectable,
   isObserver,
   nameFrom,

@@ -52,7 +52,6 @@ export {
   RelaySection,
 } from "./diagnostics/sections.ts";
 export type { DiagnosticsService, InspectPeerOptions } from "./diagnostics/service.ts";
-// For services that distinguish a crashed peer from a silent peer.
 export { failedDials, formatAddress, wasRefused } from "./failed-dials.ts";
 // For services that send raw data beside messages: the format of data frames.
 export {
@@ -66,6 +65,8 @@ export {
 export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
 export { checkNetworkName } from "./node.ts";
+// For services that distinguish a crashed peer from a silent peer.
+export { PeerNames } from "./peer-names.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 // For a public rendezvous, whose records are derived from the secret.
 export { checkSecrets } from "./secrets.ts";

@@ -5,20 +5,22 @@ import {
   type Logger,
   type LogLevel,
 } from "@mosaik/primitives";
+import type { PeerNames } from "./peer-names.ts";
 
 /**
  * Wraps the logger of a program so that it is called outside the context of any request. Otherwise a logger that
  * adds the current request to each line would attribute the node's lines to whichever request set off the work.
  *
  * The fact `error` is often what a callback threw. It is made safe to examine, so that logging it cannot throw.
+ * Peer ids in the message and in the facts are replaced by names.
  */
-export function detachedLogger(log: Logger): Logger {
+export function detachedLogger(log: Logger, names: PeerNames): Logger {
   const at =
     (level: LogLevel) =>
     (...line: [message: string, facts?: LogFacts]) => {
-      const [, facts] = line;
-      const { error } = facts ?? {};
-      if (error !== undefined) line[1] = { ...facts, error: inspectable(error) };
+      const [message, facts] = line;
+      line[0] = names.inText(message);
+      if (facts !== undefined) line[1] = readableFacts(facts, names);
       detached(() => log[level](...line));
     };
   return {
@@ -26,6 +28,15 @@ export function detachedLogger(log: Logger): Logger {
     warn: at("warn"),
     info: at("info"),
     debug: at("debug"),
-    child: (name) => detachedLogger(log.child(name)),
+    child: (name) => detachedLogger(log.child(name), names),
   };
+}
+
+function readableFacts(facts: LogFacts, names: PeerNames): LogFacts {
+  const readable: Record<string, unknown> = {};
+  for (const [name, fact] of Object.entries(facts)) {
+    if (typeof fact === "string") readable[name] = names.inText(fact);
+    else readable[name] = name === "error" ? inspectable(fact) : fact;
+  }
+  return readable;
 }

@@ -9,6 +9,7 @@ import {
   type Ed25519,
   type Identity,
   isId,
+  isNameTag,
   type LogDestination,
   type Logger,
   MosaikError,
@@ -17,6 +18,7 @@ import {
   type OptionNames,
   onAbort,
   type PeerId,
+  processTag,
   type Random,
   readTuning,
   type StoredIdentity,
@@ -25,7 +27,7 @@ import {
   waitOptions,
 } from "@mosaik/primitives";
 import { runtimeFault } from "@mosaik/primitives/runtime";
-import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
+import { ed25519, processFacts, systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { ConfiguredGrants } from "./access/gate.ts";
 import { checkGrants } from "./access/grants.ts";
 import type { TicketRule } from "./access/rules.ts";
@@ -39,6 +41,7 @@ import { NodeSection } from "./diagnostics/sections.ts";
 import { guardedTelemetry } from "./guarded-telemetry.ts";
 import { formatInvite, resolveSeeds } from "./invite.ts";
 import { type CloseHook, type CloseOptions, closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
+import { PeerNames } from "./peer-names.ts";
 import { checkGenerated, networkKeys } from "./secrets.ts";
 import type {
   CheckedServices,
@@ -105,7 +108,11 @@ export interface ComposeNodeOptions<M = object> {
    * none.
    */
   readonly revocations?: readonly string[];
-  /** Labels by which other nodes can select this node, such as `"gpu"`. Default: none. */
+  /**
+   * Labels by which other nodes can select this node, such as `"gpu"`. A tag such as `"name=db-1"`
+   * sets its name in logs and tools. Without that, the node adds a tag with its script and its
+   * host, such as `"process=api@web-1"`, from which its default name is made.
+   */
   readonly tags?: readonly string[];
   /**
    * The node's 32-byte Ed25519 secret key, which determines its peer id. Default: a new key at
@@ -229,6 +236,17 @@ export interface NodeHandle {
   /** The id of this node: its Ed25519 public key, as 64 hexadecimal digits. */
   readonly peer: PeerId;
   /**
+   * Returns the name by which logs and tools call a peer or this node, such as `api@web-1/3fa9`.
+   * For an unknown peer, it returns the start of the id. A peer chooses its own name, so never
+   * decide by it what the peer may do.
+   *
+   * @example
+   * ```ts
+   * console.log(`${node.nameOf(node.peer)} has started`);
+   * ```
+   */
+  nameOf(peer: PeerId): string;
+  /**
    * The addresses at which other nodes can reach this node, as multiaddrs. It is empty if the node
    * only dials.
    */
@@ -240,7 +258,7 @@ export interface NodeHandle {
    * @example
    * ```ts
    * for (const [peer, { address, rttMs }] of node.connections.value) {
-   *   console.log(`${shortId(peer)} at ${address}: ${rttMs} ms`);
+   *   console.log(`${node.nameOf(peer)} at ${address}: ${rttMs} ms`);
    * }
    * ```
    */
@@ -282,7 +300,7 @@ export interface NodeHandle {
    * async function ban(peer: PeerId, secretKey: Uint8Array) {
    *   const answers = await node.revoke(issueRevocation({ secretKey, network: node.name, peer }));
    *   for (const [other, confirmed] of answers) {
-   *     if (!confirmed) console.warn(`${shortId(other)} has not confirmed the ban`);
+   *     if (!confirmed) console.warn(`${node.nameOf(other)} has not confirmed the ban`);
    *   }
    * }
    * ```
@@ -320,7 +338,7 @@ export interface NodeHandle {
    * @example
    * ```ts
    * const peer = await node.connect(invite, { signal: AbortSignal.timeout(5_000) });
-   * console.log(`connected to ${shortId(peer)}`);
+   * console.log(`connected to ${node.nameOf(peer)}`);
    * ```
    */
   connect(seed: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
@@ -393,6 +411,7 @@ const reservedNames: readonly string[] = [
   "name",
   "id",
   "peer",
+  "nameOf",
   "addresses",
   "connections",
   "status",
@@ -457,12 +476,15 @@ async function startNode<const M extends ServiceFactories>(
   const random = system?.random ?? systemRandom;
   const crypto = system?.ed25519 ?? ed25519;
   const givenLog = init.log === undefined ? undefined : adaptLogger(init.log);
-  const log = givenLog === undefined ? silentLogger : detachedLogger(givenLog);
+  const names = new PeerNames();
+  const log = givenLog === undefined ? silentLogger : detachedLogger(givenLog, names);
   const { hasHotReloads } = init;
   const lifecycle = new NodeLifecycle({ clock, log: log.child("node"), hasHotReloads });
   const identity: Identity = crypto.identity(
     init.identity?.secretKey ?? init.secretKey ?? random.bytes(32),
   );
+  const tags = tagsOf(init);
+  names.learnOwn(identity.peer, tags);
   const id = networkId(init.network);
   const diagnostics = new DiagnosticsRegistry({ clock, log: log.child("diagnostics"), invitedKey });
   const own = log.child("transport");
@@ -484,6 +506,7 @@ async function startNode<const M extends ServiceFactories>(
   addLogDiagnostics(diagnostics, givenLog ?? silentLogger);
   addNodeSection({
     ...init,
+    tags,
     diagnostics,
     clock,
     peer: identity.peer,
@@ -497,6 +520,7 @@ async function startNode<const M extends ServiceFactories>(
     local: identity.peer,
     keys: networkKeys(secrets),
     hasSecret: secrets.length > 0,
+    names,
     admit: init.admit,
     grants: init.grants,
     authorities: init.authorities ?? [],
@@ -527,7 +551,8 @@ async function startNode<const M extends ServiceFactories>(
     signal: stop.signal,
     lifecycle,
     seeds,
-    tags: init.tags ?? [],
+    names,
+    tags,
     addresses: transport.addresses,
     ...connections.context,
   });
@@ -595,6 +620,7 @@ async function startNode<const M extends ServiceFactories>(
     name: init.network,
     id,
     peer: identity.peer,
+    nameOf: (peer) => names.of(peer),
     get addresses() {
       return transport.addresses.value;
     },
@@ -638,6 +664,13 @@ async function startNode<const M extends ServiceFactories>(
       Object.entries(running).map(([name, value]) => [name, { value, enumerable: true }]),
     ),
   ) as NodeWith<M>; // the services were built from M, by its names
+}
+
+/** The given tags, and the tag of a default name unless they name the node. */
+function tagsOf({ tags = [], tuning }: ComposeNodeOptions): readonly string[] {
+  // A simulation must take the same course on every machine.
+  const isSimulated = tuning?.system !== undefined;
+  return isSimulated || tags.some(isNameTag) ? tags : [...tags, processTag(processFacts())];
 }
 
 /**

@@ -15,6 +15,7 @@ import type { Gate } from "./access/gate.ts";
 import type { NetworkCoordinate } from "./connections/coordinates.ts";
 import type { Diagnostics } from "./diagnostics/diagnostics.ts";
 import type { Lifecycle } from "./lifecycle.ts";
+import type { PeerNames } from "./peer-names.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
 
 /** A running part of a node, such as streams, discovery or a service of your own. */
@@ -74,7 +75,9 @@ export interface ServiceContext {
   readonly lifecycle: Lifecycle;
   /** The addresses of the seeds. Invites have been replaced by their addresses. */
   readonly seeds: readonly string[];
-  /** The tags given to `composeNode`. */
+  /** The names of this node and its peers, for messages. The logger replaces ids by names on its own. */
+  readonly names: PeerNames;
+  /** The tags given to `composeNode`, and the tag of the node's default name. */
   readonly tags: readonly string[];
   /** The tickets given to `composeNode`. */
   readonly tickets: readonly string[];

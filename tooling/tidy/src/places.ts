@@ -41,6 +41,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   // These two use the names by which the key space appears in the catalog and among the groups.
   "packages/mosaik/src/operations/health/problems/data.ts": ["@mosaik/store", "@mosaik/primitives"],
   "packages/mosaik/src/operations/health/problems/groups.ts": ["@mosaik/store"],
+  "packages/mosaik/src/operations/health/problems/nodes.ts": ["@mosaik/primitives"],
   "packages/mosaik/src/operations/snapshot/": ["@mosaik/primitives"],
   "packages/primitives/src/binary/": [
     "packages/primitives/src/bytes.ts",

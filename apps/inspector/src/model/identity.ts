@@ -1,6 +1,7 @@
 import { DisappearedSection } from "@mosaik/discovery";
+import { nodeName } from "@mosaik/primitives";
 import { NodeSection } from "@mosaik/transport/advanced";
-import { type DisappearedNode, givenName, isObserver, roleFrom } from "mosaik/internal";
+import { type DisappearedNode, isObserver, roleFrom } from "mosaik/internal";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 
@@ -22,10 +23,10 @@ export function roleOf(peer: Peer | undefined): string {
   return sanitize(roleFrom(tagsOf(peer)), 24);
 }
 
-/** The name of a peer: from a tag `name=…`, or else its shortened id. */
+/** The name of a peer: from its tags, or else its shortened id. */
 export function nameOf(peer: Peer | undefined, id = peer?.id ?? ""): string {
-  const name = givenName(tagsOf(peer));
-  return name === undefined ? shortOf(id) : sanitize(name, 40);
+  const name = nodeName(tagsOf(peer), id);
+  return name === undefined ? shortOf(id) : sanitize(name, 48);
 }
 
 /** The name of a peer, which may have left. */

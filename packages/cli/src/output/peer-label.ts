@@ -1,15 +1,16 @@
-import { givenName, nameFrom } from "mosaik/internal";
+import { nodeName } from "@mosaik/primitives";
 import { shortenId } from "./printer.ts";
 
 /** The names of the peers that this process has met, by id. Ids are unique in all networks. */
 const names = new Map<string, string>();
 
-/** Remembers the names from peers' `name=…` tags for {@link peerLabel}. */
+/** Remembers the names in peers' tags for {@link peerLabel}. */
 export function learnNames(
   peers: Iterable<{ readonly peer: string; readonly tags: Iterable<string> }>,
 ): void {
   for (const { peer, tags } of peers) {
-    if (givenName(tags) !== undefined) names.set(peer, nameFrom(tags, peer));
+    const name = nodeName(tags, peer);
+    if (name !== undefined) names.set(peer, name);
   }
 }
 
@@ -23,7 +24,7 @@ export function isCalled(
   { peer, tags }: { readonly peer: string; readonly tags: ReadonlySet<string> },
   text: string,
 ): boolean {
-  return peer.startsWith(text) || tags.has(`name=${text}`);
+  return peer.startsWith(text) || tags.has(`name=${text}`) || nodeName(tags, peer) === text;
 }
 
 /** Returns the label of a writer, for which only an id prefix is known. */

@@ -90,7 +90,7 @@ test("a node with a wrong clock and those that refuse it warn of that once", asy
     expect(lines).toMatchObject([
       {
         message: expect.stringMatching(
-          /^the clock of a peer is 3600 s behind that of this machine.*NTP$/,
+          /^the clock of the peer \S+ is 3600 s behind that of this machine.*NTP$/,
         ),
         facts: {
           peer,

@@ -240,6 +240,10 @@ export class Caller implements CallerContext {
     return this.#environment.discovery;
   }
 
+  nameOf(peer: PeerId): string {
+    return this.#environment.context.names.of(peer);
+  }
+
   monotonic(): number {
     return this.#environment.context.clock.monotonic();
   }

@@ -24,6 +24,7 @@ import type { CallContent, OpenLink, OutgoingCall } from "./open-link.ts";
 export interface CallerContext {
   /** Says why this node has not joined its network. */
   readonly discovery: Pick<Discovery, "joined" | "refusal" | "whyAlone">;
+  nameOf(peer: PeerId): string;
   monotonic(): number;
   /** Calls `attempt()` when a handler may have become available. */
   wait(call: PendingCall): void;
@@ -434,7 +435,7 @@ export class PendingCall implements OutgoingCall {
       return this.#unknownOutcome("closed", "its handler closed before it had finished");
     }
     const { name } = this.request.definition;
-    const message = `the handler of "${name}" ${failureTexts[reason]}; see the log of node ${peer}`;
+    const message = `the handler of "${name}" ${failureTexts[reason]}; see the log of node ${this.#context.nameOf(peer)}`;
     return new MosaikError("HANDLER_FAILED", message, { data: { peer, reason } });
   }
 

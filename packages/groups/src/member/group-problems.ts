@@ -42,7 +42,8 @@ export class GroupProblems {
       this.#show("group.offline", undefined);
     } else {
       // A member that waited for the others may have found them, and is catching up now.
-      if (this.#shown.has("group.offline")) this.#show("group.offline", offlineText(status.value));
+      if (this.#shown.has("group.offline"))
+        this.#show("group.offline", this.#whyOffline(status.value));
       this.#offline ??= this.#context.clock.after(notBegunReportMs, () => {
         const { seeds, connections } = this.#context;
         const hasJoined = seeds.length === 0 || connections.value.size > 0; // else the seeds are reported
@@ -55,8 +56,12 @@ export class GroupProblems {
     }
   }
 
+  #whyOffline(status: GroupStatus): string {
+    return this.#context.names.inText(offlineText(status));
+  }
+
   #reportOffline(status: GroupStatus): void {
-    const message = offlineText(status);
+    const message = this.#whyOffline(status);
     this.#context.log.warn(message, { group: this.#group });
     this.#show("group.offline", message);
   }

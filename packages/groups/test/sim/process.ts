@@ -10,7 +10,7 @@ import {
 import { ed25519 } from "@mosaik/primitives/system";
 import type { VirtualClock, World } from "@mosaik/testing";
 import type { Link, Protocol, ServiceContext } from "@mosaik/transport";
-import { type Diagnostics, NodeGate, NodeLifecycle } from "@mosaik/transport/advanced";
+import { type Diagnostics, NodeGate, NodeLifecycle, PeerNames } from "@mosaik/transport/advanced";
 import type { Network } from "./network.ts";
 
 /** The simulated surroundings of a process. */
@@ -90,6 +90,7 @@ export class Process {
       signal: this.#abort.signal,
       lifecycle: new NodeLifecycle({ clock: this.clock, log }),
       seeds: [],
+      names: new PeerNames(),
       tags: [tagOf(number)],
       addresses: new WatchSource([]),
       connections: new WatchSource(new Map()),

@@ -9,6 +9,7 @@ import { ed25519 as curve } from "@noble/curves/ed25519.js";
 import type { Clock } from "../clock.ts";
 import { encodeId, isId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
+import type { ProcessFacts } from "../node-name.ts";
 import type { Random } from "../random.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
@@ -80,3 +81,8 @@ export const systemRandom: Random = pooledRandom((bytes) => {
 
 /** Does nothing: a browser does not let a page start a garbage collection. */
 export function countRead(_bytes: number): void {}
+
+/** A page has no script, and its host is the site that serves it. */
+export function processFacts(): ProcessFacts {
+  return { script: "page", host: globalThis.location?.hostname ?? "" };
+}

@@ -14,6 +14,7 @@ import {
   sign,
   verify,
 } from "node:crypto";
+import { hostname } from "node:os";
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
 import { setAsyncVariables } from "../async-variable.ts";
 import { concatBytes, decodeHex } from "../bytes.ts";
@@ -21,6 +22,7 @@ import type { Clock } from "../clock.ts";
 import { detached, setDetach } from "../detached.ts";
 import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
+import type { ProcessFacts } from "../node-name.ts";
 import type { Random } from "../random.ts";
 import { setIgnoreRejections } from "../rejections.ts";
 import { createDetach, createStorage } from "./empty-context.ts";
@@ -104,4 +106,14 @@ function publicKeyOf(peer: PeerId): KeyObject {
   if (cachedKeys.size >= cachedKeysMax) cachedKeys.clear();
   cachedKeys.set(peer, key);
   return key;
+}
+
+/** The script and the host of this process. */
+export function processFacts(): ProcessFacts {
+  const script = process.argv[1] ?? "";
+  try {
+    return { script, host: hostname() };
+  } catch {
+    return { script, host: "" }; // Deno tells it only with a permission.
+  }
 }

@@ -44,6 +44,7 @@ import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
 import type { DataNode, DataNodeOptions } from "./data-node-api.ts";
+import { FailoverLog } from "./failover-log.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseAudits } from "./lease-audits.ts";
 import { LeaseTimers } from "./lease-timers.ts";
@@ -183,6 +184,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   readonly capacity: Capacity;
   readonly isDurable: boolean;
   readonly #remedy: string | undefined;
+  readonly #name: string;
   readonly #discovery: Discovery;
   readonly #others: OtherKeyspaces;
   readonly #duties: LeaderDuties;
@@ -209,6 +211,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.machine = machine;
     this.isDurable = isDurable;
     this.capacity = { peer: context.peer, bytes: quotaBytes };
+    this.#name = context.names.of(context.peer);
     this.#remedy = remedy;
     this.#discovery = discovery;
     this.watches = new Watches(machine);
@@ -235,6 +238,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#resources = [
       { [Symbol.dispose]: () => void init.localReaders.delete(discovery) },
       this.#crashes,
+      new FailoverLog(context, group.overview),
       this.turns,
       this.audits,
       new Reporter(context, discovery, this),
@@ -286,7 +290,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     const { leader } = this.group.overview.value;
     return {
       problem: this.#problem(),
-      hasFailed: whyFailed(this.group.overview.value, this.context.peer) !== undefined,
+      hasFailed: whyFailed(this.group.overview.value, this.#name) !== undefined,
       leader: leader === undefined ? undefined : peerOf(leader),
       isDurable: this.isDurable,
       origin,
@@ -416,10 +420,12 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   #problem(): string | undefined {
     const status = this.group.overview.value;
     if (status.state === "closed") return "a data node has stopped: it was closed";
-    const failure = whyFailed(status, this.context.peer);
+    const failure = whyFailed(status, this.#name);
     if (failure !== undefined) return failure;
-    if (!status.online)
-      return this.#others.refusal ?? whyOffline(status, this.#remedy ?? this.#whyNotJoined());
+    if (!status.online) {
+      const remedy = this.#remedy ?? this.#whyNotJoined();
+      return this.#others.refusal ?? this.context.names.inText(whyOffline(status, remedy));
+    }
     if (this.#others.problem !== undefined) return this.#others.problem;
     if (this.clock.stamp() === undefined)
       return "the data nodes have not compared their clocks yet";

@@ -7,7 +7,6 @@ import {
   digest,
   every,
   type PeerId,
-  shortId,
   type Timer,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
@@ -244,7 +243,7 @@ export class OtherKeyspaces implements Disposable {
     const message = isDurable ? messages.diskMeetsMemory : messages.memoryMeetsDisk;
     this.#refusal = { message, instance: "" };
     this.#stop();
-    this.#show("data.refused", message, { other: shortId(peer) });
+    this.#show("data.refused", message, { other: context.names.of(peer) });
     // Without its member, this node can never help to start a second key space.
     await group.close();
   }

@@ -1,13 +1,12 @@
 import type { GroupStatus } from "@mosaik/groups";
-import { type PeerId, shortId } from "@mosaik/primitives";
 
 /** The cause and the remedy if this data node has failed itself, rather than waiting for others. */
 export function whyFailed(
   { state, reason, haltedBy, hasLostData }: GroupStatus,
-  peer: PeerId,
+  name: string,
 ): string | undefined {
   if (state === "halted") {
-    const stopped = `the data node ${shortId(peer)} has stopped`;
+    const stopped = `the data node ${name} has stopped`;
     switch (haltedBy) {
       case "full-disk":
         return `${stopped} because its disk is full (${reason}). No confirmed write is lost. Free up space, and it resumes by itself`;
@@ -21,7 +20,7 @@ export function whyFailed(
   }
   if (!hasLostData) return undefined;
   return (
-    `the files of the data node ${shortId(peer)} were damaged or removed, so it needs the data from the other data ` +
+    `the files of the data node ${name} were damaged or removed, so it needs the data from the other data ` +
     "nodes: start all of them. If it was the only one, stop it, move the key space's files (`groups/GROUP*`, as " +
     "its log names them) out of its folder, start it again, and restore a backup"
   );

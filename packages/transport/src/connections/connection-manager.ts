@@ -24,6 +24,7 @@ import {
 import { reachedSelf } from "../failed-dials.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
+import type { PeerNames } from "../peer-names.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "../protocol.ts";
 import type { ConnectionInfo, ServiceContext } from "../service.ts";
 import type {
@@ -138,6 +139,7 @@ export class ConnectionManager {
     > &
       Pick<GateInit, "hasSecret" | "admit" | "grants"> &
       ConstructorParameters<typeof Revocations>[0] & {
+        readonly names: PeerNames;
         /** The initial tickets of this node. */
         readonly ownTickets: readonly string[];
       },
@@ -630,6 +632,7 @@ export class ConnectionManager {
     else this.#admitted.delete(peer);
     this.#publish();
     if (left.length > 0) return;
+    if (reason.name === "lost" && this.#addresses.has(peer)) this.#unreachable.lost(peer);
     for (const lost of [...this.#lost]) lost(peer, reason);
   }
 

@@ -9,6 +9,7 @@ import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
 import { unreachableReportMs } from "../config.ts";
 import { DiagnosticsRegistry } from "../diagnostics/registry.ts";
+import { PeerNames } from "../peer-names.ts";
 import { UnreachablePeers } from "./unreachable-peers.ts";
 
 test("a peer that does not answer for long is reported once, until it is connected or gone", async () => {
@@ -18,7 +19,7 @@ test("a peer that does not answer for long is reported once, until it is connect
   const warn = (message: string, _: LogFacts = {}) => void lines.push(message);
   const log: Logger = { ...silentLogger, warn };
   const diagnostics = new DiagnosticsRegistry({ clock, log });
-  const peers = new UnreachablePeers({ clock, log, diagnostics });
+  const peers = new UnreachablePeers({ clock, log, diagnostics, names: new PeerNames() });
   const [one, other] = ["aa", "bb"].map((text) => text.repeat(32) as PeerId) as [PeerId, PeerId];
   const attempts = [{ address: "/ip4/10.0.0.2/tcp/4000", reason: "connection refused" }];
   const error = new MosaikError("UNAVAILABLE", "no answer", {
@@ -35,7 +36,7 @@ test("a peer that does not answer for long is reported once, until it is connect
   for (const peer of [one, one, other]) fail(peer);
   expect(names()).toEqual([one]);
   expect(lines).toEqual([
-    "cannot connect to a peer at /ip4/10.0.0.2/tcp/4000: connection refused; let it `listen` or `announce` where others reach it, and open its port in firewalls",
+    "cannot connect to the peer aaaaaaaa at 10.0.0.2:4000: connection refused; check that it runs, let it `listen` or `announce` where others reach it, and open its port in firewalls",
   ]);
   peers.settled(one);
   expect(names()).toEqual([]);

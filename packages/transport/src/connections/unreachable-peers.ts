@@ -1,7 +1,8 @@
 import { type Clock, isMosaikError, type Logger, type PeerId } from "@mosaik/primitives";
 import { unreachableReportMs } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
-import { failedDials } from "../failed-dials.ts";
+import { failedDials, formatAddress, wasRefused } from "../failed-dials.ts";
+import type { PeerNames } from "../peer-names.ts";
 
 /**
  * Tracks the peers in the catalog that do not answer at their addresses. It reports one peer at a
@@ -11,34 +12,46 @@ export class UnreachablePeers {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #diagnostics: Diagnostics;
+  readonly #names: PeerNames;
   /** For each peer, the monotonic time of the first failure since it was last connected. */
   readonly #since = new Map<PeerId, number>();
+  /** The peers whose last connection broke. */
+  readonly #lost = new Set<PeerId>();
   #reported: { readonly peer: PeerId; readonly problem: Disposable } | undefined;
 
   constructor(init: {
     readonly clock: Clock;
     readonly log: Logger;
     readonly diagnostics: Diagnostics;
+    readonly names: PeerNames;
   }) {
     this.#clock = init.clock;
     this.#log = init.log;
     this.#diagnostics = init.diagnostics;
+    this.#names = init.names;
+  }
+
+  /** The last connection to a peer broke. */
+  lost(peer: PeerId): void {
+    this.#lost.add(peer);
   }
 
   /** A dial to a peer failed. */
   failed(peer: PeerId, addresses: readonly string[], error: unknown): void {
     if (!isMosaikError(error, "UNAVAILABLE", "unreachable")) return;
+    // Its process has ended, which is reported elsewhere. Nothing is wrong with its address.
+    if (this.#lost.has(peer) && wasRefused(error)) return;
     const nowMs = this.#clock.monotonic();
     const sinceMs = this.#since.get(peer) ?? nowMs;
     this.#since.set(peer, sinceMs);
     if (this.#reported !== undefined || nowMs - sinceMs < unreachableReportMs) return;
-    const [{ address, reason } = { address: addresses[0], reason: error.message }] =
+    const [{ address, reason } = { address: addresses[0] ?? "", reason: error.message }] =
       failedDials(error);
     const remedy =
-      "let it `listen` or `announce` where others reach it, and open its port in firewalls";
-    const message = `cannot connect to a peer at ${address}: ${reason}; ${remedy}`;
+      "check that it runs, let it `listen` or `announce` where others reach it, and open its port in firewalls";
+    const message = `cannot connect to the peer ${this.#names.of(peer)} at ${formatAddress(address)}: ${reason}; ${remedy}`;
     const facts = { peer, addresses, error };
-    this.#log.warn(message, facts);
+    this.#log.warn(message, { error });
     const problem = this.#diagnostics.addProblem("peer.unreachable", message, facts);
     this.#reported = { peer, problem };
   }
@@ -46,6 +59,7 @@ export class UnreachablePeers {
   /** A peer is connected, or has left the catalog. */
   settled(peer: PeerId): void {
     this.#since.delete(peer);
+    this.#lost.delete(peer);
     if (this.#reported?.peer !== peer) return;
     this.#reported.problem[Symbol.dispose]();
     this.#reported = undefined;

@@ -6,7 +6,7 @@ import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withCustomNode } from "../../network/join.ts";
-import { jsonOf, Printer, shortenId } from "../../output/printer.ts";
+import { jsonOf, Printer } from "../../output/printer.ts";
 import { whenAborted } from "../../output/repeat.ts";
 import { hasProcessGroups, supervise } from "../node/child-command.ts";
 import { codecs } from "../streams/definition.ts";
@@ -37,7 +37,7 @@ export async function serveFunction(
         maxConcurrent === undefined ? {} : { maxConcurrent },
       );
       printer.one({ serving: name, peer: node.peer }, () => [
-        [{ text: `serving '${name}' on node ${shortenId(node.peer)}; Ctrl-C stops it` }],
+        [{ text: `serving '${name}' on node ${node.nameOf(node.peer)}; Ctrl-C stops it` }],
       ]);
       await whenAborted(signal);
     },

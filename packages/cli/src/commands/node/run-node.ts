@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { quotaBytesMin } from "@mosaik/store";
+import { formatAddress } from "@mosaik/transport/advanced";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import { createNode } from "mosaik";
 import { serveHealth, serveMetrics } from "mosaik/operations";
@@ -140,10 +141,12 @@ interface Service {
 function announce(printer: Printer, node: CliNode, service: Service): void {
   const { health, metrics, limits, data } = service;
   const { name: network, peer, addresses } = node;
+  const name = node.nameOf(peer);
   const invite = addresses.length > 0 ? node.invite() : undefined;
   const facts = {
     event: "listening",
     network,
+    name,
     peer,
     addresses: [...addresses],
     invite,
@@ -153,8 +156,9 @@ function announce(printer: Printer, node: CliNode, service: Service): void {
   const limited = Object.entries(limits ?? {}).map(([what, most]) => `${what} ${most ?? "any"}`);
   const lines: Line[] = [
     [{ text: `network  ${network}` }],
+    [{ text: `name     ${name}` }],
     [{ text: `peer     ${peer}` }],
-    ...addresses.map((address) => [{ text: `address  ${address}` }]),
+    ...addresses.map((address) => [{ text: `address  ${formatAddress(address)}` }]),
     ...(data === undefined ? [] : [[{ text: `data     ${data}` }]]),
     ...(health === undefined ? [] : [[{ text: `health   ${health}` }]]),
     ...(metrics === undefined ? [] : [[{ text: `metrics  ${metrics}` }]]),

@@ -1,5 +1,5 @@
-import { type PeerId, sanitizeText, streamId } from "@mosaik/primitives";
-import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
+import { isNameTag, type PeerId, sanitizeText, streamId } from "@mosaik/primitives";
+import { ConnectionsSection, formatAddress, NodeSection } from "@mosaik/transport/advanced";
 import { explainDisconnect, type NodeReport, readReport } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -35,7 +35,7 @@ export async function pingPeer(
     const { minMs, meanMs, maxMs } = facts;
     const figures = `${formatDuration(minMs)} / ${formatDuration(meanMs)} / ${formatDuration(maxMs)}`;
     printer.one(facts, () => [
-      [{ text: `${peerLabel(peer)} at ${address}: ${times.length} answers` }],
+      [{ text: `${peerLabel(peer)} at ${formatAddress(address)}: ${times.length} answers` }],
       [{ text: `min / mean / max: ${figures}` }],
     ]);
   });
@@ -158,7 +158,7 @@ function name(peer: string): string {
 
 /** The label of a node. Tags are chosen by peers and must not end the quotes. */
 function label(peer: string, tags: readonly string[]): string {
-  const others = tags.filter((tag) => !tag.startsWith("name="));
+  const others = tags.filter((tag) => !isNameTag(tag));
   return quoted([peerLabel(peer), ...others].join(" "));
 }
 

@@ -1,6 +1,6 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { type Infer, type PeerId, streamId } from "@mosaik/primitives";
-import { NodeSection } from "@mosaik/transport/advanced";
+import { type Infer, isNameTag, type PeerId, streamId } from "@mosaik/primitives";
+import { formatAddress, NodeSection } from "@mosaik/transport/advanced";
 import { assessNetwork, type ObservedNode } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -157,8 +157,8 @@ export async function listPeers(
 const peerColumns: readonly Column<PeerRow>[] = [
   { title: "NAME", of: ({ name }) => name, full: ({ peer }) => peer, style: () => "cyan" },
   { title: "ID", of: ({ peer }) => shortenId(peer) },
-  { title: "TAGS", of: ({ tags }) => tags.filter((tag) => !tag.startsWith("name=")).join(" ") },
-  { title: "ADDRESS", of: ({ addresses }) => addresses[0] ?? "" },
+  { title: "TAGS", of: ({ tags }) => tags.filter((tag) => !isNameTag(tag)).join(" ") },
+  { title: "ADDRESS", of: ({ addresses }) => formatAddress(addresses[0] ?? "") },
   {
     title: "RTT",
     of: ({ rttMs, estimatedRttMs }) =>

@@ -1,4 +1,5 @@
 import type { DiscoveryEvent } from "@mosaik/discovery";
+import { isNameTag } from "@mosaik/primitives";
 import { isInvite } from "@mosaik/transport";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -66,6 +67,6 @@ function lineOf(event: DiscoveryEvent): string {
   if (event.kind === "lagged") return `${event.missed} events were missed`;
   const { peer, tags } = event.entry;
   const reason = event.kind === "departed" ? `: ${event.reason}` : "";
-  const others = [...tags].filter((tag) => !tag.startsWith("name=")).sort();
+  const others = [...tags].filter((tag) => !isNameTag(tag)).sort();
   return `${peerLabel(peer)} ${others.join(" ")}${reason}`;
 }

@@ -1,3 +1,4 @@
+import { isNameTag } from "@mosaik/primitives";
 import {
   type ComparedReport,
   compareReports,
@@ -106,7 +107,7 @@ function peerRow({ peer, node, connections = {}, earlier }: ComparedReport): Top
   return {
     peer,
     name: nameFrom(node?.tags ?? [], peer),
-    tags: node?.tags ?? [],
+    tags: (node?.tags ?? []).filter((tag) => !isNameTag(tag)),
     isInspectable: node !== undefined,
     connections: all.length,
     relayed: all.filter(({ path }) => path === "relay").length,

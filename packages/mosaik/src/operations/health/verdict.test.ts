@@ -125,6 +125,16 @@ test("a sibling that started shortly before a crash does not replace the crashed
   expect(reported(now - 41_000)).toBe(false);
 });
 
+test("a node with a default name is replaced by the same script on any host", () => {
+  const old = { tags: ["process=worker@pod-1"], offers: {}, at: now - 40_000 };
+  const seed = node("seed", { disappeared: { old } });
+  const started = { now, startedAt: now - 30_000, packages: {} } as unknown as ObservedNode["node"];
+  const titlesWith = (tag: string): string[] =>
+    titles(assess([seed, node("new", { tags: [tag], readAt: now, node: started })]));
+  expect(titlesWith("process=worker@pod-2")).toEqual([]);
+  expect(titlesWith("process=api@pod-2")).toEqual(["worker@pod-1/old disappeared"]);
+});
+
 test("commands and inspectors come and go without a problem", () => {
   const disappeared = { x: { tags: ["cli"], offers: {}, at: now } };
   const slow = { waitingItems: 32 };

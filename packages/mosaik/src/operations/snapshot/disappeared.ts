@@ -1,7 +1,8 @@
+import { givenName, withoutHost } from "@mosaik/primitives";
 import { noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
 import { clockAheadMs, type ObservedNode } from "./observed-node.ts";
-import { givenName, isObserver } from "./tags.ts";
+import { isObserver } from "./tags.ts";
 
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
 export type DisappearedNode = Readonly<
@@ -63,7 +64,7 @@ function lastSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, nu
 }
 
 /**
- * True if a node has the name of the node that disappeared. If that had no name, a replacement has the same tags and
+ * True if a node has the name of the node that disappeared. If that had no given name, a replacement has the same tags and
  * started after `failedAfter`: a node that ran beside it is a sibling, and the network is still one node short.
  */
 function replaces(
@@ -75,5 +76,6 @@ function replaces(
   if (name !== undefined) return tags.includes(`name=${name}`);
   if (node === undefined || readAt === undefined) return false;
   const startedAt = readAt - (node.now - node.startedAt);
-  return startedAt > failedAfter && [...tags].sort().join() === [...gone.tags].sort().join();
+  const kindOf = (all: readonly string[]): string => all.map(withoutHost).sort().join();
+  return startedAt > failedAfter && kindOf(tags) === kindOf(gone.tags);
 }

@@ -45,7 +45,7 @@ export interface NetworkSnapshot extends Disappearances {
   /** Peers that offer to produce a stream, by its id. */
   readonly producers: ReadonlyMap<string, readonly string[]>;
   readonly events: readonly ObservedEvent[];
-  /** The name of a peer from its tag `name=…`, or else its shortened id. */
+  /** The name of a peer from its tags, or else its shortened id. */
   readonly nameOf: (peer: string) => string;
 }
 

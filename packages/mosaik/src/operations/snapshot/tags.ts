@@ -1,15 +1,11 @@
+import { nodeName } from "@mosaik/primitives";
+
 /** The tags of tools that only observe. They come and go, so they do not count as part of the network. */
 const observerTags: readonly string[] = ["inspector", "cli"];
 
-/** Returns the name in a peer's `name=…` tag, if it has one. */
-export function givenName(tags: Iterable<string>): string | undefined {
-  const prefix = "name=";
-  return [...tags].find((tag) => tag.startsWith(prefix) && tag !== prefix)?.slice(prefix.length);
-}
-
-/** Returns a peer's name from its `name=…` tag, or the start of its id if it has no such tag. */
+/** Returns a peer's name, or the start of its id if its tags have none. */
 export function nameFrom(tags: Iterable<string>, peer: string): string {
-  return givenName(tags)?.slice(0, 40) ?? `${peer.slice(0, 8)}…`;
+  return nodeName(tags, peer) ?? `${peer.slice(0, 8)}…`;
 }
 
 /**

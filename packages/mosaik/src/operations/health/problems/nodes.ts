@@ -1,8 +1,8 @@
+import { givenName } from "@mosaik/primitives";
 import { driftMs, noticeMs } from "../../config.ts";
 import type { DisappearedNode } from "../../snapshot/disappeared.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
-import { givenName } from "../../snapshot/tags.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
 
