@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { freePort } from "@mosaik/testing/processes";
 import { expect, test } from "vitest";
+import { bundleArguments } from "../tooling/scripts/processes/runtimes.ts";
 import { checkRoutes, checkShutdown, startProgram } from "./users-api.ts";
 
 test.each(["express", "fastify", "hono"])(
@@ -9,8 +10,12 @@ test.each(["express", "fastify", "hono"])(
     const port = await freePort();
     const url = `http://127.0.0.1:${port}`;
     const server = startProgram(
-      ["--conditions=mosaik-source", join(import.meta.dirname, `${name}-app.ts`)],
-      { PORT: String(port), MOSAIK_DATA: "memory", MOSAIK_MDNS: "false" },
+      [...bundleArguments(), join(import.meta.dirname, `${name}-app.ts`)],
+      {
+        PORT: String(port),
+        MOSAIK_DATA: "memory",
+        MOSAIK_MDNS: "false",
+      },
     );
     await checkRoutes(url, server);
     expect((await fetch(`${url}/healthz`)).status).toBe(200);

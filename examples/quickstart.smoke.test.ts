@@ -19,7 +19,7 @@ test("no mail is lost when a worker is killed, nor when the data node is", async
   });
   // Other tests run the same program, so this one has its own mDNS port and its own register of data nodes.
   const variables = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: "45356" };
-  const start = (...args: string[]) => startExample(file, args, variables, home);
+  const start = (...args: string[]) => startExample(file, args, variables, home, process.execPath);
 
   const [dataNode, first] = [start(), start("worker")];
   await first.said(/sent to user2@/);

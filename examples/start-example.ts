@@ -1,4 +1,5 @@
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { bundleArguments, oldestNode } from "../tooling/scripts/processes/runtimes.ts";
 
 const running: ChildProcess[] = [];
 
@@ -7,14 +8,14 @@ export function killExamples(): void {
   for (const child of running.splice(0)) child.kill("SIGKILL");
 }
 
-/** Runs an example as its first line says, and follows what it prints. */
+/** Runs an example as its first line says, on the oldest Node.js, and follows what it prints. */
 export function startExample(
   file: string,
   args: readonly string[],
   variables: Readonly<Record<string, string>> = {},
   cwd = import.meta.dirname,
 ) {
-  const child = spawn(process.execPath, ["--conditions=mosaik-source", file, ...args], {
+  const child = spawn(oldestNode(), [...bundleArguments(), file, ...args], {
     cwd,
     env: { ...process.env, ...variables },
   });

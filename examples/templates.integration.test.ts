@@ -8,6 +8,7 @@ import {
   templateOf,
   tutorialNames,
 } from "../packages/cli/src/commands/init/templates.ts";
+import { bundleArguments, oldestNode } from "../tooling/scripts/processes/runtimes.ts";
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, "..");
@@ -37,8 +38,8 @@ test("every template passes the type checker", async () => {
 
 test("the tests of every template pass, on virtual time", async () => {
   const files = names.map((name) => join(generated, name, "definitions.test.ts"));
-  const options = ["--conditions=mosaik-source", "--test", "--test-isolation=none"];
-  const { stdout } = await run(process.execPath, [...options, "--test-reporter=tap", ...files]);
+  const options = [...bundleArguments(), "--test", "--experimental-test-isolation=none"];
+  const { stdout } = await run(oldestNode(), [...options, "--test-reporter=tap", ...files]);
   expect(stdout).toMatch(new RegExp(`^# pass ${names.length}$`, "m"));
 });
 

@@ -3,13 +3,14 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { get, request } from "node:http";
 import { expect, onTestFinished } from "vitest";
+import { oldestNode } from "../tooling/scripts/processes/runtimes.ts";
 
 const patience = { timeout: 120_000 };
 const headers = { "content-type": "application/json" };
 
-/** Runs Node.js with these arguments until the test ends. */
+/** Runs the oldest Node.js with these arguments until the test ends. */
 export function startProgram(args: readonly string[], env: NodeJS.ProcessEnv, cwd?: string) {
-  const child = spawn(process.execPath, args, { cwd, env: { ...process.env, ...env } });
+  const child = spawn(oldestNode(), args, { cwd, env: { ...process.env, ...env } });
   const ended = once(child, "exit");
   let output = "";
   for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (output += text));

@@ -5,12 +5,14 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { beforeAll, describe, expect, it } from "vitest";
+import { bundleArguments, oldestNode } from "../scripts/processes/runtimes.ts";
 import type { Example } from "./src/examples.ts";
 import { files, generate, isWhole, root } from "./src/generated.ts";
 import type { Outcome } from "./src/run-all.ts";
 
 const run = promisify(execFile);
 const { folder, modules } = await generate("run");
+const nodeArguments = bundleArguments();
 const running = modules.filter(({ example }) => example.ends);
 
 /** Only stops a run that hangs. */
@@ -29,14 +31,15 @@ function promisedBy({ file, code }: Example): string[] {
   return comments.filter((text) => /^(-?\d+|true|false|null|undefined)$/.test(text));
 }
 
-describe("the examples of the documentation, run one after the other in one process", () => {
+describe("the examples of the documentation, run one after the other in one process of the oldest Node.js", () => {
   const outcomes = new Map<string, Outcome>();
   let exitCode: unknown;
 
   beforeAll(async () => {
     const paths = running.map(({ path }) => path);
     const child = fork(join(import.meta.dirname, "src/run-all.ts"), paths, {
-      execArgv: ["--conditions=mosaik-source"],
+      execPath: oldestNode(),
+      execArgv: nodeArguments,
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       timeout: isWhole ? runMsMax : runMsMax / 4,
       killSignal: "SIGKILL",
@@ -88,7 +91,7 @@ describe("the programs of the guides that need a process of their own", () => {
       // The port of the guide may be in use on this machine.
       writeFileSync(path, code.replace(/\.listen\(\d+/, ".listen(0") + stop);
       const env = { ...process.env, MOSAIK_DATA: "memory", OTEL_METRICS_EXPORTER: "none" };
-      await run(process.execPath, ["--conditions=mosaik-source", path], {
+      await run(oldestNode(), [...nodeArguments, path], {
         env,
         timeout: 60_000,
         killSignal: "SIGKILL",

@@ -1,14 +1,29 @@
 import { spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { generate, isWhole, root } from "./src/generated.ts";
+import { files, generate, isWhole, root } from "./src/generated.ts";
 
 const { folder, modules } = await generate("types");
 
 describe("the examples of the documentation", () => {
   it("are found", () => {
     expect(modules.length).toBeGreaterThan(isWhole ? 100 : 0);
+  });
+
+  // The integration tests run examples on Node.js 22. This also covers those that they do not run, and fails sooner.
+  it("declare nothing with `using`, which is a syntax error in Node.js 22", () => {
+    const pages = files.filter((file) => file.endsWith(".md"));
+    const programs = globSync("tooling/templates/*/{src,scripts}/*.ts", { cwd: root });
+    const texts = [
+      ...[...pages, ...programs].map((file) => ({
+        file,
+        code: readFileSync(join(root, file), "utf8"),
+      })),
+      ...modules.map(({ example }) => example),
+    ];
+    const offenders = texts.filter(({ code }) => /\busing \w+ =/.test(code));
+    expect(offenders.map(({ file }) => file)).toEqual([]);
   });
 
   it("pass the type checker", () => {

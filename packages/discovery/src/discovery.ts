@@ -311,7 +311,7 @@ export interface Discovery extends Service {
    * ```ts
    * import { digest } from "@mosaik/primitives";
    *
-   * using offer = node.discovery.offer("shop.model", digest("shop/model", "resnet-50"));
+   * const offer = node.discovery.offer("shop.model", digest("shop/model", "resnet-50"));
    * ```
    */
   offer(kind: string, id: Digest): Disposable;

@@ -90,7 +90,7 @@ const optionNames: OptionNames<DiscoveryOptions> = {
  * ```ts
  * import { composeNode, discovery, libp2pTransport } from "mosaik/advanced";
  *
- * await using node = await composeNode({
+ * const node = await composeNode({
  *   network: "shop",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: { discovery: discovery() },

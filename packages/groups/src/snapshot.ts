@@ -41,8 +41,8 @@ import type { StateMachine } from "./state-machine.ts";
  * import { writeFile } from "node:fs/promises";
  *
  * async function backUp(peer: typeof node.peer, path: string) {
- *   await using inspection = await node.diagnostics.inspect(peer);
- *   await writeFile(path, downloadSnapshot(inspection, group.id));
+ *   const inspection = await node.diagnostics.inspect(peer);
+ *   await writeFile(path, downloadSnapshot(inspection, group.id)).finally(() => inspection.close());
  * }
  * ```
  */
@@ -123,8 +123,8 @@ type SnapshotFile = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
  * import { createReadStream } from "node:fs";
  *
  * async function restore(peer: typeof node.peer, path: string) {
- *   await using inspection = await node.diagnostics.inspect(peer);
- *   await uploadSnapshot(inspection, group.id, createReadStream(path));
+ *   const inspection = await node.diagnostics.inspect(peer);
+ *   await uploadSnapshot(inspection, group.id, createReadStream(path)).finally(() => inspection.close());
  * }
  * ```
  */

@@ -9,7 +9,7 @@
  * ```ts
  * import { composeNode, discovery, libp2pTransport, streams } from "mosaik/advanced";
  *
- * await using node = await composeNode({
+ * const node = await composeNode({
  *   network: "example",
  *   transport: libp2pTransport(),
  *   services: { discovery: discovery(), streams: streams() },

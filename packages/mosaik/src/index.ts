@@ -24,8 +24,8 @@
  * const Prices = defineMap("prices", { schema: z.number() });
  *
  * // These two nodes would usually be two processes.
- * await using server = await createNode({ network: "market", data: "memory", listen: ["127.0.0.1:0"] });
- * await using client = await createNode({ network: "market", seeds: [server.invite()] });
+ * const server = await createNode({ network: "market", data: "memory", listen: ["127.0.0.1:0"] });
+ * const client = await createNode({ network: "market", seeds: [server.invite()] });
  *
  * await (await server.open(Prices)).set("book", 1_200);
  * console.log(await (await client.open(Prices)).get("book")); // 1200

@@ -111,8 +111,8 @@ export interface NodeTuning extends ComposeNodeTuning, StandardServicesTuning {
 }
 
 /**
- * A running node, as {@link createNode} returns it. Close it with `await node.close()`, or declare
- * it with `await using`.
+ * A running node, as {@link createNode} returns it. It keeps the process running until you
+ * close it with `await node.close()`.
  *
  * | Task | Members |
  * |---|---|
@@ -143,8 +143,8 @@ export interface Node extends NodeHandle, StandardServices {}
  * @example
  * ```ts
  * // A data node and a client, which would usually be two processes.
- * await using server = await createNode({ network: "shop", data: "memory", listen: ["127.0.0.1:0"] });
- * await using client = await createNode({ network: "shop", seeds: [server.invite()] });
+ * const server = await createNode({ network: "shop", data: "memory", listen: ["127.0.0.1:0"] });
+ * const client = await createNode({ network: "shop", seeds: [server.invite()] });
  * ```
  *
  * @example
@@ -170,7 +170,7 @@ export function createNode(options: NodeOptions & { readonly services?: undefine
  * ```ts
  * import { zones } from "mosaik/zones";
  *
- * await using node = await createNode({ network: "shop", services: { zones: zones() } });
+ * const node = await createNode({ network: "shop", services: { zones: zones() } });
  * ```
  */
 export function createNode<const Added extends ServiceFactories>(

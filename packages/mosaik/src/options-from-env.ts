@@ -56,7 +56,7 @@ const variableNames = [
  * variable is misspelt, such as `MOSAIK_SEEDS`. The message names the variable, and never contains a secret.
  * @example
  * ```ts
- * await using node = await createNode({ ...optionsFromEnv({ network: "shop" }), tags: ["api"] });
+ * const node = await createNode({ ...optionsFromEnv({ network: "shop" }), tags: ["api"] });
  * ```
  */
 export function optionsFromEnv(

@@ -28,8 +28,9 @@ const deadlineOptions: OptionNames<DeadlineOptions> = { signal: true, reason: tr
  * import { systemClock } from "@mosaik/primitives/system";
  *
  * const slowAnswer = new Promise((resolve) => setTimeout(resolve, 200));
- * using deadline = new Deadline(systemClock, 10);
+ * const deadline = new Deadline(systemClock, 10);
  * await abortable(slowAnswer, deadline.signal).catch((error) => console.log(error.name)); // TimeoutError
+ * deadline[Symbol.dispose]();
  * ```
  */
 export class Deadline implements Disposable {

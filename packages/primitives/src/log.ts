@@ -39,7 +39,7 @@ export type LogLevel = "error" | "warn" | "info" | "debug";
  * const log = createLogger((level, name, message, facts) => {
  *   if (level === "error" || level === "warn") console[level](name, message, facts);
  * });
- * await using node = await createNode({ network: "shop", listen: ["127.0.0.1:0"], log });
+ * const node = await createNode({ network: "shop", listen: ["127.0.0.1:0"], log });
  * ```
  */
 export function createLogger(

@@ -17,7 +17,7 @@ export interface Watch<Value> {
    * @param onClose - Called once when the watch closes, or immediately if it is already closed.
    * @example
    * ```ts
-   * using subscription = node.connections.subscribe((peers) => console.log(`${peers.size} connected`));
+   * const subscription = node.connections.subscribe((peers) => console.log(`${peers.size} connected`));
    * ```
    */
   subscribe(listener: (value: Value) => void, onClose?: () => void): Disposable;

@@ -41,7 +41,7 @@ export type KeyspaceFactories = {
  * ```ts
  * import { composeNode, discovery, keyspaceClient, libp2pTransport } from "mosaik/advanced";
  *
- * await using client = await composeNode({
+ * const client = await composeNode({
  *   network: "shop",
  *   transport: libp2pTransport(),
  *   services: { discovery: discovery(), ...keyspaceClient() },

@@ -475,7 +475,7 @@ const waitForOptionNames: OptionNames<WaitForOptions> = {
  * import { createServer } from "node:net";
  * import { systemClock } from "@mosaik/primitives/system";
  *
- * await using server = createServer().listen(0);
+ * const server = createServer().listen(0);
  * await waitFor(() => server.listening, { clock: systemClock, withinMs: 5_000, what: "listening" });
  * ```
  */

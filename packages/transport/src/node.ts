@@ -319,7 +319,7 @@ export interface NodeHandle {
    * const invite = node.invite();
    *
    * // Usually in another process:
-   * await using client = await createNode({ network: node.name, seeds: [invite] });
+   * const client = await createNode({ network: node.name, seeds: [invite] });
    * ```
    */
   invite(options?: InviteOptions): string;
@@ -442,7 +442,7 @@ const reservedNames: readonly string[] = [
  * ```ts
  * import { composeNode, discovery, libp2pTransport, topics } from "mosaik/advanced";
  *
- * await using node = await composeNode({
+ * const node = await composeNode({
  *   network: "chat",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: { discovery: discovery(), topics: topics() },

@@ -7,8 +7,9 @@ import type { Example } from "./examples.ts";
 
 /**
  * The source of a module that runs `example`. These names are supplied if the example needs them, in this order of
- * precedence: `node`, a running data node that is closed afterwards; the entries of the example's context (see
- * `context.ts`); `z` from zod; and the exports of `mosaik` and of the package that the example documents.
+ * precedence: `node`, a running data node; the entries of the example's context (see `context.ts`); `z` from zod; and
+ * the exports of `mosaik` and of the package that the example documents. That node and the variables at the top level
+ * of the example are passed to `closeLater`.
  */
 export async function programOf(example: Example): Promise<string> {
   const source = ts.createSourceFile("example.ts", example.code, ts.ScriptTarget.Latest, true);
@@ -21,13 +22,13 @@ export async function programOf(example: Example): Promise<string> {
     packageName ? `${packageName}.ts` : `${basename(example.file, ".md")}.page.ts`,
   ].find((file) => existsSync(join(import.meta.dirname, "context", file)));
 
-  const imports: string[] = [];
+  const imports = ['import { closeLater } from "../../src/left-open.ts";'];
   const setup: string[] = [];
   const entries = take(await contextNames(contextFile));
   const needsNode = missing.delete("node") || entries.length > 0;
   if (needsNode) {
     imports.push('import { startNode } from "../../src/context.ts";');
-    setup.push("await using node = await startNode();");
+    setup.push("const node = await startNode(); closeLater(node);");
   }
   if (entries.length > 0)
     imports.push(`import { context } from "../../src/context/${contextFile}";`);
@@ -42,11 +43,26 @@ export async function programOf(example: Example): Promise<string> {
   }
 
   // Everything that is added stands on the first line, so that errors have the line numbers of the example.
-  if (!needsNode) return `${imports.join(" ")}${example.code}\nexport {};\n`;
+  const code = withCloseLater(source);
+  if (!needsNode) return `${imports.join(" ")}${code}\n`;
   const own = source.statements.filter(ts.isImportDeclaration);
-  const body = own.reduce((code, each) => code.replace(each.getText(), ""), example.code);
+  const body = own.reduce((rest, each) => rest.replace(each.getText(), ""), code);
   const head = [...imports, ...own.map((each) => each.getText().replaceAll("\n", " ")), ...setup];
   return `${head.join(" ")} {${body.replaceAll(/^export /gm, "")}\n}\n`;
+}
+
+/** The text of a module, with a call of `closeLater` after each declaration of a variable at its top level. */
+function withCloseLater(source: ts.SourceFile): string {
+  let code = source.text;
+  for (const { declarationList, end } of source.statements
+    .filter(ts.isVariableStatement)
+    .reverse()) {
+    const calls = declarationList.declarations
+      .filter(({ name, initializer }) => ts.isIdentifier(name) && initializer !== undefined)
+      .map(({ name }) => ` closeLater(${name.getText()});`);
+    code = code.slice(0, end) + calls.join("") + code.slice(end);
+  }
+  return code;
 }
 
 /** The entry points that may export what a folder of a package declares: its own, and the package's main one. */

@@ -1,8 +1,9 @@
 // Runs modules one after the other in one process, so that their imports are loaded only once, and reports the
-// outcome of each. The process ends by itself, unless a module left something open.
+// outcome of each. The process ends by itself, unless a module left something open that `closeLeftOpen` cannot close.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { format } from "node:util";
+import { closeLeftOpen } from "./left-open.ts";
 
 /** What came of a module. */
 export interface Outcome {
@@ -16,7 +17,7 @@ export interface Outcome {
 for (const path of process.argv.slice(2)) {
   const printed: string[] = [];
   console.log = (...values) => void printed.push(format(...values));
-  const result = await import(pathToFileURL(path).href).then(
+  const result = await import(pathToFileURL(path).href).finally(closeLeftOpen).then(
     () => "ran",
     (error: unknown) => (error instanceof Error && error.stack) || String(error),
   );

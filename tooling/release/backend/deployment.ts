@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { parseEnv, promisify } from "node:util";
 import { createProcessReaper, freePort } from "@mosaik/testing/processes";
 import { expect } from "vitest";
+import { oldestNode } from "../../scripts/processes/runtimes.ts";
 import { type Role, readWorkload, type Workload } from "./manifests.ts";
 
 /** One process of the backend, with the part that a pod would play. */
@@ -26,7 +27,7 @@ export interface LogLine {
 }
 
 /**
- * Runs a backend project on this machine, with the commands, variables, replicas and grace periods of its Kubernetes
+ * Runs a backend project on the oldest Node.js, with the commands, variables, replicas and grace periods of its Kubernetes
  * manifests and the keys of its `.env`. Only addresses and folders are replaced.
  */
 export class Deployment implements AsyncDisposable {
@@ -129,7 +130,7 @@ export class Deployment implements AsyncDisposable {
     const bin = join(this.#project, "node_modules", ".bin");
     const seeds = this.of("data").map(({ port }) => `127.0.0.1:${port}`);
     return {
-      PATH: [bin, dirname(process.execPath), process.env["PATH"]].join(delimiter),
+      PATH: [bin, dirname(oldestNode()), process.env["PATH"]].join(delimiter),
       HOME: this.#project,
       NODE_COMPILE_CACHE: join(this.#project, "node_modules", ".cache"), // for quicker restarts
       ...parseEnv(readFileSync(join(this.#project, ".env"), "utf8")),

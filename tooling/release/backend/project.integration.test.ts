@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { freePort } from "@mosaik/testing/processes";
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from "vitest";
+import { oldestNode } from "../../scripts/processes/runtimes.ts";
 import { pnpm, run } from "../src/run.ts";
 import { Deployment, type Pod } from "./deployment.ts";
 import { Traffic } from "./traffic.ts";
@@ -29,6 +30,7 @@ afterAll(() => rm(folder, { recursive: true, force: true }), timeout);
 test("the project passes its tests and its type checker", async () => {
   await run("npm", ["install", "--no-audit", "--no-fund"], { cwd });
   expect(await run("npm", ["test"], { cwd })).toMatch(/ pass 3$/m);
+  expect(await run(oldestNode(), ["--test"], { cwd })).toMatch(/ pass 3$/m);
   await run("npm", ["run", "typecheck"], { cwd });
 });
 

@@ -43,6 +43,7 @@ rmSync(folder, { recursive: true, force: true });
 const bundle = await rolldown({
   input,
   platform: "node",
+  transform: { target: "node22" }, // the examples run on the oldest Node.js that we support
   resolve: { conditionNames: ["mosaik-source", "node", "import", "default"] },
   logLevel: "silent",
 });

@@ -52,7 +52,7 @@ const unnamedStores = new WeakMap<StoreNode["data"], Map<number, RateLimitStore>
  * import { rateLimit } from "express-rate-limit";
  * import { createNode } from "mosaik";
  *
- * await using node = await createNode({ network: "shop", data: "memory" });
+ * const node = await createNode({ network: "shop", data: "memory" });
  * express().use(rateLimit({ windowMs: 60_000, limit: 100, store: new RateLimitStore(node) }));
  * ```
  */

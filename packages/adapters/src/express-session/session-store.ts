@@ -78,7 +78,7 @@ type Callback<Value = void> = (error: unknown, value?: Value) => void;
  * import session from "express-session";
  * import { createNode } from "mosaik";
  *
- * await using node = await createNode({ network: "shop", data: "memory" });
+ * const node = await createNode({ network: "shop", data: "memory" });
  * const store = new SessionStore(node);
  * express().use(session({ store, secret: "change me", resave: false, saveUninitialized: false }));
  * ```

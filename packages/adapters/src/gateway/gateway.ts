@@ -122,7 +122,7 @@ const gatewayOptions: OptionNames<GatewayOptions> = {
  * ```ts
  * import { Hono } from "hono";
  *
- * await using gateway = createGateway(node, { token, queues: [Mails], basePath: "/mosaik" });
+ * const gateway = createGateway(node, { token, queues: [Mails], basePath: "/mosaik" });
  *
  * const app = new Hono();
  * app.all("/mosaik/*", (context) => gateway.fetch(context.req.raw));

@@ -67,7 +67,7 @@ type Entries = SharedMap<EntryKey, EntryValue>;
  * import Keyv from "keyv";
  * import { createNode } from "mosaik";
  *
- * await using node = await createNode({ network: "shop", data: "memory" });
+ * const node = await createNode({ network: "shop", data: "memory" });
  * const prices = new Keyv({ store: new KeyvStore(node), namespace: "prices" });
  * await prices.set("nail", 3, 60_000);
  * console.log(await prices.get("nail")); // 3

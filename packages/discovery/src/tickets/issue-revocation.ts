@@ -58,7 +58,7 @@ const dayMs = 86_400_000;
  * import { issueRevocation } from "mosaik/tickets";
  *
  * // `issuer` is the peer id of `secretKey`.
- * await using admin = await createNode({ network: "shop", authorities: [issuer], listen: [] });
+ * const admin = await createNode({ network: "shop", authorities: [issuer], listen: [] });
  * await admin.revoke(issueRevocation({ secretKey, network: "shop", peer }));
  * ```
  */

@@ -36,7 +36,7 @@ const optionNames: OptionNames<OpenTelemetryOptions> = {
  * import { createNode, defineFunction } from "mosaik";
  * import { openTelemetry } from "mosaik/opentelemetry";
  *
- * await using node = await createNode({ network: "shop", telemetry: openTelemetry() });
+ * const node = await createNode({ network: "shop", telemetry: openTelemetry() });
  *
  * const Quote = defineFunction<string, number>("quote");
  * node.functions.serve(Quote, (sku) => {

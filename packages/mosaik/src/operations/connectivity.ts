@@ -72,11 +72,11 @@ const optionNames: OptionNames<ExplainDisconnectOptions> = { stream: true };
  * import { createNode } from "mosaik";
  * import { explainDisconnect, readReport } from "mosaik/operations";
  *
- * await using one = await createNode({ network: "weather" });
- * await using two = await createNode({ network: "whether" });
+ * const one = await createNode({ network: "weather" });
+ * const two = await createNode({ network: "whether" });
  *
- * await using first = await one.diagnostics.inspect(one.peer);
- * await using second = await two.diagnostics.inspect(two.peer);
+ * const first = await one.diagnostics.inspect(one.peer);
+ * const second = await two.diagnostics.inspect(two.peer);
  * const [cause] = explainDisconnect(await readReport(first), await readReport(second));
  * console.log(cause?.remedy); // start both nodes with the same network name
  * ```

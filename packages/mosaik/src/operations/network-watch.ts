@@ -58,7 +58,7 @@ const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true
  * ```ts
  * import { watchNetwork } from "mosaik/operations";
  *
- * using watch = watchNetwork(node);
+ * const watch = watchNetwork(node);
  * const { state, problems } = await watch.settle();
  * console.log(state); // "healthy", "degraded" or "failing"
  * for (const { title, remedy } of problems) console.warn(`${title}: ${remedy}`);

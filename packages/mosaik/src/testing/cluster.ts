@@ -36,7 +36,7 @@ import { checkDuration, checkOpen, type TestTime, testTime } from "./test-time.t
  *
  * const Sessions = defineMap("sessions", { schema: z.string() });
  *
- * await using node = await createTestNode();
+ * const node = await createTestNode();
  * const sessions = await node.open(Sessions);
  * await sessions.set("s1", "ann", { ttlMs: 3_600_000 });
  * await node.advance(3_600_000);
@@ -74,7 +74,7 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
  *
  * const Accounts = defineMap("accounts", { schema: z.number() });
  *
- * await using cluster = await createTestCluster({ seed: 7 });
+ * const cluster = await createTestCluster({ seed: 7 });
  * const accounts = await (await cluster.addNode()).open(Accounts);
  * await accounts.set("ann", 100);
  * cluster.crash(await cluster.leader());

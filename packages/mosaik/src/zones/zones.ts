@@ -22,7 +22,7 @@ import { Zone } from "./zone.ts";
  *
  * @example
  * ```ts
- * await using node = await createNode({ network: "bank", services: { zones: zones() } });
+ * const node = await createNode({ network: "bank", services: { zones: zones() } });
  * ```
  */
 export function zones(options?: Record<string, never>): ServiceFactory<Zones, ZoneServices> {

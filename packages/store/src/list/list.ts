@@ -533,7 +533,7 @@ export class SharedList<Value = unknown, Input = Value> extends ListHandle<Value
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
    * @example
    * ```ts
-   * using localPlaylist = await playlist.replica();
+   * const localPlaylist = await playlist.replica();
    * const songs = [...localPlaylist];
    * ```
    */

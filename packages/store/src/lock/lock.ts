@@ -98,9 +98,13 @@ export interface Locks extends Service {
    * ```ts
    * const Invoices = defineMap("invoices", { schema: z.string() });
    *
-   * await using lock = await node.lock("invoice:7", { waitMs: 5_000 });
-   * // Send the invoice here. The transaction commits only if the lock is still held.
-   * await node.transaction((tx) => tx.open(Invoices).set("7", "sent"), { lock });
+   * const lock = await node.lock("invoice:7", { waitMs: 5_000 });
+   * try {
+   *   // Send the invoice here. The transaction commits only if the lock is still held.
+   *   await node.transaction((tx) => tx.open(Invoices).set("7", "sent"), { lock });
+   * } finally {
+   *   await lock.release();
+   * }
    * ```
    */
   (name: string, options?: LockOptions): Promise<Lock>;

@@ -317,7 +317,7 @@ export class SharedCell<Value = unknown, Input = Value> extends CellHandle<Value
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
    * @example
    * ```ts
-   * using localBanner = await banner.replica();
+   * const localBanner = await banner.replica();
    * const text = localBanner.get();
    * ```
    */

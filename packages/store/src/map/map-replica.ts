@@ -26,7 +26,7 @@ export type MapView<K extends CollectionKey, Value> = Omit<
  * the schemas. {@link CollectionReplica} describes the guarantees and the other errors.
  * @example
  * ```ts
- * using localPrices = await prices.replica();
+ * const localPrices = await prices.replica();
  * const nail = localPrices.get("nail");
  * const tools = new Map(localPrices.entries({ prefix: "tools/" }));
  * ```

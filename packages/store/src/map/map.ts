@@ -629,7 +629,7 @@ export class SharedMap<
    * @example
    * ```ts
    * await prices.set("nail", 3);
-   * using localPrices = await prices.replica();
+   * const localPrices = await prices.replica();
    * console.log(localPrices.get("nail")); // 3, without a request
    * ```
    */

@@ -177,7 +177,7 @@ export class SharedOnce<Value = unknown, Input = Value> extends OnceHandle<Value
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
    * @example
    * ```ts
-   * using localCurrency = await currency.replica();
+   * const localCurrency = await currency.replica();
    * const code = localCurrency.get();
    * ```
    */

@@ -298,7 +298,7 @@ export class SharedSet<Value extends CollectionKey = string> extends SetHandle<V
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
    * @example
    * ```ts
-   * using localBans = await banned.replica();
+   * const localBans = await banned.replica();
    * const isBanned = localBans.has(ip);
    * ```
    */

@@ -688,7 +688,7 @@ export class SharedPriorityQueue<
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
    * @example
    * ```ts
-   * using localScores = await scores.replica();
+   * const localScores = await scores.replica();
    * const topTen = [...localScores.entries({ reverse: true, limit: 10 })];
    * ```
    */

@@ -71,7 +71,7 @@ const inspectNames: OptionNames<InspectPeerOptions> = { key: true, signal: true 
  * ```ts
  * import { composeNode, diagnostics, libp2pTransport } from "mosaik/advanced";
  *
- * await using node = await composeNode({
+ * const node = await composeNode({
  *   network: "shop",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
  *   services: { diagnostics: diagnostics({ loopback: false }) },
@@ -134,7 +134,7 @@ export class DiagnosticsService implements Service {
    * ```ts
    * import { NodeSection } from "@mosaik/transport/advanced";
    *
-   * await using client = await node.diagnostics.inspect(node.peer);
+   * const client = await node.diagnostics.inspect(node.peer);
    * const { runtime, startedAt } = await client.read(NodeSection);
    * ```
    */

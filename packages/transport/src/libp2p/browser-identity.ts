@@ -56,10 +56,10 @@ export interface BrowserIdentity extends Disposable {
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { browserIdentity } from "@mosaik/transport/browser";
  *
- * using identity = await browserIdentity();
+ * const identity = await browserIdentity();
  * const { secretKey } = identity;
  * const transport = libp2pTransport();
- * await using node = await composeNode({ network: "weather", secretKey, transport, services: {} });
+ * const node = await composeNode({ network: "weather", secretKey, transport, services: {} });
  * console.log(node.peer, identity.kept); // the same after a reload
  * ```
  */

@@ -29,7 +29,7 @@ export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
  * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
- * await using node = await composeNode({
+ * const node = await composeNode({
  *   network: "weather",
  *   seeds: ["wss://seed.example"],
  *   transport: libp2pTransport(),

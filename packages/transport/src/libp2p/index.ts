@@ -26,7 +26,7 @@ export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
  * import { composeNode } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
- * await using node = await composeNode({
+ * const node = await composeNode({
  *   network: "shop",
  *   // TCP for other processes, and WebSockets for browsers.
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] }),

@@ -65,7 +65,7 @@ export interface WebRtcCertificate {
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { webrtc } from "@mosaik/transport/webrtc";
  *
- * await using node = await composeNode({
+ * const node = await composeNode({
  *   network: "weather",
  *   seeds: ["wss://relay.example"],
  *   transport: libp2pTransport({ webrtc: webrtc() }),

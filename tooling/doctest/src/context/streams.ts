@@ -14,9 +14,11 @@ export async function finishedConsumer<Item>(
   stream: StreamDefinition<Item>,
   item: Item,
 ): Promise<Consumer<Item>> {
-  await using consumer = node.streams.consume(stream);
-  await using producer = node.streams.produce(stream);
+  const consumer = node.streams.consume(stream);
+  const producer = node.streams.produce(stream);
   await producer.send(item);
+  await producer.close();
+  await consumer.close();
   return consumer;
 }
 

@@ -21,7 +21,8 @@ async function startBackend(node: Node, ship: Ship) {
 const nails = { sku: "nail", quantity: 10 };
 
 test("a repeated request ships the order once", async (t) => {
-  await using node = await createTestNode();
+  const node = await createTestNode();
+  t.after(() => node.close());
   const ship = t.mock.fn<Ship>(async () => {});
   const api = await startBackend(node, ship);
 
@@ -33,8 +34,9 @@ test("a repeated request ships the order once", async (t) => {
   assert.equal(ship.mock.callCount(), 1);
 });
 
-test("a shipment is retried until the carrier is back", async () => {
-  await using node = await createTestNode();
+test("a shipment is retried until the carrier is back", async (t) => {
+  const node = await createTestNode();
+  t.after(() => node.close());
   let attempts = 0;
   const api = await startBackend(node, async () => {
     if (++attempts < 4) throw new Error("the carrier is down");
@@ -47,8 +49,9 @@ test("a shipment is retried until the carrier is back", async () => {
   assert.equal(attempts, 4);
 });
 
-test("invalid orders are refused", async () => {
-  await using node = await createTestNode();
+test("invalid orders are refused", async (t) => {
+  const node = await createTestNode();
+  t.after(() => node.close());
   const api = await startBackend(node, async () => {});
   await api.put("a", nails);
 

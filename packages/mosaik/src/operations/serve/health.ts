@@ -45,7 +45,7 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  * ```ts
  * import { serveHealth } from "mosaik/operations";
  *
- * await using probes = await serveHealth(node, { listen: "127.0.0.1:0" });
+ * const probes = await serveHealth(node, { listen: "127.0.0.1:0" });
  * const response = await fetch(`${probes.url}/readyz`);
  * console.log(response.status); // 200 once the node is ready
  * ```

@@ -43,7 +43,7 @@ const metricsOptionNames: OptionNames<ServeMetricsOptions> = { listen: true };
  * ```ts
  * import { serveMetrics } from "mosaik/operations";
  *
- * await using metrics = await serveMetrics(node, { listen: "127.0.0.1:0" });
+ * const metrics = await serveMetrics(node, { listen: "127.0.0.1:0" });
  * console.log(`Let Prometheus scrape ${metrics.url}/metrics`);
  * ```
  */
@@ -160,7 +160,7 @@ const verdictOptionNames: OptionNames<ServeVerdictOptions> = { listen: true, key
  * ```ts
  * import { serveVerdict } from "mosaik/operations";
  *
- * await using verdict = await serveVerdict(node, { listen: "127.0.0.1:0" });
+ * const verdict = await serveVerdict(node, { listen: "127.0.0.1:0" });
  * console.log(`Let Prometheus scrape ${verdict.url}/metrics`);
  * ```
  */

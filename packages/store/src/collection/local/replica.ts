@@ -62,7 +62,7 @@ export abstract class CollectionReplica implements Disposable {
    * @example
    * ```ts
    * async function showPrices() {
-   *   using localPrices = await prices.replica();
+   *   const localPrices = await prices.replica();
    *   for await (const _version of localPrices.changes()) console.table([...localPrices]);
    * }
    * ```
