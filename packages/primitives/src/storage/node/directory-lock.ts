@@ -3,6 +3,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { MosaikError } from "../../error.ts";
+import { executeSql, loadSqlite } from "./sqlite.ts";
 
 /** The open locks: without a reference they would be collected as garbage, and released. */
 const held = new Set<DatabaseSync>();
@@ -31,7 +32,7 @@ export async function takeLock(directory: string): Promise<() => void> {
   const holder = join(directory, "locked-by");
   try {
     database.open();
-    database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
+    executeSql(database, "PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
   } catch (cause) {
     if (database.isOpen) database.close();
     const { errcode } = cause as { readonly errcode?: unknown }; // read as unknown
@@ -58,17 +59,6 @@ export async function takeLock(directory: string): Promise<() => void> {
   } catch (cause) {
     release();
     throw cause;
-  }
-}
-
-/** Loads SQLite when it is needed, without the warning of Node.js 22 that it is experimental. */
-export function loadSqlite(): typeof import("node:sqlite") {
-  const { emitWarning } = process;
-  process.emitWarning = () => {};
-  try {
-    return process.getBuiltinModule("node:sqlite");
-  } finally {
-    process.emitWarning = emitWarning;
   }
 }
 

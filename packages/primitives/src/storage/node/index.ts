@@ -12,6 +12,6 @@ export {
   openDirectory,
   unusable,
 } from "./directories.ts";
-export { loadSqlite } from "./directory-lock.ts";
 export { openIdentity } from "./identity.ts";
 export { localKey } from "./local-key.ts";
+export { executeSql, loadSqlite } from "./sqlite.ts";

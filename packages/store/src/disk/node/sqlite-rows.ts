@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync } from "node:fs";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
 import { crc32 } from "node:zlib";
 import { MosaikError } from "@mosaik/primitives";
-import { loadSqlite } from "@mosaik/primitives/storage/node";
+import { executeSql, loadSqlite } from "@mosaik/primitives/storage/node";
 import { countRead } from "@mosaik/primitives/system";
 import { afterAllKeys, type Key, writeKey } from "../../engine/table.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "../row-store.ts";
@@ -92,7 +92,8 @@ class SqliteReader implements RowReader, Disposable {
     try {
       const database = new (loadSqlite().DatabaseSync)(path);
       this.#database = database;
-      database.exec(
+      executeSql(
+        database,
         "PRAGMA busy_timeout = 5000; PRAGMA query_only = ON; PRAGMA cell_size_check = ON; PRAGMA fullfsync = ON;" +
           "PRAGMA cache_size = -4000",
       );
@@ -119,14 +120,14 @@ class SqliteReader implements RowReader, Disposable {
   }
 
   pin(): void {
-    if (!this.hasRows) return;
-    this.#database?.exec("BEGIN");
+    if (this.#database === undefined || !this.hasRows) return;
+    executeSql(this.#database, "BEGIN");
     this.#isPinned = true;
     this.read(0); // the transaction begins with its first read
   }
 
   unpin(): void {
-    if (this.#isPinned) this.#database?.exec("COMMIT");
+    if (this.#database !== undefined && this.#isPinned) executeSql(this.#database, "COMMIT");
     this.#isPinned = false;
   }
 

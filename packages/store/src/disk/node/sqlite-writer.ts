@@ -19,8 +19,8 @@ const { parentPort, workerData: path } = process.getBuiltinModule("node:worker_t
 process.emitWarning = () => {}; // Node.js 22 calls SQLite experimental
 const { DatabaseSync } = process.getBuiltinModule("node:sqlite");
 const files = process.getBuiltinModule("node:fs/promises");
-const durable = "PRAGMA synchronous = FULL; PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0;";
-const unprotected = "PRAGMA synchronous = OFF; PRAGMA journal_mode = MEMORY;";
+const durable = "PRAGMA synchronous = FULL; PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0";
+const unprotected = "PRAGMA synchronous = OFF; PRAGMA journal_mode = MEMORY";
 let database, put, remove, idle;
 let isInTransaction = false;
 // While the database is being loaded, the thread syncs its file itself. The file stays open as long as the database,
@@ -28,12 +28,17 @@ let isInTransaction = false;
 let isLoading = false;
 let file, syncing;
 
+// The same as executeSql(): in Deno, the errors of database.exec() have no errcode.
+function execute(statements) {
+  for (const statement of statements.split(";")) database.prepare(statement).all();
+}
+
 function open(mode) {
   database = new DatabaseSync(path);
   // A full auto-vacuum gives the pages that a transaction has freed back to the file system.
-  database.exec(
+  execute(
     "PRAGMA busy_timeout = 5000; PRAGMA cell_size_check = ON; PRAGMA auto_vacuum = FULL; PRAGMA fullfsync = ON;" + mode +
-    "BEGIN IMMEDIATE; CREATE TABLE IF NOT EXISTS rows (id INTEGER PRIMARY KEY, start BLOB, bytes BLOB);" +
+    "; BEGIN IMMEDIATE; CREATE TABLE IF NOT EXISTS rows (id INTEGER PRIMARY KEY, start BLOB, bytes BLOB);" +
     "CREATE INDEX IF NOT EXISTS starts ON rows (start) WHERE start IS NOT NULL; COMMIT",
   );
   put = database.prepare("INSERT INTO rows VALUES (?, ?, ?) ON CONFLICT (id) DO UPDATE SET bytes = excluded.bytes");
@@ -64,9 +69,9 @@ async function load(batch) {
     isLoading = true;
     file = await files.open(path, "r+");
   }
-  database.exec("BEGIN IMMEDIATE");
+  execute("BEGIN IMMEDIATE");
   change(batch);
-  database.exec("COMMIT");
+  execute("COMMIT");
   if (!batch.isLast) return;
   // The disk works while the next rows arrive. One sync of gigabytes at the end would make everything else wait.
   await syncing;
@@ -78,14 +83,14 @@ async function write(batch) {
   if (database === undefined) open(durable);
   if (isLoading) {
     await syncing;
-    database.exec(durable);
+    execute(durable);
     isLoading = false;
   }
-  if (!isInTransaction) database.exec("PRAGMA busy_timeout = 5000; BEGIN IMMEDIATE; PRAGMA busy_timeout = 0");
+  if (!isInTransaction) execute("PRAGMA busy_timeout = 5000; BEGIN IMMEDIATE; PRAGMA busy_timeout = 0");
   isInTransaction = !batch.isLast;
   change(batch);
   if (!batch.isLast) return;
-  database.exec("COMMIT");
+  execute("COMMIT");
   // Moves the transaction from SQLite's log into the main file, unless a view is open, and cuts a log that has grown.
   // A checkpoint of scattered writes has about 4,100 pages. Its room is kept, or the file would grow anew for each.
   const { log } = database.prepare("PRAGMA wal_checkpoint(PASSIVE)").get();
@@ -94,7 +99,7 @@ async function write(batch) {
 }
 
 function cutLog() {
-  database.exec("PRAGMA wal_checkpoint(TRUNCATE)");
+  execute("PRAGMA wal_checkpoint(TRUNCATE)");
 }
 
 // The last checkpoint of a burst would otherwise leave its room behind for good.
