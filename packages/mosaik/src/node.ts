@@ -85,8 +85,9 @@ export interface NodeOptions
   /**
    * Shuts the node down gracefully on SIGTERM and SIGINT, **and then exits the process**, with exit
    * code 0 after SIGTERM and 130 after SIGINT. A second signal exits immediately. If several nodes
-   * have this option, the process exits when all of them have closed. Default: false, so a signal
-   * ends the process without closing the node.
+   * have this option, the process exits when all of them have closed. Under `node --watch`, the
+   * shutdown gets at most one second, whatever `timeoutMs` says. Default: false, so a signal ends
+   * the process without closing the node.
    */
   readonly closeOnSignals?: boolean | CloseOnSignalsOptions;
   /** Timings and limits for experts and tests. The defaults suit most networks. */
@@ -337,7 +338,8 @@ function readSignalOptions(given: boolean | CloseOnSignalsOptions) {
   const { beforeExit, ...close } = options;
   const isHook = beforeExit === undefined || typeof beforeExit === "function";
   checkType("beforeExit", "a function", beforeExit, isHook);
-  return { beforeExit, timeoutMs: closeTimeoutOf("closeOnSignals", close) };
+  const timeoutMs = closeTimeoutOf("closeOnSignals", close);
+  return { beforeExit, timeoutMs, hasDefaultTimeout: close.timeoutMs === undefined };
 }
 
 function isRecord(value: unknown): boolean {

@@ -7,6 +7,8 @@ export interface SignalledNode {
   readonly node: Pick<NodeHandle, "close">;
   readonly isDataNode: boolean;
   readonly timeoutMs: number;
+  /** True if the application has not chosen `timeoutMs`. */
+  readonly hasDefaultTimeout: boolean;
   readonly beforeExit: (() => unknown) | undefined;
   /** True if a function of `beforeClose()` has failed, which `close()` only logs. */
   readonly hasFailedHook: () => boolean;
@@ -26,6 +28,13 @@ const signals = ["SIGTERM", "SIGINT"] as const;
 const echoMs = 500;
 /** How long `beforeExit` may take, in milliseconds. With the default deadline, that stays below 30 seconds. */
 const beforeExitMs = 3_000;
+/**
+ * The longest deadline under `node --watch`, in milliseconds. It starts the new process only when the old one has
+ * ended, so a developer would wait for every open event stream and every long job after each edit.
+ */
+const watchedTimeoutMsMax = 1_000;
+/** When a slow shutdown warns, in milliseconds. `docker stop` kills the process a second later. */
+const slowShutdownMs = 9_000;
 
 /** A bundler may put several copies of this module into one process, and only one of them may end it. */
 const registryKey = Symbol.for("mosaik.signals");
@@ -77,6 +86,14 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
     isClean = false;
     all[0]?.log.error("an error was not caught during the shutdown", { error });
   });
+  // A killed process cannot say what has happened, so it warns beforehand.
+  setTimeout(() => {
+    const unprepared = all.find((node) => node.hasDefaultTimeout);
+    unprepared?.log.warn(
+      "the node is still closing, and docker stop kills a process after 10 seconds: set timeoutMs of closeOnSignals to less than the time that your platform allows",
+      { timeoutMs: unprepared.timeoutMs },
+    );
+  }, slowShutdownMs);
   const forEach = (
     nodes: readonly SignalledNode[],
     failure: string,
@@ -90,11 +107,17 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
         }),
       ),
     );
+  // Node.js sets this variable for the process that it watches, and removes `--watch` from its arguments.
+  const isWatched = process.env["WATCH_REPORT_DEPENDENCIES"] !== undefined;
+  const leftMs = (timeoutMs: number): number => {
+    const allowedMs = isWatched ? Math.min(timeoutMs, watchedTimeoutMsMax) : timeoutMs;
+    return Math.max(0, allowedMs - (systemClock.monotonic() - startMs));
+  };
   // Clients go first, because their handlers may need the data nodes of this process to finish.
   for (const isDataNode of [false, true]) {
     const nodes = all.filter((node) => node.isDataNode === isDataNode);
     await forEach(nodes, "the node failed to close", ({ node, timeoutMs }) =>
-      node.close({ timeoutMs: Math.max(0, timeoutMs - (systemClock.monotonic() - startMs)) }),
+      node.close({ timeoutMs: leftMs(timeoutMs) }),
     );
   }
   await forEach(all, "beforeExit of closeOnSignals failed", async ({ beforeExit }) => {

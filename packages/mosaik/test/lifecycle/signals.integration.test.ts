@@ -111,18 +111,18 @@ test("a failure of a function of beforeClose gives the exit code 1, after the wh
   expect(output.stdout).toMatch(/job done\nflushed\n$/);
 }, 60_000);
 
-test("node --watch restarts a data node with its folder, and the new process need not wait for a lease", async () => {
+test("a slow shutdown with the default deadline warns of docker stop, and goes on", async () => {
+  const { child, output } = await start("hanging");
+  child.kill("SIGTERM");
+  await expect.poll(() => output.stderr).toContain("docker stop kills a process after 10 seconds");
+  expect(child.exitCode).toBe(null);
+}, 60_000);
+
+/** Runs a program under `node --watch`. */
+function watch(source: string) {
   const folder = mkdtempSync(join(import.meta.dirname, "watched-"));
   const file = join(folder, "main.mjs");
-  writeFileSync(
-    file,
-    `import { createNode } from "mosaik";
-    const node = await createNode({ network: "watched", listen: ["127.0.0.1:0"], dir: "data", closeOnSignals: true });
-    node.elect("leader", ({ signal }) => {
-      console.log("elected " + node.peer);
-      return new Promise((resolve) => signal.addEventListener("abort", resolve));
-    }, { leaseMs: 600_000 });`,
-  );
+  writeFileSync(file, source);
   const args = ["--conditions=mosaik-source", `--watch-path=${file}`, file];
   const child = spawn(process.execPath, args, { cwd: folder, env: { ...process.env, DEBUG: "" } });
   const ended = once(child, "close");
@@ -134,9 +134,46 @@ test("node --watch restarts a data node with its folder, and the new process nee
   const output = { stdout: "", stderr: "" };
   child.stdout.on("data", (chunk) => (output.stdout += chunk));
   child.stderr.on("data", (chunk) => (output.stderr += chunk));
+  return { output, save: () => appendFileSync(file, "\n") };
+}
+
+test("node --watch restarts a data node with its folder, and the new process need not wait for a lease", async () => {
+  const { output, save } = watch(`import { createNode } from "mosaik";
+    // Keep the full deadline, because a busy machine may need more than a second to close the folder.
+    delete process.env.WATCH_REPORT_DEPENDENCIES;
+    const node = await createNode({ network: "watched", listen: ["127.0.0.1:0"], dir: "data", closeOnSignals: true });
+    node.elect("leader", ({ signal }) => {
+      console.log("elected " + node.peer);
+      return new Promise((resolve) => signal.addEventListener("abort", resolve));
+    }, { leaseMs: 600_000 });`);
   const elections = () => output.stdout.match(/elected \w+/g) ?? [];
   await expect.poll(elections, { timeout: 60_000 }).toHaveLength(1);
-  appendFileSync(file, "\n");
+  save();
   await expect.poll(elections, { timeout: 60_000 }).toHaveLength(2);
   expect([new Set(elections()).size, output.stderr]).toEqual([1, ""]);
+});
+
+test("node --watch waits neither for an open event stream nor for a job that does not end", async () => {
+  const { output, save } = watch(`import { once } from "node:events";
+    import { createServer, get } from "node:http";
+    import { createNode, defineQueue } from "mosaik";
+    import { drainOnClose } from "mosaik/operations";
+    import { z } from "zod";
+    const closeOnSignals = { timeoutMs: 600_000 };
+    const node = await createNode({ network: "streaming", listen: ["127.0.0.1:0"], dir: "data", closeOnSignals });
+    const server = createServer((_, response) => response.write("data: hello\\n\\n"));
+    drainOnClose(node, server);
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    await once(get({ host: "127.0.0.1", port: server.address().port }), "response");
+    const jobs = await node.open(defineQueue("jobs", { schema: z.null() }));
+    await jobs.add(null, { id: "endless" });
+    jobs.work(() => {
+      console.log("working");
+      return new Promise(() => {});
+    });`);
+  const runs = () => output.stdout.match(/working/g) ?? [];
+  await expect.poll(runs, { timeout: 60_000 }).toHaveLength(1);
+  save();
+  await expect.poll(runs, { timeout: 60_000 }).toHaveLength(2);
+  expect(output.stderr).toContain("end event streams and WebSockets when node.closing aborts");
 });
