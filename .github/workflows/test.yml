@@ -16,7 +16,8 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest, windows-latest]
-        node: [22.18.0, 24.21.0, 26.10.0]
+        # Node 22 cannot parse our sources. The integration tests run the examples and the packages on it.
+        node: [24.21.0, 26.10.0]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:

@@ -10,10 +10,12 @@ import { fileURLToPath } from "node:url";
 import { freePort } from "@mosaik/testing/processes";
 import { createNode } from "mosaik";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { checkQuickstart } from "../../examples/check-quickstart.ts";
 import { checkRoutes, checkShutdown, startProgram } from "../../examples/users-api.ts";
+import { installRuntime } from "../scripts/processes/runtimes.ts";
 import { pnpm, run } from "./src/run.ts";
 import { packAll } from "./src/tarball.ts";
-import { publishedPackages, withNeeds } from "./src/workspace.ts";
+import { publishedPackages, root, withNeeds } from "./src/workspace.ts";
 
 /** These only end a step that hangs. */
 const timeout = 600_000;
@@ -85,6 +87,39 @@ async function askServer(cwd: string, args: readonly string[]): Promise<string> 
   const get = await startServer(cwd, args);
   return get("/check");
 }
+
+// These tests mostly wait for mails, so they run side by side. The smoke tests cover the repository's own Node.js.
+describe.concurrent("in each runtime", () => {
+  const runtimes = [
+    { runtime: "node@22.18.0", flags: [], mdnsPort: 45_361 },
+    { runtime: "node@26.10.0", flags: [], mdnsPort: 45_362 },
+    { runtime: "bun@1.5.0", flags: [], mdnsPort: 45_363 },
+    { runtime: "deno@2.9.6", flags: ["run", "--allow-all"], mdnsPort: 45_364 },
+  ] as const;
+  let cwd = "";
+  beforeAll(async () => {
+    cwd = await install("runtimes", []);
+    await copyFile(join(root, "examples", "quickstart.ts"), join(cwd, "mails.mts"));
+    for (const { runtime } of runtimes) installRuntime(runtime);
+  }, timeout);
+
+  it.for(runtimes)("the quickstart works: $runtime", ({ runtime, flags, mdnsPort }, context) =>
+    checkQuickstart(context, [installRuntime(runtime), ...flags, join(cwd, "mails.mts")], mdnsPort),
+  );
+
+  it.for(runtimes)(
+    "a locked or damaged folder is not taken for a failed disk: $runtime",
+    async ({ runtime, flags }, { expect }) => {
+      const home = await mkdtemp(join(folder, "home-"));
+      const printed = await run(installRuntime(runtime), [...flags, join(cwd, "folders.mts")], {
+        cwd: home,
+        env: { HOME: home, USERPROFILE: home },
+        timeoutMs: runMs,
+      });
+      expect(printed).toBe("second: started\nin use: STORAGE_LOCKED\ndamaged: started\n");
+    },
+  );
+});
 
 it("runs with tsx in a CommonJS project", { timeout }, async () => {
   const cwd = await install("tsx", ["tsx@4.23.16"]);
