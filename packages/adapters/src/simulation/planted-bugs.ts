@@ -11,7 +11,6 @@ export const plantedBugs: readonly PlantedBug[] = [
 export const storeBugs: readonly PlantedBug[] = [
   { name: "revives-session", bug: "a late save stores a session that was destroyed" },
   { name: "saves-whole-session", bug: "a late save restores a field that a logout has removed" },
-  { name: "regenerates-ended-session", bug: "a slow request moves an ended login to a new id" },
   { name: "keeps-replaced-value", bug: "a failed write leaves the earlier value in the cache" },
   { name: "serves-stale-key", bug: "a writer reads the earlier value until it is deleted" },
   { name: "gives-up-deleting", bug: "an earlier value stays if its first deletion fails" },

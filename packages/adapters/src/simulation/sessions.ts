@@ -58,29 +58,25 @@ export async function visitAndLogOut(sim: Simulation, dice: Dice, serve: Serve):
   });
   if (id === undefined) return;
   const logout = dice.pick(["destroy", "regenerate", "remove the user"] as const);
-  // If a logout keeps the session, the store cannot tell that a new session copies a user who has left.
-  const mayRotate = logout !== "remove the user" && dice.chance(0.5);
   let state: "in" | "leaving" | "out" = "in";
 
   const slowRequest = async (server: SessionServer, field: string): Promise<void> => {
     const request = await server.begin(id);
     const { user } = request.session;
     if (user === undefined) {
-      if (state === "in" && !mayRotate) sim.violation(`the session ${id} has lost its user`);
+      if (state === "in") sim.violation(`the session ${id} has lost its user`);
       return;
     }
     await new Promise<void>((resolve) => server.process.clock.after(dice.between(0, 600), resolve));
     const isLate = state === "out";
     if (isLate) sim.count("lateRequests");
     if (dice.chance(0.2)) return server.touch(request);
-    const rotates = mayRotate && dice.chance(0.5);
-    if (rotates) await call(request, "regenerate");
     Object.assign(request.session, { user, [field]: true });
     await call(request, "save");
     const { session } = await server.begin(request.sessionID);
     if (isLate && session["user"] !== undefined)
-      sim.violation(`a slow request has carried the login of ${id} on in ${request.sessionID}`);
-    if (state === "in" && !mayRotate && session[field] !== true)
+      sim.violation(`a slow request has brought the login of ${id} back`);
+    if (state === "in" && session[field] !== true)
       sim.violation(`the session ${id} lacks the field ${field}, which was saved`);
   };
   const slow = ["a", "b", "c"].map((field) => serve((server) => slowRequest(server, field)));

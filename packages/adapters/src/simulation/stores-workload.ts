@@ -48,7 +48,7 @@ export const webStores: Workload<{ readonly faults: readonly FaultName[] }> = {
       const server = await chooseServer({ sim, dice, servers });
       const ended = server.process.ended.then(() => undefined);
       return Promise.race([request(server), ended]).catch((error) => {
-        if (!isMosaikError(error) && error.code !== "ENOENT") throw error;
+        if (!isMosaikError(error)) throw error;
         return undefined;
       });
     }

@@ -58,20 +58,29 @@ describe("with express-session", () => {
   const change = (request: Request) => Object.assign(request.session, { seen: true });
   type Step = (request: Request, node: TestNode) => unknown;
 
+  it("both requests of a double click can regenerate one session", async () => {
+    await using node = await createTestNode();
+    const bothHaveRead = Promise.withResolvers<void>();
+    let clicks = 0;
+    using server = await listen(
+      loginApp({ store: new SessionStore(node) }).get("/click", async (request, response) => {
+        if (++clicks === 2) bothHaveRead.resolve();
+        await bothHaveRead.promise;
+        await call(request, "regenerate");
+        response.send("done");
+      }),
+    );
+    const { cookie } = await visit(`${server.url}/login?user=ann`);
+    const answers = await Promise.all([1, 2].map(() => visit(`${server.url}/click`, cookie)));
+    expect(answers.map(({ text }) => text)).toEqual(["done", "done"]);
+  });
+
   it.each<[string, Step, Step]>([
     ["destroy", (request) => call(request, "destroy"), change],
     ["regenerate", (request) => call(request, "regenerate"), change],
     ["removing the user", (request) => delete request.session.user, change],
     ["clear", (_, node) => withPromises(new SessionStore(node)).clear(), change],
     ["expiry", (_, node) => node.advance(25 * hour), change],
-    [
-      "destroy, even if it moves the user to a new session",
-      (request) => call(request, "destroy"),
-      async (request) => {
-        await expect(call(request, "regenerate")).rejects.toMatchObject({ code: "ENOENT" });
-        change(request).user = "ann";
-      },
-    ],
   ])("a slow request on another server does not undo a logout by %s", async (_, logOut, goOn) => {
     await using node = await createTestNode();
     const start = (step: Step) =>
