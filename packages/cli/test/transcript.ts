@@ -86,6 +86,8 @@ function text(site: Site, { show = String, sorted }: Run, { exitCode, out, err }
 export function normalised(text: string, nodes: readonly Named[]): string {
   let clean = text;
   for (const { name, peer } of nodes) {
+    const defaultName = new RegExp(`[\\w.-]+@[\\w.-]+/${peer.slice(0, 4)}\\b`, "g");
+    clean = clean.replaceAll(defaultName, `${name}…`);
     clean = clean.replaceAll(peer, `<${name}>`).replaceAll(peer.slice(0, 8), name);
   }
   return clean

@@ -421,7 +421,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     const status = this.group.overview.value;
     if (status.state === "closed") return "a data node has stopped: it was closed";
     const failure = whyFailed(status, this.#name);
-    if (failure !== undefined) return failure;
+    if (failure !== undefined) return this.context.names.inText(failure);
     if (!status.online) {
       const remedy = this.#remedy ?? this.#whyNotJoined();
       return this.#others.refusal ?? this.context.names.inText(whyOffline(status, remedy));
