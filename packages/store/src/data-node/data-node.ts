@@ -27,7 +27,7 @@ import {
   type Stamp,
 } from "../engine/commands.ts";
 import { isEngineFailure, memoryEngine, unlessEngineFails } from "../engine/engine.ts";
-import type { Capacity } from "../engine/head.ts";
+import type { Capacity, ReservationState } from "../engine/head.ts";
 import { builtInKinds } from "../engine/kinds.ts";
 import { KeyspaceMachine, type MachineHost } from "../engine/machine.ts";
 import { Registry } from "../engine/registry.ts";
@@ -200,8 +200,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   #epoch: number | undefined;
   /** The part of the status that clients are notified about, as it was last sent. */
   #announced = "";
-  /** The tokens of the reservations that were held when the links were last told. */
-  #heldTokens: readonly number[] = [];
+  /** The reservations when the links were last told, and the tokens of those that were held. */
+  #told: { readonly state?: ReservationState; readonly tokens: readonly number[] } = { tokens: [] };
   #closing: Promise<void> | undefined;
 
   constructor(init: RunningInit) {
@@ -388,10 +388,12 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
   }
 
   #followReservations(): void {
+    const state = this.machine.head.reservations;
+    // Comparing the held ones would miss a reservation that has begun, held up a write and ended in one turn.
+    if (state === this.#told.state) return;
     const { held } = this.machine.reservations;
-    const begun = held.filter(({ token }) => !this.#heldTokens.includes(token));
-    if (begun.length === 0 && held.length === this.#heldTokens.length) return;
-    this.#heldTokens = held.map(({ token }) => token);
+    const begun = held.filter(({ token }) => !this.#told.tokens.includes(token));
+    this.#told = { state, tokens: held.map(({ token }) => token) };
     for (const link of this.#links) link.followReservations(begun);
   }
 

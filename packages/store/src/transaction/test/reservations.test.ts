@@ -1,12 +1,13 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../../test/cluster.ts";
 import { reservationLimits, reservationMs } from "../../config.ts";
 import { catalogCollection } from "../../engine/common-operations.ts";
+import { KeyspaceMachine } from "../../engine/machine.ts";
 import { call } from "../../engine/operation.ts";
 import { defineQueue } from "../../jobs/index.ts";
 import { defineMap } from "../../map/map.ts";
-import { reserveKeys } from "../reservation-operations.ts";
+import { endReservation, reserveKeys } from "../reservation-operations.ts";
 import type { Transaction } from "../transaction.ts";
 
 const Views = defineMap("views", { schema: z.number() });
@@ -189,4 +190,20 @@ test("a client has only a few reservations, and cannot reserve a queue or the lo
     await Promise.all(names.map((name, id) => reserve(hostile, id, name)));
     await expect(reserve(hostile, 9, "more")).rejects.toMatchObject({ code: "OVERLOADED" });
     await cluster.within(100, Promise.all([mails.add("hello"), node.lock("door")]));
+  }));
+
+test("a write goes on if its data node sees a reservation begin and end in one turn", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNodes(1);
+    const [holder, writer] = [await cluster.client(), await cluster.client()];
+    const views = await writer.open(Views);
+    await Promise.all([views.set("home", 0), holder.data.list(), cluster.sleep(1_000)]);
+    // A data node follows its machine once per turn, in which it may apply several batches.
+    const settled = vi.spyOn(KeyspaceMachine.prototype, "settled").mockReturnValue();
+    await reserve(holder, 1, "views");
+    const counting = views.increment("home");
+    await cluster.sleep(20);
+    settled.mockRestore();
+    await holder.data.client.run(call(catalogCollection, endReservation, 1));
+    expect(await cluster.within(reservationMs, counting)).toBe(1);
   }));
