@@ -258,6 +258,7 @@ export class MapHandle<K extends CollectionKey = string, Value = unknown, Input 
    * @param change - gets the value as `get` returns it, and returns a value as `set` takes it.
    * @throws `NOT_FOUND` if the key is missing and there is no `initial` value. `REJECTED` if unknown
    * fields have no certain place in the new value, as in an array whose items were changed.
+   * @throws `TypeError` in a transaction if another of its calls changes the key meanwhile.
    * @throws Whatever `change` throws, and the errors of `get`, `set` and `node.transaction`.
    * @example
    * ```ts

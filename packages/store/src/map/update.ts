@@ -15,7 +15,7 @@ import { describePlace } from "../encoding/errors.ts";
 import type { Values } from "../encoding/values.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { runTransaction } from "../transaction/transaction.ts";
-import { getValue, setEntries } from "./operations.ts";
+import { getValue, swapEntry } from "./operations.ts";
 
 /** Options of `update`. Without `ttlMs`, the entry keeps its TTL. */
 export interface UpdateOptions<Value> extends TtlOptions {
@@ -65,9 +65,13 @@ export async function updateValue<Value>(
     checkType("the result of update()'s callback", "the new value", changed, changed !== undefined);
     const own = encodeToFit(collection.name, values, slot, changed);
     const next = stored ? values.keepUnknownFields(stored, own, key) : own;
-    const entries = [[encoded, next] as const];
-    await transaction.run(call(collection, setEntries, { entries, lifetime }), { signal });
-    return values.decode(own, key);
+    const swap = { key: encoded, expected: stored ?? null, next, lifetime };
+    if (await transaction.run(call(collection, swapEntry, swap), { signal }))
+      return values.decode(own, key);
+    throw new TypeError(
+      `${describePlace(place)} was changed by another call of the transaction while update() was running, so ` +
+        "update() has written nothing; await each call that writes this key before you make the next",
+    );
   };
 
   return inTurn(executor, JSON.stringify([collection.name, encoded]), async (turn) => {

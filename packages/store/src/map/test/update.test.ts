@@ -88,3 +88,17 @@ test("in a transaction, updates of one key build on each other, and are undone w
     await expect(addTwice(false)).rejects.toThrow("undone");
     expect(await counts.get("a")).toBe(2);
   }));
+
+test("in a transaction, an update does not erase a write that comes between its read and its write", () =>
+  withClients(async (node) => {
+    const counts = await node.open(Counts);
+    await counts.set("a", 0);
+    const both = node.transaction((tx) =>
+      Promise.all([
+        tx.open(Counts).update("a", addOne),
+        tx.open(Counts).incrementAtCommit("a", 10),
+      ]),
+    );
+    await expect(both).rejects.toThrow("await each call");
+    expect(await counts.get("a")).toBe(0);
+  }));
