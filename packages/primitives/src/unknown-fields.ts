@@ -4,7 +4,8 @@ import { outputSatisfies } from "./reduce-input.ts";
 import { containedItems, copyValue, isSameValue, looksTheSame } from "./value-tree.ts";
 
 // A stored value may have fields that only another release knows. A Standard Schema does not list its fields, so they
-// are found by experiment: a field is unknown if the output lacks it, and stays the same whatever the field holds.
+// are found by experiment: a field is unknown if the output lacks it, and is the same whatever the field holds,
+// and without it.
 
 type Fields = Record<string, unknown>;
 
@@ -169,16 +170,28 @@ function innerFields({ owner, name, path }: Field): Field[] {
   }));
 }
 
-/** True if the schema arrives at the same output with nonsense in these fields. */
+/**
+ * True if the schema arrives at the same output with nonsense in these fields, and without them. Nonsense alone is not
+ * enough, because a schema that coerces or catches may make the stored value of it, such as `true`.
+ */
 function ignores(schema: Schema, stored: unknown, output: unknown, fields: Field[]): boolean {
-  const values = fields.map(({ owner, name }) => owner[name]);
+  const originals = new Map<Fields, Fields>();
+  for (const { owner } of fields) if (!originals.has(owner)) originals.set(owner, { ...owner });
   for (const { owner, name } of fields) owner[name] = nonsense;
-  const probe = copyValue(stored);
-  for (const [at, { owner, name }] of fields.entries()) owner[name] = values[at];
+  const withNonsense = copyValue(stored);
+  for (const { owner, name } of fields) delete owner[name];
+  const without = copyValue(stored);
+  // The order of the fields is restored too, because a transform may depend on it.
+  for (const [owner, original] of originals) {
+    for (const name in owner) delete owner[name];
+    Object.assign(owner, original);
+  }
   const isSame = (other: unknown): boolean => looksTheSame(other, output);
-  // A generated default makes every output different. It must then be enough that the schema accepts the nonsense.
+  // A generated default makes every output different. It must then be enough that the schema accepts the changes.
   const isRepeatable = (): boolean => outputSatisfies(schema, copyValue(stored), isSame);
-  return outputSatisfies(schema, probe, (other) => isSame(other) || !isRepeatable());
+  return [withNonsense, without].every((probe) =>
+    outputSatisfies(schema, probe, (other) => isSame(other) || !isRepeatable()),
+  );
 }
 
 /**

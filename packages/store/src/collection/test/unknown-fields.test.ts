@@ -184,6 +184,23 @@ describe("a plain set", () => {
       }
     }));
 
+  const renamed = (field: z.ZodType) => z.object({ a: field }).transform(({ a }) => ({ b: a }));
+  test.each<[string, z.ZodType, ...unknown[]]>([
+    ["coerces", renamed(z.coerce.boolean()), { a: true }, { a: false }],
+    ["catches", renamed(z.string().optional().catch("none")), { a: "none" }, {}],
+    ["only lists", z.record(z.string(), z.unknown()).transform(Object.keys), { a: 1, b: 1 }, {}],
+  ])("is not refused for a field that the schema %s", (_, schema, first, second) =>
+    withClients(async (node) => {
+      const map = await node.open(defineMap("values", { schema }));
+      for (const write of [() => map.set("a", second), () => map.update("a", () => second)]) {
+        await map.set("a", first);
+        await map.get("a");
+        await write();
+        expect(await map.get("a")).toEqual(schema.parse(second));
+      }
+    }),
+  );
+
   test("that was refused does not delay the closing of its node", () =>
     withReleases(async ({ node, old, cluster }) => {
       await old.get("7");
