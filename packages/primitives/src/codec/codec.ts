@@ -232,6 +232,7 @@ function throwIfContentIsLost(value: unknown): void {
     const message = `JSON cannot encode a value of type ${binaryTypeOf(value)}: use the default codec, or send a base64 string`;
     throw new MosaikError("INVALID_VALUE", message, { detail: "unencodable" });
   }
+  if (value instanceof Date && Number.isNaN(value.getTime())) throw becomesNull("an invalid date");
   if (typeof Reflect.get(value, "toJSON") === "function") return;
   if (!Array.isArray(value) && !isPlainObject(value)) throwIfOpaque("JSON", value);
   for (const item of Array.isArray(value) ? value : []) {

@@ -82,7 +82,7 @@ describe("json", () => {
   });
 
   it("refuses values that would arrive as null, and leaves out a field that is undefined", () => {
-    for (const value of [Number.NaN, -Infinity, [undefined], [() => {}]]) {
+    for (const value of [Number.NaN, -Infinity, new Date("never"), [undefined], [() => {}]]) {
       expect(() => jsonCodec.encode({ value })).toThrow("would arrive as null");
     }
     expect(decodeUtf8(jsonCodec.encode({ note: undefined }))).toBe("{}");
