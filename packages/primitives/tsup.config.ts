@@ -24,7 +24,7 @@ const builtIn = [
 ];
 
 export default defineConfig({
-  ...library(entries, [[entries.index, entries.binary, entries.runtime]]),
+  ...library(entries, [[entries.index, entries.binary]]),
   plugins: [lazyBuiltins],
   noExternal: builtIn,
 });
