@@ -215,7 +215,7 @@ export function describeGroups(
   });
   // The key of a group protects it from the other peers. Only the group of the data nodes has a public key.
   const isPrivate = ({ group }: { readonly group: string }): boolean =>
-    memberships.get(group as GroupId)?.grant !== "keep:data"; // as above
+    memberships.get(group as GroupId)?.machineName !== "mosaik/keyspace"; // as above
   const addContent = <Value, Query extends { readonly group: string }>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,

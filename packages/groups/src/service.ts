@@ -208,7 +208,7 @@ class GroupsService implements Groups {
       storage,
       preference,
       group: identity.id,
-      grant: options.grant,
+      machineName: definition.name,
       level: this.#protocol.version,
       openMachine: definition.open,
       givesWay: options.givesWay,

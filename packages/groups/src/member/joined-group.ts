@@ -6,7 +6,7 @@ import {
   MosaikError,
   waitAtMost,
 } from "@mosaik/primitives";
-import type { Grant, ServiceContext } from "@mosaik/transport";
+import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
@@ -59,7 +59,7 @@ export interface JoinedGroupInit {
   readonly storage: LogStorage;
   readonly preference: Preference;
   readonly group: GroupId;
-  readonly grant: Grant | undefined;
+  readonly machineName: string;
   /** The latest feature level that this node knows (R20). */
   readonly level: number;
   /** Opens the machine in files, if it is a persistent one. */
@@ -82,8 +82,7 @@ export interface JoinedGroupInit {
 export class JoinedGroup {
   readonly storage: LogStorage;
   readonly preference: Preference;
-  /** The grant that its members need. */
-  readonly grant: Grant | undefined;
+  readonly machineName: string;
   /** The first member; resolves once the storage is open. */
   readonly opened: Promise<AnyMember>;
   readonly #init: JoinedGroupInit;
@@ -106,7 +105,7 @@ export class JoinedGroup {
     this.#init = init;
     this.storage = init.storage;
     this.preference = init.preference;
-    this.grant = init.grant;
+    this.machineName = init.machineName;
     this.#problems = new GroupProblems(init.context, init.group);
     this.opened = this.#open(undefined);
     this.opened.catch(() => {}); // callers of `join` handle it
