@@ -83,14 +83,17 @@ test.each<[string, Partial<NodeOptions>]>([
   }
 });
 
-test("errors and logs call a peer by its name", async () => {
+test("errors and logs call a peer by its name, and logs keep its id", async () => {
   const scene = new Scene();
   const facts: unknown[] = [];
-  const log = createLogger((_level, _name, _message, { peer }) => void facts.push(peer));
+  const log = createLogger((_level, _name, _message, line) => void facts.push(line));
   const server = await scene.world.settle(scene.visit([], { tags: ["name=billing"] }));
   server.functions.serve(Double, () => Promise.reject(new Error("no")));
   const node = await scene.world.settle(scene.visit([], { seeds: server.addresses, log }));
   const failing = scene.world.settle(node.functions.call(Double, 1));
   await expect(failing).rejects.toThrow("see the log of node billing");
-  expect(facts).toContain("billing");
+  expect(facts).toContainEqual(expect.objectContaining({ peer: server.peer, peerName: "billing" }));
+  // Any peer can take this name, so a message must not blame a peer by its name alone.
+  const blamed = node.raw.names.inText(`waiting for ${server.peer}`);
+  expect(blamed).toBe(`waiting for billing (${server.peer.slice(0, 8)})`);
 });

@@ -12,7 +12,7 @@ import type { PeerNames } from "./peer-names.ts";
  * adds the current request to each line would attribute the node's lines to whichever request set off the work.
  *
  * The fact `error` is often what a callback threw. It is made safe to examine, so that logging it cannot throw.
- * Peer ids in the message and in the facts are replaced by names.
+ * Peer ids in the message get names. A fact keeps the id, which no peer can forge, and gets the name beside it.
  */
 export function detachedLogger(log: Logger, names: PeerNames): Logger {
   const at =
@@ -35,8 +35,9 @@ export function detachedLogger(log: Logger, names: PeerNames): Logger {
 function readableFacts(facts: LogFacts, names: PeerNames): LogFacts {
   const readable: Record<string, unknown> = {};
   for (const [name, fact] of Object.entries(facts)) {
-    if (typeof fact === "string") readable[name] = names.inText(fact);
-    else readable[name] = name === "error" ? inspectable(fact) : fact;
+    const peerName = typeof fact === "string" ? names.find(fact) : undefined;
+    if (peerName !== undefined) readable[`${name}Name`] = peerName;
+    readable[name] = name === "error" ? inspectable(fact) : fact;
   }
   return readable;
 }

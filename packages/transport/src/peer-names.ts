@@ -8,13 +8,16 @@ export class PeerNames {
 
   /** Returns the name of a peer, or the start of its id if no name is known. */
   of(peer: PeerId): string {
-    return this.#find(peer) ?? shortId(peer);
+    return this.find(peer) ?? shortId(peer);
   }
 
-  /** Replaces the ids in a text by the names that are known. */
+  /** Replaces the ids in a text by the names that are known. The start of each id stays, because a name proves nothing. */
   inText(text: string): string {
     if (text.length < 64) return text;
-    return text.replaceAll(/\b[0-9a-f]{64}\b/g, (id) => this.#find(id) ?? id);
+    return text.replaceAll(/\b[0-9a-f]{64}\b/g, (id) => {
+      const name = this.find(id);
+      return name === undefined ? id : `${name} (${id.slice(0, 8)})`;
+    });
   }
 
   /** Notes the name in the tags of a peer. */
@@ -31,7 +34,8 @@ export class PeerNames {
     this.#own = { peer, name: nodeName(tags, peer) };
   }
 
-  #find(id: string): string | undefined {
+  /** Returns the name of a peer if it is known. */
+  find(id: string): string | undefined {
     return id === this.#own?.peer ? this.#own.name : this.#names.get(id);
   }
 }

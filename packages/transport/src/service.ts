@@ -75,7 +75,7 @@ export interface ServiceContext {
   readonly lifecycle: Lifecycle;
   /** The addresses of the seeds. Invites have been replaced by their addresses. */
   readonly seeds: readonly string[];
-  /** The names of this node and its peers, for messages. The logger replaces ids by names on its own. */
+  /** The names of this node and its peers, for messages. The logger adds names to ids on its own. */
   readonly names: PeerNames;
   /** The tags given to `composeNode`, and the tag of the node's default name. */
   readonly tags: readonly string[];
