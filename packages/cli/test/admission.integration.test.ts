@@ -6,7 +6,8 @@ import { encodeHex } from "@mosaik/primitives";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import { createNode, defineFunction } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
-import { emptyFolder, invoke } from "./invoke.ts";
+import { authorities } from "./authority.ts";
+import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
 import { openPage } from "./page.ts";
 
 const network = "admission";
@@ -130,4 +131,16 @@ test("every node that a command starts is built from `baseInit`", () => {
   });
   expect(starts.length).toBeGreaterThan(5);
   expect(starts.filter(({ options }) => !/^\{\s*\.\.\.init,/.test(options))).toEqual([]);
+});
+
+test("a peer cannot draw a ban to itself by calling itself like the id of another", async () => {
+  await using meant = await createNode({ ...local, authorities, tags: ["name=db-1"] });
+  const digits = meant.peer.slice(0, 8);
+  const seeds = meant.addresses;
+  await using decoy = await createNode({ ...local, seeds, tags: [`name=${digits}`] });
+  await meant.discovery.when.discovered({ tags: [`name=${digits}`] });
+  const words = `peers ban ${digits} --yes --network ${network} --seed ${seeds[0]}`.split(" ");
+  const { exitCode, err } = await invoke([...words, ...asAuthority]);
+  expect(exitCode).toBe(2);
+  for (const { peer } of [meant, decoy]) expect(err).toContain(peer);
 });

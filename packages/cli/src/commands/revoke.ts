@@ -23,7 +23,7 @@ export async function banPeer(
       : await findPeer(environment, options, session, named);
     const name = peerLabel(peer);
     if (options.lift) return { of: { peer }, done: `${name} may join again` };
-    await confirm(environment, options, `ban ${name} from the network?`);
+    await confirm(environment, options, `ban ${name} (${peer}) from the network?`);
     return { of: { peer }, done: `${name} is banned` };
   });
 }

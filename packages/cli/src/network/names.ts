@@ -59,13 +59,15 @@ export async function findPeer(
     throw new CliError("NOT_FOUND", message, { hint: "mosaik peers ls" });
   }
   if (second === undefined) return first;
-  const message = `${found.length} peers match '${text}': ${found.map(peerLabel).join(", ")}`;
+  const listed = found.map((peer) => `${peerLabel(peer)} (${peer})`).join(", ");
+  const message = `${found.length} peers match '${text}': ${listed}`;
   throw new CliError("USAGE", message, { hint: "use more digits of the id" });
 }
 
 function matches(peers: readonly PeerId[], text: string): readonly PeerId[] {
   const wanted = text.replace(/^#|…$/g, "");
   const named = peers.filter((peer) => peerLabel(peer) === wanted);
-  if (named.length > 0 || wanted === "") return named;
-  return peers.filter((peer) => peer.startsWith(wanted));
+  // A peer may call itself like the id of another. But a name as short as "db" starts some id by chance.
+  if (wanted === "" || (named.length > 0 && wanted.length < 4)) return named;
+  return peers.filter((peer) => peer.startsWith(wanted) || named.includes(peer));
 }
