@@ -55,3 +55,37 @@ it("dials a bounded number of nodes at once, however many the LAN claims to have
   expect(most.dialled).toBeGreaterThan(bootstrapLimits.discoveredMax);
   await world.settle(node.close());
 });
+
+it.each([
+  ["joins through a peer of an earlier run", true, "joined"],
+  ["fails early if no peer of an earlier run answers", false, "WRONG_NETWORK"],
+])("a node whose seed refuses it %s", async (_, isRunning, expected) => {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const start = (
+    name: string,
+    network: string,
+    seeds: readonly string[],
+    known: readonly string[],
+  ) =>
+    composeNode({
+      network,
+      seeds,
+      joinWithinMs: 30_000,
+      transport: memory.transport(),
+      services: {
+        discovery: discovery({ addressBook: { load: async () => [known], save: async () => {} } }),
+      },
+      tuning: { system: { clock, random: world.random(name), ed25519 } },
+    });
+  const seed = await world.settle(start("seed", "other", [], []));
+  const peer = await world.settle(start("peer", "shop", [], []));
+  const known = peer.addresses;
+  if (!isRunning) await world.settle(peer.close());
+  const outcome = start("restarted", "shop", seed.addresses, known).then(
+    () => "joined",
+    (error) => error.code,
+  );
+  expect(await world.settle(outcome, { withinMs: 7_000 })).toBe(expected);
+});

@@ -41,6 +41,8 @@ interface Contact {
   /** How many dials have led to this node itself. */
   selfDials: number;
   isDialling: boolean;
+  /** True once a dial has ended. */
+  wasDialled: boolean;
   /** The time of the next dial, in monotonic milliseconds. */
   nextAtMs: number;
 }
@@ -124,6 +126,10 @@ export class Bootstrap {
   /** The error of one seed, if no peer is connected and every seed refuses this node. */
   get refusal(): MosaikError | undefined {
     if (this.#context.connections.value.size > 0) return undefined;
+    // A peer of an earlier run may still admit this node, if it is the seeds that have the wrong settings.
+    for (const { origin, wasDialled, addresses } of this.#contacts.values()) {
+      if (origin === "remembered" && !wasDialled && !this.#isOwn(addresses)) return undefined;
+    }
     const errors = this.#otherSeeds().map(({ failures }) => failures?.refusal);
     return errors.includes(undefined) ? undefined : errors[0];
   }
@@ -262,6 +268,7 @@ export class Bootstrap {
       failures: undefined,
       attempts: 0,
       isDialling: false,
+      wasDialled: false,
       nextAtMs: 0,
       selfDials: 0,
       ...more,
@@ -373,6 +380,7 @@ export class Bootstrap {
     contact.attempts += 1;
     const peer = await this.#connect(contact);
     contact.isDialling = false;
+    contact.wasDialled = true;
     const isUrgent = this.#staysConnected && isSeed(contact) && contact.peer !== undefined;
     const backoff = isUrgent ? bootstrapLimits.reconnectBackoff : bootstrapLimits.backoff;
     contact.nextAtMs = clock.monotonic() + backoffMs(backoff, contact.attempts, random);
