@@ -97,7 +97,7 @@ export class Topics implements Service {
    * waiting (`tuning.topics.burstBytes`), and `CLOSED` if the node is closed. In each case nothing
    * was published.
    * @throws `UNKNOWN_OUTCOME` if a burst has blocked this process for so long that a subscribing
-   * node has given up on it.
+   * node has given up on it, or if this node closes before the message could be sent.
    * @example
    * ```ts
    * await node.topics.publish(Chat, "room.42", { text: "hello" });

@@ -1,6 +1,5 @@
 import { formatBytes, MosaikError } from "@mosaik/primitives";
 import { bufferedOverheadBytes } from "../config.ts";
-import { createWait } from "./pace.ts";
 
 /** An encoded message. */
 export interface EncodedMessage {
@@ -21,7 +20,6 @@ export interface WaitingMessage extends EncodedMessage {
 export class Overflow {
   readonly #total: { bytes: number };
   #bytes = 0;
-  #emptied: PromiseWithResolvers<void> | undefined;
 
   /** `total` counts the bytes of all overflows of the node. */
   constructor(total: { bytes: number }) {
@@ -32,31 +30,15 @@ export class Overflow {
     return this.#bytes;
   }
 
-  /** Resolves when no message waits any more. `undefined` if none does. */
-  get emptied(): Promise<void> | undefined {
-    return this.#emptied?.promise;
-  }
-
   /** Copies a message. Its holders must release it. */
   add(subject: string, bytes: Uint8Array): WaitingMessage {
     const message = { subject, bytes: new Uint8Array(bytes), holders: 0 };
-    this.#emptied ??= createWait();
     this.#count(memoryOfMessage(message));
     return message;
   }
 
   release(message: WaitingMessage): void {
-    if (--message.holders > 0) return;
-    this.#count(-memoryOfMessage(message));
-    if (this.#bytes > 0) return;
-    this.#emptied?.resolve();
-    this.#emptied = undefined;
-  }
-
-  /** Rejects `emptied` for those who wait for it now. */
-  fail(error: Error): void {
-    this.#emptied?.reject(error);
-    this.#emptied &&= createWait();
+    if (--message.holders === 0) this.#count(-memoryOfMessage(message));
   }
 
   #count(bytes: number): void {

@@ -7,17 +7,23 @@ import { backlogBytes, slowMs, slowStepMs } from "../config.ts";
  */
 export class LinkPace {
   readonly #clock: Clock;
+  readonly #backlog: () => number;
   readonly #onSlow: () => void;
   #isSlow = false;
   /** The credit that was returned since `#measuredFrom`. */
   #credited = 0;
   #measuredFrom = 0;
+  /** The wait that further messages join. */
   #waiting: PromiseWithResolvers<void> | undefined;
+  /** The wait of earlier messages, and the credit that is needed to send the last of them. */
+  #earlier: PromiseWithResolvers<void> | undefined;
+  #creditNeeded = 0;
   #timer: Timer | undefined;
 
-  /** `onSlow` is called when a link that is waited for turns out slow. */
-  constructor(clock: Clock, onSlow: () => void) {
+  /** `backlog` returns the cost of all unsent messages. `onSlow` is called when a link that is waited for turns out slow. */
+  constructor(clock: Clock, backlog: () => number, onSlow: () => void) {
     this.#clock = clock;
+    this.#backlog = backlog;
     this.#onSlow = onSlow;
   }
 
@@ -25,7 +31,7 @@ export class LinkPace {
     return this.#isSlow;
   }
 
-  /** Returns a promise that resolves when the backlog is gone or the link turns out slow, unless it is slow already. */
+  /** Returns a promise that resolves when the present backlog is gone or the link turns out slow, unless it is slow already. */
   wait(): Promise<void> | undefined {
     if (this.#isSlow) return undefined;
     if (this.#waiting === undefined) {
@@ -37,6 +43,14 @@ export class LinkPace {
 
   /** Notes that the subscriber has dispatched messages of this cost. */
   credited(cost: number): void {
+    this.#creditNeeded -= cost;
+    // Under a steady stream the link never catches up, so a wait must end although later messages are queued.
+    if (this.#waiting !== undefined && this.#creditNeeded <= 0) {
+      this.#earlier?.resolve();
+      this.#earlier = this.#waiting;
+      this.#waiting = createWait();
+      this.#creditNeeded = this.#backlog();
+    }
     this.#credited += cost;
     if (this.#credited < backlogBytes) return;
     if (this.#clock.monotonic() - this.#measuredFrom < slowMs) this.#isSlow = false;
@@ -49,8 +63,9 @@ export class LinkPace {
     this.#release();
   }
 
-  /** Rejects the promise of `wait()`. */
+  /** Rejects the promises of `wait()`. */
   fail(error: Error): void {
+    this.#earlier?.reject(error);
     this.#waiting?.reject(error);
   }
 
@@ -74,8 +89,11 @@ export class LinkPace {
 
   #release(): void {
     this.#timer?.cancel();
+    this.#earlier?.resolve();
     this.#waiting?.resolve();
+    this.#earlier = undefined;
     this.#waiting = undefined;
+    this.#creditNeeded = 0;
   }
 }
 

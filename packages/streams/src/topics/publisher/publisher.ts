@@ -20,7 +20,11 @@ import { PatternMap } from "../subjects.ts";
 import { Warnings } from "../warnings.ts";
 import type { TopicLink } from "../wire.ts";
 import { burstTooLarge, Overflow, type WaitingMessage } from "./overflow.ts";
+import { createWait } from "./pace.ts";
 import { type StateSnapshot, SubscriberLink } from "./subscriber-link.ts";
+
+const blockedByBurst = "a burst has blocked this process for seconds, and the link has broken";
+const closedEarly = "this node has closed before its backlog was sent";
 
 /** The links that want a pattern. */
 interface Interest {
@@ -48,6 +52,10 @@ export class Publisher {
   readonly #counters: { readonly published: Counter; readonly dropped: Counter };
   /** The first messages, until `ready`. */
   #held: WaitingMessage[] | undefined;
+  /** Resolves when no link has to be waited for because of those messages. */
+  readonly #heldSent = createWait();
+  /** The last result of `#allOf`, which the messages of a burst share. */
+  #joint: { readonly waits: readonly Promise<void>[]; readonly all: Promise<void> } | undefined;
   /** Until `ready`: the peers that have attached, or that refuse to. */
   #answered: Set<PeerId> | undefined = new Set();
   /** Called when a link has attached or ended, for whoever waits for that. */
@@ -166,10 +174,7 @@ export class Publisher {
     const now = this.environment.context.clock.monotonic();
     const isBlocked = now - (this.#burstFrom ?? now) >= blockedMs;
     if (!isBlocked && now - this.#unblockedAt >= blockedMs) return undefined;
-    // The next link brings a state again, so nothing of it is lost.
-    if (this.snapshot !== undefined) return undefined;
-    const message = `a burst of messages to the topic "${this.topic.name}" has blocked this process for seconds, and the link to the node ${peer} has broken, so that node may lack the message: await each publish, or publish in smaller bursts`;
-    return new MosaikError("UNKNOWN_OUTCOME", message);
+    return this.#unknownOutcome(peer, blockedByBurst);
   }
 
   /** Logs that a subscriber does not accept this node's messages for a pattern. */
@@ -221,8 +226,15 @@ export class Publisher {
     for (const link of [...this.#links.values()]) {
       const message = "the node closes before a subscriber has confirmed its last messages";
       this.#warnings.warn(message, { peer: link.peer, ...link.describe() });
-      link.close("going-away");
+      link.close("going-away", this.#unknownOutcome(link.peer, closedEarly));
     }
+  }
+
+  #unknownOutcome(peer: PeerId, cause: string): Error | undefined {
+    // The next link brings a state again, so nothing of it is lost.
+    if (this.snapshot !== undefined) return undefined;
+    const message = `the node ${peer} may lack a message of the topic "${this.topic.name}", because ${cause}: await each publish, or publish in smaller bursts`;
+    return new MosaikError("UNKNOWN_OUTCOME", message);
   }
 
   #mustWait(subject: string): boolean {
@@ -236,43 +248,59 @@ export class Publisher {
   #send(subject: string, bytes: Uint8Array, held?: WaitingMessage): Promise<void> | undefined {
     const number = ++this.#published;
     let waiting = held;
-    let wait: Promise<void> | undefined;
+    let waits: Promise<void>[] | undefined;
     for (const { links } of this.#interests.match(subject)) {
       for (const link of links) {
         PLANTED: if (globalThis.plantedBug === "once-per-pattern") link.lastMessage = 0;
         if (link.lastMessage === number) continue;
         link.lastMessage = number;
+        let wait: Promise<void> | undefined;
         switch (link.admission) {
           case "send":
-            // Waiting for one link is enough: if another still has a backlog, the next message waits for that.
-            wait = link.send(subject, bytes) ?? wait;
+            wait = link.send(subject, bytes);
             break;
           case "defer":
             waiting ??= this.overflow.add(subject, bytes);
-            link.defer(waiting);
+            wait = link.defer(waiting);
             break;
           case "drop":
             this.drop(link, subject);
         }
+        if (wait === undefined) continue;
+        waits ??= [];
+        waits.push(wait);
       }
     }
-    return waiting === undefined ? wait : this.overflow.emptied;
+    return waits && this.#allOf(waits);
+  }
+
+  #allOf(waits: readonly Promise<void>[]): Promise<void> {
+    const last = this.#joint;
+    const isSame = (wait: Promise<void>, at: number): boolean => wait === waits[at];
+    if (last?.waits.length === waits.length && last.waits.every(isSame)) return last.all;
+    const { promise: all, resolve, reject } = createWait();
+    Promise.all(waits).then(() => resolve(), reject);
+    this.#joint = { waits, all };
+    return all;
   }
 
   #hold(subject: string, bytes: Uint8Array): Promise<void> | undefined {
     const message = this.overflow.add(subject, bytes);
     message.holders++;
     this.#held?.push(message);
-    return this.overflow.bytes > backlogBytes ? this.overflow.emptied : undefined;
+    return this.overflow.bytes > backlogBytes ? this.#heldSent.promise : undefined;
   }
 
   #release(): void {
     const held = this.#held ?? [];
     this.#held = undefined;
+    const waits = new Set<Promise<void>>();
     for (const message of held) {
-      void this.#send(message.subject, message.bytes, message);
+      const wait = this.#send(message.subject, message.bytes, message);
+      if (wait !== undefined) waits.add(wait);
       this.overflow.release(message);
     }
+    this.#heldSent.resolve(this.#allOf([...waits]));
     if (held.length > 0) this.#turnEnd.schedule();
   }
 

@@ -1,6 +1,7 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import { BoundedQueue, inBatches, type PeerId } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
+import { itemCost } from "@mosaik/transport/advanced";
 import {
   backlogBytes,
   interestBytesMax,
@@ -47,6 +48,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   readonly #outbox: LinkOutbox;
   /** The messages that wait for room in the outbox. The publisher's overflow bounds them. */
   readonly #deferred = new BoundedQueue<WaitingMessage>(Number.MAX_SAFE_INTEGER);
+  #deferredCost = 0;
   readonly #pace: LinkPace;
   #info: PeerInfo;
   /** The subscriber's patterns, and for each whether it has the right to it. */
@@ -68,7 +70,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     this.#link = link;
     this.#info = info;
     this.#outbox = new LinkOutbox(link, context.clock, queued, () => this.#flushed());
-    this.#pace = new LinkPace(context.clock, () => this.#dropDeferred());
+    const backlog = (): number => this.#outbox.bytes + this.#deferredCost;
+    this.#pace = new LinkPace(context.clock, backlog, () => this.#dropDeferred());
     const everything = rightTo(publisher.topic, "subscribe", ">");
     this.#mayReadAll = context.gate.allows(info, everything);
     if (this.#mayReadAll) return;
@@ -111,10 +114,11 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   }
 
   /** Holds a message until the queue has room for it, or until the link turns out slow or closes. */
-  defer(message: WaitingMessage): void {
+  defer(message: WaitingMessage): Promise<void> | undefined {
     message.holders++;
     this.#deferred.push(message);
-    void this.#pace.wait();
+    this.#deferredCost += costOf(message);
+    return this.#pace.wait();
   }
 
   /** Counts a message that was dropped for a pattern, if the link receives that pattern. */
@@ -158,7 +162,9 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     this.#tellEndIfDue();
   }
 
-  close(reason: "going-away" | "cancelled" | "too-slow"): void {
+  /** The publishes that wait for this link reject with `error`, if it is given. */
+  close(reason: "going-away" | "cancelled" | "too-slow", error?: Error): void {
+    if (error !== undefined) this.#pace.fail(error);
     this.#link.close(reason);
   }
 
@@ -181,9 +187,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     // A subscriber that fails or leaves is no error of `publish()`, unless the publisher has driven it away.
     const error = reason.name === "going-away" ? undefined : this.#publisher.blameBurst(this.peer);
     if (error !== undefined) this.#pace.fail(error);
-    if (error !== undefined && this.#deferred.length > 0) this.#publisher.overflow.fail(error);
     this.#outbox.clear();
-    for (let next = this.#deferred.shift(); next !== undefined; next = this.#deferred.shift()) {
+    for (let next = this.#takeDeferred(); next !== undefined; next = this.#takeDeferred()) {
       this.#publisher.overflow.release(next);
     }
     this.#pace.caughtUp();
@@ -280,8 +285,14 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     this.#notify({ kind: "end", ...this.#publisher.idleTime() });
   }
 
+  #takeDeferred(): WaitingMessage | undefined {
+    const message = this.#deferred.shift();
+    if (message !== undefined) this.#deferredCost -= costOf(message);
+    return message;
+  }
+
   #dropDeferred(): void {
-    for (let next = this.#deferred.shift(); next !== undefined; next = this.#deferred.shift()) {
+    for (let next = this.#takeDeferred(); next !== undefined; next = this.#takeDeferred()) {
       this.#publisher.drop(this, next.subject);
       this.#publisher.overflow.release(next);
     }
@@ -290,7 +301,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
 
   #flushed(): void {
     while (!this.#isFull) {
-      const next = this.#deferred.shift();
+      const next = this.#takeDeferred();
       if (next === undefined) break;
       void this.send(next.subject, next.bytes);
       this.#publisher.overflow.release(next);
@@ -301,6 +312,10 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     // No later message may come, so a loss at the end of a burst is told here.
     if (this.#dropped.size > 0) this.#tellDropped();
   }
+}
+
+function costOf({ subject, bytes }: EncodedMessage): number {
+  return itemCost(subject.length + bytes.byteLength);
 }
 
 function memoryOf(pattern: string): number {

@@ -131,6 +131,63 @@ it.each(["pause", "kill"] as const)(
     }),
 );
 
+it.each([1e6, 32e6])(
+  "a publish waits only for earlier messages while a stream keeps a queue of %i bytes busy",
+  (queueBytes) =>
+    inCluster(
+      async (cluster) => {
+        const publisher = await cluster.node({ topics: { queueBytes } });
+        const counts = await countBlocks(await cluster.node(), "a");
+        await publisher.topics.publish(Blocks, "warm-up", block);
+        await cluster.sleep(500);
+        let hasResolved = false;
+        void Promise.all(burst(publisher, 120)).then(() => (hasResolved = true));
+        for (const _ of range(40)) {
+          void burst(publisher, 10); // as much as the link carries
+          await cluster.sleep(100);
+        }
+        expect(hasResolved).toBe(true);
+        await cluster.sleep(2_000);
+        expect(counts).toEqual({ received: 520, missed: 0 });
+      },
+      { bytesPerSecond: 5e6 },
+    ),
+);
+
+it("a burst waits for all nodes that follow its subject, and for no other", () =>
+  inCluster(
+    async (cluster) => {
+      const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
+      const [busy, other] = [await cluster.node(), await cluster.node()];
+      const counts = await countBlocks(busy, "*");
+      await countBlocks(other, "b");
+      await countBlocks(other, "other.c");
+      await publisher.topics.publish(Blocks, "warm.up", block);
+      await cluster.sleep(500);
+      const publish = (subject: string) =>
+        Promise.all(range(100).map(() => publisher.topics.publish(Blocks, subject, block)));
+      void burst(publisher, 600);
+      await cluster.within(2_000, publish("other.c"));
+      await publish("b");
+      expect(counts.received).toBeGreaterThan(650);
+    },
+    { bytesPerSecond: 5e6 },
+  ));
+
+it("rejects the part of a burst that a closing node has no time to send", () =>
+  inCluster(
+    async (cluster) => {
+      const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
+      await countBlocks(await cluster.node(), "a");
+      await publisher.topics.publish(Blocks, "warm-up", block);
+      await cluster.sleep(500);
+      const publishing = Promise.allSettled(burst(publisher, 400));
+      await publisher.topics.close();
+      expect((await publishing).at(-1)).toMatchObject({ reason: { code: "UNKNOWN_OUTCOME" } });
+    },
+    { bytesPerSecond: 2e6 },
+  ));
+
 it("does not take a node for slow because the publisher itself was blocked", () =>
   inCluster(async (cluster) => {
     const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
