@@ -79,6 +79,11 @@ export class StaleKeys {
         failures = 0;
       } catch (error) {
         if (isMosaikError(error, "CLOSED")) break;
+        // A node that may only read can delete nothing, and would hide the values of the writers for good.
+        if (isMosaikError(error, "NOT_ALLOWED", "grant")) {
+          for (const mark of marks) this.remove(mark);
+          continue;
+        }
         PLANTED: if (globalThis.plantedBug === "gives-up-deleting") return;
         await sleep(clock, backoffMs(staleRetryBackoff, ++failures, random));
       }

@@ -1,9 +1,9 @@
-import type { Logger } from "@mosaik/primitives";
+import { type Logger, MosaikError } from "@mosaik/primitives";
 import { createCache } from "cache-manager";
 import Keyv6 from "keyv";
 import Keyv5 from "keyv5";
 import { createTestCluster, createTestNode } from "mosaik/testing";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { KeyvStore } from "../../keyv/index.ts";
 import { loseQuorum, spaceOf } from "./cluster.ts";
 
@@ -232,6 +232,20 @@ it("the values that writes failed to replace in an outage are hidden at once, an
   await rewrite;
   await cluster.advance(2_000);
   expect(await other.getMany(keys)).toEqual([undefined, undefined, "newer"]);
+});
+
+it("a node that may only read goes on reading a key that it has tried to write", async () => {
+  await using cluster = await createTestCluster();
+  const node = await cluster.addNode();
+  const [reader, writer] = [new KeyvStore(node), new KeyvStore(await cluster.addNode())];
+  await writer.set("key", "text");
+  await reader.get("key");
+  const refusal = new MosaikError("NOT_ALLOWED", "this node may only read", { detail: "grant" });
+  using write = vi.spyOn(node.data.client, "write").mockRejectedValue(refusal);
+  await expect(reader.set("key", "other")).rejects.toBe(refusal);
+  await cluster.advance(10_000);
+  expect(await reader.get("key")).toBe("text");
+  expect(write).toHaveBeenCalledTimes(2);
 });
 
 it("the limit of one store cannot evict the entries of a store with another limit", async () => {
