@@ -23,6 +23,11 @@ export function withoutExpiry(text: string): string {
   return JSON.stringify([data, { ...cookie, expires: undefined, originalExpires: undefined }]);
 }
 
+/** The date on which the cookie of a session expires. */
+export function cookieDateOf(text: string): unknown {
+  return JSON.parse(text).cookie?.expires;
+}
+
 /** The generation of a session, as @fastify/session defines it. */
 export function generationOf(id: string, text: string): unknown {
   return JSON.parse(text).__fastifySessionMetadata?.generation ?? id;

@@ -16,7 +16,13 @@ import {
 } from "../config.ts";
 import { storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
-import { changedFields, generationOf, withFieldsOf, withoutExpiry } from "./changes.ts";
+import {
+  changedFields,
+  cookieDateOf,
+  generationOf,
+  withFieldsOf,
+  withoutExpiry,
+} from "./changes.ts";
 
 /** Options of {@link SessionStore}. */
 export interface SessionStoreOptions {
@@ -48,6 +54,7 @@ const optionNames: OptionNames<SessionStoreOptions> = {
 export interface StorableSession {
   readonly cookie?: {
     readonly maxAge?: number | null | undefined;
+    readonly originalMaxAge?: number | null | undefined;
     readonly expires?: Date | string | null | undefined;
   };
 }
@@ -313,10 +320,17 @@ export class SessionStore extends expressSession.Store {
     return Math.abs(wantedMs - leftMs) < toleranceMs;
   }
 
-  #ttlMsOf({ cookie }: StorableSession): number {
+  #ttlMsOf(session: StorableSession): number {
+    const { cookie } = session;
     if (!cookie?.expires) return this.#ttlMs;
+    // `touch` leaves the stored cookie alone, and express-session renews a cookie only at the end of a request. So in
+    // an earlier `save()`, a date that is still as it was read may have long passed although the session is alive.
+    const known = this.#known.get(session);
+    const isAsRead =
+      known !== undefined && cookieDateOf(known.text) === cookieDateOf(JSON.stringify({ cookie }));
+    const maxAge = (isAsRead ? cookie.originalMaxAge : undefined) ?? cookie.maxAge;
     // A session that `get` has returned is plain JSON, whose cookie lacks the getter `maxAge`.
-    const leftMs = cookie.maxAge ?? new Date(cookie.expires).getTime() - Date.now();
+    const leftMs = maxAge ?? new Date(cookie.expires).getTime() - Date.now();
     return storedTtlMs("the maxAge of a session's cookie", leftMs);
   }
 

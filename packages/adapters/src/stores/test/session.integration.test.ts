@@ -100,6 +100,21 @@ describe("with express-session", () => {
     expect((await visit(`${other.url}/me`, cookie)).text).toBe("nobody");
   });
 
+  it("a save keeps a session that requests have kept alive beyond its first expiry", async () => {
+    await using node = await createTestNode();
+    const options = { store: new SessionStore(node), rolling: true, cookie: { maxAge: hour } };
+    using server = await listen(loginApp(options));
+    const { cookie } = await visit(`${server.url}/login?user=ann`);
+    using now = vi.spyOn(Date, "now").mockReturnValue(Date.now());
+    for (const _ of [1, 2]) {
+      await node.advance(0.75 * hour);
+      now.mockReturnValue(Date.now() + 0.75 * hour);
+      expect((await visit(`${server.url}/me`, cookie)).text).toBe("ann");
+    }
+    await visit(`${server.url}/login?user=bob`, cookie);
+    expect((await visit(`${server.url}/me`, cookie)).text).toBe("bob");
+  });
+
   it("requests keep a session alive with one write a minute, and then it expires and frees its space", async () => {
     await using node = await createTestNode();
     const start = () =>
