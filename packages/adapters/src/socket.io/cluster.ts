@@ -335,7 +335,7 @@ export class Cluster {
   readonly #handlers = {
     onMessage: (message: { readonly value: Uint8Array; readonly publisher: PeerId }): void => {
       if (this.messageLog !== undefined) {
-        const text = `the Socket.IO server on the node ${message.publisher} does not hear this one, and its events cannot be replayed: set connectionStateRecovery on all servers, also on those that only emit`;
+        const text = `the Socket.IO server on the node ${this.#nameOf(message.publisher)} does not hear this one, and its events cannot be replayed: set connectionStateRecovery on all servers, also on those that only emit`;
         this.report(new MosaikError("INCOMPATIBLE", text));
         this.messageLog.append("hole");
       }
@@ -345,7 +345,7 @@ export class Cluster {
       if (this.#lossesReported.has(publisher)) return;
       this.#lossesReported.add(publisher);
       queueMicrotask(() => this.#lossesReported.delete(publisher));
-      const message = `this Socket.IO server may have missed events from the node ${publisher} (${reason})`;
+      const message = `this Socket.IO server may have missed events from the node ${this.#nameOf(publisher)} (${reason})`;
       this.report(new MosaikError("UNAVAILABLE", message));
     },
   };
@@ -407,6 +407,10 @@ export class Cluster {
     } catch (error) {
       fail(error);
     }
+  }
+
+  #nameOf(peer: PeerId): string {
+    return this.#init.node.topics.context.names.of(peer);
   }
 
   /** Each part waits for room on the link, so that an answer of any size is not refused as too large a burst. */

@@ -233,7 +233,7 @@ export class Publisher {
   #unknownOutcome(peer: PeerId, cause: string): Error | undefined {
     // The next link brings a state again, so nothing of it is lost.
     if (this.snapshot !== undefined) return undefined;
-    const message = `the node ${peer} may lack a message of the topic "${this.topic.name}", because ${cause}: await each publish, or publish in smaller bursts`;
+    const message = `the node ${this.environment.context.names.of(peer)} may lack a message of the topic "${this.topic.name}", because ${cause}: await each publish, or publish in smaller bursts`;
     return new MosaikError("UNKNOWN_OUTCOME", message);
   }
 
