@@ -134,3 +134,13 @@ describe("sources of settings", () => {
     expect(quiet).toMatchObject({ exitCode: 0, err: "" });
   });
 });
+
+test.each(["--secret-file", "--secret-env"])(
+  "a secret that is given to %s is not repeated in the error",
+  async (option) => {
+    const secret = "9f3c1a7be04d5268c1f07a93d6e2b845";
+    const { err } = await invoke(["data", "status", "--network", "shop", option, secret], {});
+    expect(err).toContain("but got what seems to be a secret");
+    expect(err).not.toContain(secret);
+  },
+);

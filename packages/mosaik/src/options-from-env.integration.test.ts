@@ -67,6 +67,14 @@ test.each([
   );
 });
 
+test("a secret in place of its file is not repeated in the error", () => {
+  const secret = "9f3c1a7be04d5268c1f07a93d6e2b845";
+  const read = () => optionsFromEnv({ network: "shop" }, { MOSAIK_SECRET_FILE: secret });
+  const message = "MOSAIK_SECRET_FILE seems to hold a secret: expected the path of its file";
+  expect(read).toThrow(expect.objectContaining({ message }));
+  expect(read).not.toThrow(expect.objectContaining({ cause: expect.anything() }));
+});
+
 test("with MOSAIK_ADMIT, an invite lets in only a node that has a ticket", async () => {
   const [issuerKey, key] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
   const defaults = { listen: ["127.0.0.1:0"], log: silentLogger, joinWithinMs: 10_000 };

@@ -1,7 +1,7 @@
 import { isLabel } from "@mosaik/discovery";
 import { checkType, checkVariables, isId, MosaikError } from "@mosaik/primitives";
 import { isInvite, parseInvite, type TicketRule } from "@mosaik/transport";
-import { parseSecretKey } from "@mosaik/transport/advanced";
+import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/advanced";
 import { isServiceName, libp2pTransport, parseAddress } from "@mosaik/transport/libp2p";
 import type { NodeOptions } from "./node.ts";
 
@@ -155,6 +155,8 @@ class Reader {
       // Importing node:fs would prevent web pages from bundling this package.
       return globalThis.process.getBuiltinModule("node:fs").readFileSync(path, "utf8");
     } catch (cause) {
+      if (looksLikeSecret(path))
+        throw invalid(`MOSAIK_${name} seems to hold a secret: expected the path of its file`);
       throw invalid(`MOSAIK_${name} names the file ${path}, which cannot be read`, cause);
     }
   }

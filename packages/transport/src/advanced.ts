@@ -69,7 +69,7 @@ export { checkNetworkName } from "./node.ts";
 export { PeerNames } from "./peer-names.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 // For a public rendezvous, whose records are derived from the secret.
-export { checkSecrets } from "./secrets.ts";
+export { checkSecrets, looksLikeSecret } from "./secrets.ts";
 // For authors of transports: the port that they implement.
 export type {
   Channel,

@@ -9,11 +9,15 @@ import { secretDigitsMin, secretsMax } from "./config.ts";
  * @throws `RangeError`, whose message does not contain the secret.
  */
 export function checkGenerated(name: string, secret: string): string {
-  const isHexadecimal = secret.length >= secretDigitsMin && /^[0-9a-f]+$/i.test(secret);
-  if (isHexadecimal && !hasPattern(secret.toLowerCase())) return secret;
+  if (looksLikeSecret(secret) && !hasPattern(secret.toLowerCase())) return secret;
   const form = `at least ${secretDigitsMin} random hexadecimal digits`;
   const remedy = "generate it with `mosaik keygen --network-secret`";
   throw new RangeError(`${name} could be guessed: expected ${form}; ${remedy}`);
+}
+
+/** True if a text has the form of a secret or a key. An error must not repeat it, even if it was given as a path. */
+export function looksLikeSecret(text: string): boolean {
+  return text.length >= secretDigitsMin && /^[0-9a-f]+$/i.test(text);
 }
 
 /**

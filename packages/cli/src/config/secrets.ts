@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { parseSecretKey } from "@mosaik/transport/advanced";
+import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/advanced";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 
@@ -26,8 +26,9 @@ export async function readSecret(
   if (text !== undefined) return notEmpty(text, "the option");
   if (file === "-") return notEmpty(await readInput(environment), "standard input");
   if (file !== undefined) return notEmpty(readText(environment, file), file);
-  if (env !== undefined) return notEmpty(environment.env[env] ?? "", `the variable ${env}`);
-  return undefined;
+  if (env === undefined) return undefined;
+  if (looksLikeSecret(env)) throw misplacedSecret("the name of a variable");
+  return notEmpty(environment.env[env] ?? "", `the variable ${env}`);
 }
 
 /** Reads all of standard input. */
@@ -46,9 +47,14 @@ export function readText(environment: Environment, file: string): string {
   try {
     return readFileSync(resolve(environment.cwd, file), "utf8");
   } catch (cause) {
+    if (looksLikeSecret(file)) throw misplacedSecret("the path of a file");
     const reason = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
     throw new CliError("FILE_ERROR", `${file} cannot be read: ${reason}`, { cause });
   }
+}
+
+function misplacedSecret(expected: string): CliError {
+  return new CliError("USAGE", `expected ${expected}, but got what seems to be a secret`);
 }
 
 function notEmpty(text: string, where: string): string {
