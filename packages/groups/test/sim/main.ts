@@ -52,6 +52,7 @@ const { runCampaign } = await import("./campaign.ts");
 const { seedsForGoals } = await import("./goals.ts");
 const { shrink } = await import("./shrink.ts");
 const { failureReport } = await import("./failure-report.ts");
+await import("../../src/member/index.ts"); // a node would load it only when it joins a group
 checkPlanted();
 
 async function replay(plan: SimPlan): Promise<boolean> {
