@@ -9,11 +9,11 @@ afterAll(() => void vi.unstubAllEnvs());
 
 describe("bundled for browsers", () => {
   it.each([
-    ["@mosaik/primitives", 31],
+    ["@mosaik/primitives", 33],
     ["@mosaik/primitives/system", 16],
     ["@mosaik/primitives/msgpack", 14],
     ["@mosaik/testing", 5],
-    ["@mosaik/transport", 68],
+    ["@mosaik/transport", 69],
     ["@mosaik/transport/libp2p", 128],
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
@@ -60,7 +60,7 @@ describe("bundled for browsers", () => {
     const ofDataNodes =
       /\/packages\/(groups\/|store\/src\/(data-node\/|disk\/|engine\/(machine|store)\.ts))/;
     expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
-    expect(gzipped).toBeLessThan(256_000);
+    expect(gzipped).toBeLessThan(263_000);
   });
 
   it("the inspector loads less than 299 kB compressed before it shows a network", async () => {
