@@ -83,7 +83,7 @@ test("an operator gets back to the state before an entry that ends the data node
   const fatal = notes.set("a", "planted-exit").catch((error: unknown) => error);
   await whenState("halted", 2);
   // A data node that has just restarted may not know the name yet.
-  const author = `(${client.nameOf(client.peer)}|${client.peer})`;
+  const author = `(${client.nameOf(client.peer)} \\(${client.peer.slice(0, 8)}\\)|${client.peer})`;
   const named = new RegExp(`entry \\d+ of the log, which peer ${author} wrote`);
   await expect(notes.get("a")).rejects.toThrow(named);
   expect((await mosaik("status", "--json")).out).toContain(

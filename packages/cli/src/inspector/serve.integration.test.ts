@@ -100,7 +100,8 @@ const readNode = { kind: "read", id: 2, inspection: 1, name: "node", version: 1 
 test("a page learns the catalog, and reads a node that listens only on TCP", async () => {
   using page = await openPage(server.url);
   expect(await page.ask(open)).toMatchObject({ kind: "value", value: { mayAct: false } });
-  expect(await page.ask(readNode)).toMatchObject({ value: { tags: ["station"] } });
+  const tags = ["station", expect.stringMatching(/^process=/)];
+  expect(await page.ask(readNode)).toMatchObject({ value: { tags } });
   expect(page.heard.slice(0, 4)).toMatchObject([
     { kind: "began", network: "served", me: node.peer },
     { kind: "entry", peer: node.peer },
