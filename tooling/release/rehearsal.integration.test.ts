@@ -332,7 +332,8 @@ describe("the mosaik command, installed into an empty folder", () => {
       const [line = ""] = await once(createInterface({ input: node.stdout }), "line");
       const { invite, peer }: { invite: string; peer: string } = JSON.parse(line);
       const listed = JSON.parse(await mosaik("peers", "ls", "--json", "--network", invite));
-      expect(listed).toMatchObject({ v: 1, peers: [{ peer, tags: ["station"] }] });
+      const tags = [expect.stringMatching(/^process=mosaik@/), "station"];
+      expect(listed).toMatchObject({ v: 1, peers: [{ peer, tags }] });
     } finally {
       node.kill("SIGTERM");
     }

@@ -155,7 +155,7 @@ describe("mosaik inspect where a secret and tickets are required", () => {
     await page.getByRole("navigation").getByRole("link", { name: "Nodes" }).click();
     await page
       .locator("main")
-      .getByRole("link", { name: data.peer.slice(0, 8) })
+      .getByRole("link", { name: data.nameOf(data.peer) })
       .first()
       .click();
     await page.getByText("Signed entry").waitFor();
