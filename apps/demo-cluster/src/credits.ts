@@ -13,7 +13,7 @@ export function takeCredit(node: Node, name: string): Promise<void> {
     const [pool = 0, own = 0] = await Promise.all([balances.get("pool"), balances.get(name)]);
     await balances.set("pool", pool - 1);
     await balances.set(name, own + 1);
-    await tx.open(Transfers).increment();
+    await tx.open(Transfers).incrementAtCommit();
   });
 }
 
