@@ -25,7 +25,9 @@ export async function startHandlers(node: Node, ship: Ship): Promise<void> {
       if (order?.state !== "accepted") return; // an earlier run has shipped it
       await ship(orderId, order, run.signal);
       // This commits only while the run still holds its job.
-      await run.transaction((tx) => tx.open(Orders).set(orderId, { ...order, state: "shipped" }));
+      await run.transaction(async (tx) => {
+        await tx.open(Orders).update(orderId, (latest) => ({ ...latest, state: "shipped" }));
+      });
     },
     { concurrency: 16 },
   );
