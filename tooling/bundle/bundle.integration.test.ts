@@ -71,7 +71,6 @@ describe("bundled for browsers", () => {
     expect(later.map((module) => module.replace(/.*\/screens\//, "")).sort()).toEqual([
       "data.tsx",
       "metrics/metrics.tsx",
-      "playground/playground.tsx",
       "queues.tsx",
       "stream-detail.tsx",
     ]);

@@ -3,7 +3,6 @@ import { Connect } from "./connect.tsx";
 import { Events } from "./events.tsx";
 import { Functions } from "./functions.tsx";
 import { Groups } from "./groups.tsx";
-import { Latency } from "./latency.tsx";
 import { lazy } from "./lazy.tsx";
 import { NodeScreen } from "./node.tsx";
 import { Overview } from "./overview.tsx";
@@ -116,15 +115,6 @@ const eventsScreen: Screen = {
   component: Events,
 };
 
-/** Round-trip times between all pairs. */
-const latencyScreen: Screen = {
-  id: "latency",
-  title: "Latency",
-  key: "l",
-  icon: "M2 2h4v4H2zM6 6h4v4H6zM10 10h4v4h-4zM10 2h4v4h-4zM2 10h4v4H2z",
-  component: Latency,
-};
-
 /** Metrics of nodes over time. */
 const metricsScreen: Screen = {
   id: "metrics",
@@ -132,16 +122,6 @@ const metricsScreen: Screen = {
   key: "m",
   icon: "M2 14V2M2 14h12M4.5 11l3-4 2.5 2.5L14 4",
   component: lazy(async () => (await import("./metrics/metrics.tsx")).Metrics),
-};
-
-/** A cluster within the page for trying out failures. */
-const playgroundScreen: Screen = {
-  id: "playground",
-  title: "Playground",
-  key: "p",
-  icon: "M6 2h4M7 2v4L3 13a1 1 0 0 0 1 1.3h8A1 1 0 0 0 13 13L9 6V2M5 10h6",
-  standsAlone: true,
-  component: lazy(async () => (await import("./playground/playground.tsx")).Playground),
 };
 
 /** All screens, in the order of the navigation. */
@@ -156,7 +136,5 @@ export const screens: readonly Screen[] = [
   dataScreen,
   queuesScreen,
   eventsScreen,
-  latencyScreen,
   metricsScreen,
-  playgroundScreen,
 ];

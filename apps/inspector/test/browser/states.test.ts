@@ -17,7 +17,6 @@ const screens = [
   { letter: "k", none: "No data nodes" },
   { letter: "q", none: "No queues" },
   { letter: "e", none: "No events" },
-  { letter: "l", none: "No measurements yet" },
   { letter: "m", none: "No metrics" },
 ] as const;
 
@@ -128,7 +127,7 @@ describe("a group", () => {
 
 describe("a screen whose code is not there yet", () => {
   it("shows that it loads, then itself", async () => {
-    const { page, faults } = await rig.open();
+    const { page, faults } = await show(began);
     let arrive = (): void => {};
     const arrived = new Promise<void>((resolve) => {
       arrive = resolve;
@@ -138,19 +137,19 @@ describe("a screen whose code is not there yet", () => {
       await route.fallback();
     });
     await page.keyboard.press("g");
-    await page.keyboard.press("p");
+    await page.keyboard.press("m");
     await page.getByRole("status", { name: "Loading" }).waitFor();
     arrive();
-    await page.getByRole("heading", { name: "Playground" }).waitFor();
+    await page.getByRole("heading", { name: "Metrics" }).waitFor();
     expect(faults).toEqual([]);
     await page.context().close();
   });
 
   it("says why where it cannot be loaded", async () => {
-    const { page } = await rig.open();
+    const { page } = await show(began);
     await page.route("**/*.js", (route) => route.abort());
     await page.keyboard.press("g");
-    await page.keyboard.press("p");
+    await page.keyboard.press("m");
     await says(page, "This screen could not be loaded");
     await page.context().close();
   });

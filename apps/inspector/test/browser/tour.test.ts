@@ -27,6 +27,7 @@ const stops: readonly Stop[] = [
     "Signed entry",
     "summaries",
     "mosaik/keyspace",
+    "Round trip",
     "Attempts to connect",
   ),
   at("g", "groups", "ledger", "3 of 3"),
@@ -40,9 +41,7 @@ const stops: readonly Stop[] = [
   at("q", "queues", "repairs", "Longest wait", "Schedules"),
   one("repairs", "queue", "the paint is empty", "Retry failed jobs"),
   at("e", "events", "joined the network", "Save recording"),
-  at("l", "latency", "Round trip", "slow-reader"),
   at("m", "metrics", "Copy PromQL", "by node"),
-  at("p", "playground", "node-1", "leads in term", "Kill"),
   at("c", "connect", "to its server: connected", "weather"),
 ];
 
@@ -53,10 +52,10 @@ const themes = ["light", "dark"] as const;
 const wide = { width: 1280, height: 800 };
 const phone = { width: 390, height: 800 };
 
-/** Tables that are wider than the page, so that their last columns are cut off. A matrix is scrolled. */
+/** Tables that are wider than the page, so that their last columns are cut off. */
 function cutOff(page: Page): Promise<string[]> {
   return page
-    .locator("main .table:not(.matrix)")
+    .locator("main .table")
     .evaluateAll((tables) =>
       tables
         .filter(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)
