@@ -4,10 +4,20 @@ import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname, join, sep } from "node:path";
-import { checkOptions, MosaikError, type OptionNames, onAbort } from "@mosaik/primitives";
+import { buffer } from "node:stream/consumers";
+import {
+  checkOptions,
+  isMosaikError,
+  MosaikError,
+  type OptionNames,
+  onAbort,
+  superjsonCodec,
+  validate,
+} from "@mosaik/primitives";
 import { WebSocketServer } from "ws";
-import type { CliNode } from "../network/join.ts";
 import { forward } from "./forward.ts";
+import type { InspectorNode, Procedure } from "./procedure.ts";
+import { procedures } from "./procedures/index.ts";
 import { InspectorRequestMessage } from "./wire.ts";
 
 /** Options of {@link serveInspector}. */
@@ -77,7 +87,7 @@ const headers = {
  * @throws `LISTEN_FAILED` if the port cannot be used.
  */
 export async function serveInspector(
-  node: CliNode,
+  node: InspectorNode,
   options: ServeInspectorOptions,
 ): Promise<InspectorServer> {
   checkOptions("serveInspector()", options, optionNames);
@@ -99,6 +109,24 @@ export async function serveInspector(
     if (links.delete(request.url ?? "")) return reply(302, { location: `/${token}/` });
     const path = secretPathOf(request);
     if (path === undefined) return reply(403);
+    if (request.method === "POST") {
+      const table: Record<string, Procedure> = procedures;
+      const name = path.slice("api/".length);
+      const procedure = Object.hasOwn(table, name) ? table[name] : undefined;
+      if (procedure === undefined) return reply(405);
+      try {
+        const decoded = superjsonCodec.decode(await buffer(request));
+        const input = decoded.ok ? validate(procedure.input, decoded.value) : decoded;
+        if (!input.ok) throw input.error;
+        const context = { node, key: options.key, signal: AbortSignal.timeout(30_000) };
+        const value = await procedure.run(input.value, context);
+        return reply(200, {}, superjsonCodec.encode({ ok: true, value }));
+      } catch (error) {
+        const code = isMosaikError(error) ? error.code : "INTERNAL";
+        const message = error instanceof Error ? error.message : String(error);
+        return reply(200, {}, superjsonCodec.encode({ ok: false, code, message }));
+      }
+    }
     let folder: string;
     try {
       folder = await options.folder();
@@ -175,7 +203,7 @@ function refusal({ headers, method }: IncomingMessage): number | undefined {
   if (origin !== undefined && origin !== `http://${host}`) return 403;
   const site = headers["sec-fetch-site"];
   if (site !== undefined && site !== "same-origin" && site !== "none") return 403;
-  return method === "GET" || method === "HEAD" ? undefined : 405;
+  return method === "GET" || method === "HEAD" || method === "POST" ? undefined : 405;
 }
 
 function newToken(): string {

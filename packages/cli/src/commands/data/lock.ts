@@ -67,7 +67,7 @@ export async function runLocked(
   throw new Exit(exitCode);
 }
 
-function startClient(init: BaseInit) {
+export function startClient(init: BaseInit) {
   return composeNode({
     ...init,
     services: { discovery: discovery(), diagnostics: diagnostics(), ...keyspaceClient() },

@@ -1,0 +1,23 @@
+import type * as v from "valibot";
+import type { Procedure } from "../procedure.ts";
+import { nodeProcedures } from "./nodes.ts";
+
+/** Everything that the page can ask its server to do, by name. Each subject has a file in this folder. */
+export const procedures = {
+  ...nodeProcedures,
+} satisfies Record<string, Procedure>;
+
+type Procedures = typeof procedures;
+
+type NameOf<Kind> = {
+  [Name in keyof Procedures]: Procedures[Name]["kind"] extends Kind ? Name : never;
+}[keyof Procedures];
+
+/** The name of a procedure that only reads. */
+export type ReadName = NameOf<"read">;
+/** The name of a procedure that changes something. */
+export type ChangeName = NameOf<"change">;
+/** What the page passes to a procedure. */
+export type InputOf<Name extends keyof Procedures> = v.InferInput<Procedures[Name]["input"]>;
+/** What a procedure returns. */
+export type OutputOf<Name extends keyof Procedures> = Awaited<ReturnType<Procedures[Name]["run"]>>;
