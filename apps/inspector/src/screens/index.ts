@@ -1,4 +1,7 @@
+import { keyspaceMachineName } from "@mosaik/store";
 import type { ComponentType } from "preact";
+import { sharedDataOf } from "../model/data.ts";
+import type { View } from "../model/view.ts";
 import { Connect } from "./connect.tsx";
 import { Events } from "./events.tsx";
 import { Functions } from "./functions.tsx";
@@ -20,12 +23,17 @@ export interface Screen {
   readonly icon: string;
   /** True if it works without a network or a recording. */
   readonly standsAlone?: boolean;
+  /**
+   * True if the network uses the screen's feature. The navigation lists the screen from then on, and its address and
+   * its key always work. It may read signals. Default: the screen is always listed.
+   */
+  readonly isInUse?: (view: View) => boolean;
   /** Renders the screen. */
   readonly component: ComponentType;
 }
 
 /** The way from this page to the network, and recordings. */
-const connectScreen: Screen = {
+export const connectScreen: Screen = {
   id: "connect",
   title: "Connection",
   key: "c",
@@ -35,7 +43,7 @@ const connectScreen: Screen = {
 };
 
 /** The state of the network, its problems and last events. */
-const overviewScreen: Screen = {
+export const overviewScreen: Screen = {
   id: "overview",
   title: "Overview",
   key: "o",
@@ -67,6 +75,7 @@ const groupsScreen: Screen = {
   title: "Groups",
   key: "g",
   icon: "M8 1.8l5.6 4.1-2.1 6.6H4.5L2.4 5.9zM8 6.2v2.6M8 8.8l2.2 1.4M8 8.8l-2.2 1.4",
+  isInUse: ({ groups }) => groups.some(({ name }) => name !== keyspaceMachineName),
   component: Groups,
 };
 
@@ -76,6 +85,7 @@ const streamsScreen: Screen = {
   title: "Streams",
   key: "s",
   icon: "M1.5 5.5c2.2-3 4.3-3 6.5 0s4.3 3 6.5 0M1.5 10.5c2.2-3 4.3-3 6.5 0s4.3 3 6.5 0",
+  isInUse: ({ streams }) => streams.length > 0,
   component: Streams,
 };
 
@@ -85,6 +95,7 @@ const functionsScreen: Screen = {
   title: "Functions",
   key: "f",
   icon: "M2 5h9M8.5 2.5 11 5 8.5 7.5M14 11H5M7.5 8.5 5 11l2.5 2.5",
+  isInUse: ({ functions }) => functions.length > 0,
   component: Functions,
 };
 
@@ -94,6 +105,7 @@ const dataScreen: Screen = {
   title: "Data",
   key: "k",
   icon: "M2.5 4c0-1.2 2.5-2 5.5-2s5.5.8 5.5 2-2.5 2-5.5 2-5.5-.8-5.5-2zM2.5 4v8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2V4M2.5 8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2",
+  isInUse: ({ snapshot }) => sharedDataOf(snapshot) !== undefined,
   component: lazy(async () => (await import("./data.tsx")).Data),
 };
 
@@ -103,6 +115,8 @@ const queuesScreen: Screen = {
   title: "Queues",
   key: "q",
   icon: "M2 4.5v7M5 4.5v7M8 4.5v7M10.5 8h4M12.5 6l2 2-2 2",
+  isInUse: ({ snapshot }) =>
+    sharedDataOf(snapshot)?.collections.some(({ kind }) => kind === "queue") === true,
   component: lazy(async () => (await import("./queues.tsx")).Queues),
 };
 
@@ -124,17 +138,17 @@ const metricsScreen: Screen = {
   component: lazy(async () => (await import("./metrics/metrics.tsx")).Metrics),
 };
 
-/** All screens, in the order of the navigation. */
+/** All screens, in the order of the navigation: first what the application does, and then the nodes that do it. */
 export const screens: readonly Screen[] = [
-  connectScreen,
   overviewScreen,
-  topologyScreen,
-  nodeScreen,
-  groupsScreen,
+  queuesScreen,
+  dataScreen,
   streamsScreen,
   functionsScreen,
-  dataScreen,
-  queuesScreen,
+  groupsScreen,
+  topologyScreen,
+  nodeScreen,
   eventsScreen,
   metricsScreen,
+  connectScreen,
 ];
