@@ -1,81 +1,120 @@
-import type { Action } from "@mosaik/transport/advanced";
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
-import { inspectionOf } from "../shell/app.ts";
-import { route } from "../shell/route.ts";
+import { useEffect, useId, useRef } from "preact/hooks";
 
-/** A button that runs an action on a node after a confirmation. Disabled unless the inspector is an operator of that node. */
-export function ActionButton<Input, Output>(props: {
-  readonly peer: string;
-  readonly action: Action<Input, Output>;
-  readonly input: () => Input;
+/** What a button does and says. */
+export interface ActionProps {
+  /** The name of the button. No other button on the screen may have it, so name the subject: "Retry 12 failed jobs". */
   readonly label: string;
-  readonly question: string;
-  /** Marks an action that is easily mistaken for a harmless one. */
-  readonly isDangerous?: boolean;
-  /** Formats the result. */
-  readonly describe: (output: Output) => string;
+  /** Asks for a confirmation with this text. Without it or `discards`, the action runs at once. */
+  readonly question?: string | undefined;
+  /** Makes the action dangerous, and says what is lost for good: "all 1,200 entries of orders". */
+  readonly discards?: string | undefined;
+  /** Disables the button, and says why. */
+  readonly disabledBecause?: string | undefined;
+  /** Inputs of the action, which stand before the button. */
   readonly children?: ComponentChildren;
-}) {
-  const { peer, action, input, label, question, isDangerous, describe, children } = props;
-  const isConfirming = useSignal(false);
-  const outcome = useSignal("");
-  const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => {
-    if (isConfirming.value) dialog.current?.showModal();
-    else dialog.current?.close();
-  }, [isConfirming.value]);
-  const inspection = inspectionOf(peer);
-  const may =
-    inspection?.mayAct === true &&
-    inspection.actions.has(action.name) &&
-    route.value.at === undefined;
+}
+
+type Progress =
+  | { readonly state: "idle" | "confirming" | "running" }
+  | { readonly state: "done" | "failed"; readonly text: string };
+
+/**
+ * A button that runs an action. It shows the text that `run` resolves with, or the error. A dangerous action belongs
+ * in a {@link DangerZone}.
+ */
+export function ActionButton(props: ActionProps & { readonly run: () => Promise<unknown> }) {
+  const { label, question, discards, disabledBecause, run, children } = props;
+  const progress = useSignal<Progress>({ state: "idle" });
   const act = async (): Promise<void> => {
-    isConfirming.value = false;
-    outcome.value = "…";
+    progress.value = { state: "running" };
     try {
-      const output = await inspection?.act(action, input());
-      outcome.value = output === undefined ? "" : describe(output);
+      const result = await run();
+      progress.value = { state: "done", text: typeof result === "string" ? result : "" };
     } catch (error) {
-      outcome.value = error instanceof Error ? error.message : String(error);
+      const text = error instanceof Error ? error.message : String(error);
+      progress.value = { state: "failed", text };
     }
   };
-  const confirm = (yes: boolean) => (): void => {
-    isConfirming.value = yes;
+  const press = (): void => {
+    if (question === undefined && discards === undefined) void act();
+    else progress.value = { state: "confirming" };
   };
+  const answer = (isConfirmed: boolean): void => {
+    if (isConfirmed) void act();
+    else progress.value = { state: "idle" };
+  };
+  const now = progress.value;
   return (
-    <span class="act">
+    <div class="act">
       {children}
       <button
         type="button"
-        class={isDangerous ? "danger" : undefined}
-        disabled={!may}
-        title={
-          may
-            ? undefined
-            : "This needs the operate:node grant. Start mosaik inspect with --authority-key."
-        }
-        onClick={confirm(true)}
+        class={discards === undefined ? undefined : "danger"}
+        disabled={disabledBecause !== undefined || now.state === "running"}
+        title={disabledBecause}
+        onClick={press}
       >
         {label}
       </button>
-      <span role="status">{outcome.value}</span>
-      <dialog ref={dialog} aria-label={label} onClose={confirm(false)}>
-        <p>{question}</p>
-        <p class="buttons">
-          <button type="button" onClick={confirm(false)}>
-            Cancel
-          </button>
-          <button
-            type="button"
-            class={isDangerous ? "danger" : "primary"}
-            onClick={() => void act()}
-          >
-            {label}
-          </button>
+      {discards !== undefined && <span class="discards">Discards {discards}.</span>}
+      <span role="status" class={now.state}>
+        {now.state === "running" ? "…" : "text" in now && now.text}
+      </span>
+      {now.state === "confirming" && (
+        <Confirmation label={label} question={question} discards={discards} onAnswer={answer} />
+      )}
+    </div>
+  );
+}
+
+function Confirmation(props: ActionProps & { readonly onAnswer: (isConfirmed: boolean) => void }) {
+  const { label, question, discards, onAnswer } = props;
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  // Both buttons close the dialog, as Escape does, so that the browser gives the focus back.
+  return (
+    <dialog
+      ref={dialog}
+      class="confirmation"
+      aria-label={label}
+      onClose={() => onAnswer(dialog.current?.returnValue === "yes")}
+    >
+      <h2>{label}?</h2>
+      {question !== undefined && <p>{question}</p>}
+      {discards !== undefined && (
+        <p class="notice error">
+          This discards <strong>{discards}</strong>. It cannot be undone.
         </p>
-      </dialog>
-    </span>
+      )}
+      <p class="buttons">
+        <button type="button" onClick={() => dialog.current?.close("no")}>
+          Go back
+        </button>
+        <button
+          type="button"
+          class={discards === undefined ? "primary" : "danger"}
+          onClick={() => dialog.current?.close("yes")}
+        >
+          Yes, {label.charAt(0).toLowerCase() + label.slice(1)}
+        </button>
+      </p>
+    </dialog>
+  );
+}
+
+/** The area at the end of a screen or panel that keeps dangerous actions apart from the others. */
+export function DangerZone(props: {
+  /** Two areas on one screen need different titles. */
+  readonly title?: string;
+  readonly children: ComponentChildren;
+}) {
+  const id = useId();
+  return (
+    <section class="danger-zone" aria-labelledby={id}>
+      <h2 id={id}>{props.title ?? "Danger zone"}</h2>
+      {props.children}
+    </section>
   );
 }

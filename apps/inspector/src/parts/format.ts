@@ -31,21 +31,48 @@ export function formatRtt(ms: number | undefined): string {
   return ms < 10 ? `${ms.toFixed(1)} ms` : `${Math.round(ms)} ms`;
 }
 
-/** Formats a time of day with milliseconds. */
-export function formatClock(at: number): string {
+/** The viewer's time zone at a time, as `UTC`, `UTC+1` or `UTC-3:30`. Abbreviations such as CST are ambiguous. */
+export function formatZone(at: number): string {
+  const minutes = -Math.round(new Date(at).getTimezoneOffset());
+  if (minutes === 0 || Number.isNaN(minutes)) return "UTC";
+  const [hours, rest] = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
+  return `UTC${minutes > 0 ? "+" : "-"}${hours}${rest === 0 ? "" : `:${pad(rest)}`}`;
+}
+
+/** Formats a time of day without its zone. It is only for the axis of a chart whose caption names the zone. */
+export function formatTick(at: number): string {
   const date = new Date(at);
-  const pad = (value: number, length = 2): string => String(value).padStart(length, "0");
-  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map((each) => pad(each));
-  return `${time.join(":")}.${pad(date.getMilliseconds(), 3)}`;
+  return `${pad(date.getHours())}:${pad(date.getMinutes())}:${pad(date.getSeconds())}`;
 }
 
-/** Formats a time as ISO 8601. */
+/** Formats a time of day for a live log, as `14:05:09.120 UTC+1`. */
+export function formatClock(at: number): string {
+  return `${formatTick(at)}.${pad(new Date(at).getMilliseconds(), 3)} ${formatZone(at)}`;
+}
+
+/** Formats a time as ISO 8601. It is empty for a time out of range, which a peer may have sent. */
 export function formatMoment(at: number): string {
-  return new Date(at).toISOString();
+  return new Date(at).toJSON() ?? "";
 }
 
-/** Formats a time that may be far from now, in the viewer's time zone, or a dash if there is none. */
+/** Formats a time as `2026-03-01 14:05:09 UTC+1`, or a dash if there is none. */
 export function formatDateTime(at: number | undefined): string {
-  // The Swedish form is ISO 8601 without the T. Unlike `toISOString`, this does not throw for a time out of range.
-  return at === undefined ? "–" : new Date(at).toLocaleString("sv-SE");
+  // The Swedish form is ISO 8601 without the T.
+  return at === undefined ? "–" : `${new Date(at).toLocaleString("sv-SE")} ${formatZone(at)}`;
+}
+
+/** Formats the distance of a time from now in one unit, as `3 min ago` or `in 2 h`. */
+export function formatAge(at: number, now: number): string {
+  const seconds = Math.floor(Math.abs(now - at) / 1_000);
+  // The page's clock advances once a second, so what has just happened may seem to lie ahead.
+  if (seconds < 2) return "now";
+  let span = `${formatCount(Math.floor(seconds / 86_400))} d`;
+  if (seconds < 60) span = `${seconds} s`;
+  else if (seconds < 3_600) span = `${Math.floor(seconds / 60)} min`;
+  else if (seconds < 2 * 86_400) span = `${Math.floor(seconds / 3_600)} h`;
+  return at < now ? `${span} ago` : `in ${span}`;
+}
+
+function pad(value: number, length = 2): string {
+  return String(value).padStart(length, "0");
 }

@@ -10,10 +10,10 @@ import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { sharedDataOf } from "../model/data.ts";
 import { sanitize } from "../model/sanitize.ts";
-import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { Field } from "../parts/field.tsx";
 import { formatBytes, formatClock, formatDateTime } from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Pager } from "../parts/pager.tsx";
 import { Link } from "../parts/peer.tsx";
 import { ScreenFrame, SectionStatus } from "../parts/states.tsx";
@@ -67,7 +67,7 @@ export function CollectionDetail({ collection, peer }: Props) {
         </>
       )}
       <div class="act">
-        <ActionButton
+        <NodeActionButton
           peer={peer}
           action={DropCollectionAction}
           input={() => ({ collection: name })}
@@ -240,7 +240,7 @@ function Edit({ collection: { name, kind }, peer }: Props) {
         <Field label="TTL in seconds" text={ttl} />
       </div>
       <div class="act">
-        <ActionButton
+        <NodeActionButton
           peer={peer}
           action={EditEntriesAction}
           input={() => ({ collection: name, change: "set" as const, entries: [filled()] })}
@@ -248,7 +248,7 @@ function Edit({ collection: { name, kind }, peer }: Props) {
           question={`${what} will be ${setting}, and ${expiry}. The value is not checked against a schema. Continue?`}
           describe={describe}
         />
-        <ActionButton
+        <NodeActionButton
           peer={peer}
           action={EditEntriesAction}
           input={() => ({ collection: name, change: "delete" as const, entries: [keyed()] })}

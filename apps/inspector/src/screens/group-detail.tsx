@@ -6,10 +6,16 @@ import { commandTimesOf } from "../model/command-times.ts";
 import { nameIn, writerIn } from "../model/identity.ts";
 import { leaderTermsOf } from "../model/leader-terms.ts";
 import { sanitize } from "../model/sanitize.ts";
-import { ActionButton } from "../parts/action-button.tsx";
 import { CatchUpBar } from "../parts/catch-up.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatBytes, formatClock, formatCount, formatRtt } from "../parts/format.ts";
+import {
+  formatBytes,
+  formatClock,
+  formatCount,
+  formatDateTime,
+  formatRtt,
+} from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
 import { Id, SafeText } from "../parts/text.tsx";
@@ -26,7 +32,7 @@ const columns: readonly Column<ObservedMember>[] = [
     cell: ({ peer, own, voting, kind }) => {
       const gone = view.value.missing.find(({ id }) => id === peer);
       if (gone !== undefined)
-        return <strong class="bad">missing since {formatClock(gone.heardAt).slice(0, 8)}</strong>;
+        return <strong class="bad">missing since {formatDateTime(gone.heardAt)}</strong>;
       const role =
         own === undefined ? "not inspectable" : own.state === "running" ? own.role : own.state;
       return `${role}, ${voting ? "voter" : "learner"}${kind === "data" ? "" : `, ${kind}`}`;
@@ -146,7 +152,7 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
         keyOf={({ id }) => id}
       />
       {leader !== undefined && (
-        <ActionButton
+        <NodeActionButton
           peer={leader}
           action={StepDownAction}
           input={() => ({
@@ -175,7 +181,7 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
                 ))}
             </select>
           </label>
-        </ActionButton>
+        </NodeActionButton>
       )}
       <div class="columns even">
         <Elections group={group} />

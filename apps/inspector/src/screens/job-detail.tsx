@@ -1,7 +1,7 @@
 import { ChangeQueueAction, type JobReport, JobsSection } from "@mosaik/store";
 import { useEffect, useRef } from "preact/hooks";
-import { ActionButton } from "../parts/action-button.tsx";
 import { formatDateTime } from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { SectionStatus } from "../parts/states.tsx";
 import { SafeText, TextLines } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
@@ -66,7 +66,7 @@ export function JobDetail({ queue, id, peer }: JobPlace) {
               .filter(({ states }) => states.some((state) => state === job.state))
               .filter(({ change }) => change !== "retry" || !job.mustRestart)
               .map(({ change, label, question }) => (
-                <ActionButton
+                <NodeActionButton
                   key={change}
                   peer={peer}
                   action={ChangeQueueAction}

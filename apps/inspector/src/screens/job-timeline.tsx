@@ -9,9 +9,9 @@ import { useSignal } from "@preact/signals";
 import { formatSpan } from "mosaik/internal";
 import { useEffect } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";
-import { ActionButton } from "../parts/action-button.tsx";
 import { Field } from "../parts/field.tsx";
 import { formatDateTime } from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Pager } from "../parts/pager.tsx";
 import { Link } from "../parts/peer.tsx";
 import { SectionStatus } from "../parts/states.tsx";
@@ -175,7 +175,7 @@ function SignalForm({ queue, id, peer, awaited }: JobPlace & { readonly awaited:
     <div class="act">
       <Field label="Signal" text={name} />
       <Field label="Value as JSON" text={value} class="json" />
-      <ActionButton
+      <NodeActionButton
         peer={peer}
         action={SignalJobAction}
         input={() => ({
@@ -224,12 +224,12 @@ function RestartForm(
           ))}
         </select>
       </label>
-      <ActionButton
+      <NodeActionButton
         peer={peer}
         action={RestartJobAction}
         input={() => ({ queue, id, ...(at >= 0 && { fromStep: fromStep.value }) })}
         label="Restart job"
-        isDangerous
+        discards="the results of these steps"
         question={
           `These steps will be discarded: ${discarded}${isPaged ? `, and those on ${at < 0 ? "the other" : "later"} pages` : ""}. ` +
           "They will run again with new idempotency keys, so a payment among them is made again. Continue?"

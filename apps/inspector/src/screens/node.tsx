@@ -15,9 +15,15 @@ import { clockAheadMs } from "mosaik/internal";
 import { nameIn, peersOf, tagsOf } from "../model/identity.ts";
 import { reportOf } from "../model/reports.ts";
 import { type Peer, sectionOf } from "../model/snapshot.ts";
-import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatBytes, formatClock, formatCount, formatRtt } from "../parts/format.ts";
+import {
+  formatBytes,
+  formatClock,
+  formatCount,
+  formatDateTime,
+  formatRtt,
+} from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Link, PeerFacts, PeerLink, Tags } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -38,7 +44,7 @@ function Absent({ id }: { readonly id: string }) {
     );
   }
   return (
-    <Empty title={`Missing since ${formatClock(missing.heardAt).slice(0, 8)}`}>
+    <Empty title={`Missing since ${formatDateTime(missing.heardAt)}`}>
       It disappeared without leaving gracefully: it crashed, froze or was cut off. Start it again,
       or check its connection. Its tags were <Tags of={tagsOf(missing)} />
     </Empty>
@@ -138,7 +144,7 @@ function Logs({ peer }: { readonly peer: Peer }) {
   const { namespaces } = section.value;
   const next = wanted.value ?? namespaces;
   return (
-    <ActionButton
+    <NodeActionButton
       peer={peer.id}
       action={LogNamespacesAction}
       input={() => ({ namespaces: next })}
@@ -156,7 +162,7 @@ function Logs({ peer }: { readonly peer: Peer }) {
           }}
         />
       </label>
-    </ActionButton>
+    </NodeActionButton>
   );
 }
 

@@ -5,9 +5,9 @@ import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn, peersOf } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
 import { lostOf } from "../model/streams.ts";
-import { ActionButton } from "../parts/action-button.tsx";
 import { EventList } from "../parts/event-list.tsx";
 import { formatClock, formatCount, formatRate } from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Link, PeerLink, RoleMark } from "../parts/peer.tsx";
 import { Sparkline } from "../parts/sparkline.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
@@ -116,7 +116,7 @@ function Dismissals({ of }: { readonly of: Problem }) {
         if (remembering === undefined) return null;
         const name = nameIn(snapshot, id);
         return (
-          <ActionButton
+          <NodeActionButton
             key={id}
             peer={remembering.id}
             action={DismissAction}

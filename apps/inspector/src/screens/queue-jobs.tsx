@@ -5,9 +5,9 @@ import {
   JobsSection,
 } from "@mosaik/store";
 import { useSignal } from "@preact/signals";
-import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatCount, formatDateTime } from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Pager } from "../parts/pager.tsx";
 import { SectionStatus } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -171,7 +171,7 @@ export function QueueJobs(props: {
       )}
       <div class="act">
         <RetryFailedJobs key={queue} queue={queue} peer={peer} />
-        <ActionButton
+        <NodeActionButton
           peer={peer}
           action={ChangeQueueAction}
           input={change(isRunning ? "pause" : "resume")}
@@ -193,7 +193,7 @@ export function QueueJobs(props: {
 function RetryFailedJobs({ queue, peer }: { readonly queue: string; readonly peer: string }) {
   const start = useSignal("");
   return (
-    <ActionButton
+    <NodeActionButton
       peer={peer}
       action={ChangeQueueAction}
       input={() => ({ queue, change: "retry" as const, start: start.value })}

@@ -12,9 +12,9 @@ import { nameIn } from "../model/identity.ts";
 import { itemFilter } from "../model/item-filter.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { type ConsumerGroup, consumerGroupsOf } from "../model/streams.ts";
-import { ActionButton } from "../parts/action-button.tsx";
 import { type Column, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatClock, formatCount, formatRate } from "../parts/format.ts";
+import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { isPayloadForm, Payload, type PayloadForm, payloadForms } from "../parts/payload.tsx";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
@@ -404,7 +404,7 @@ export function Publish({
   return (
     <section class="card" aria-labelledby="publish">
       <h2 id="publish">Publish</h2>
-      <ActionButton
+      <NodeActionButton
         peer={producer}
         action={PublishAction}
         input={() => ({ stream: stream.id, item: { json: draft.value } })}
@@ -424,7 +424,7 @@ export function Publish({
             }}
           />
         </label>
-      </ActionButton>
+      </NodeActionButton>
     </section>
   );
 }

@@ -1,13 +1,13 @@
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
-import { formatClock } from "../../parts/format.ts";
+import { formatTick } from "../../parts/format.ts";
 import "uplot/dist/uPlot.min.css";
 
 const height = 260;
 const colors = 8;
 const wholeSeconds = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1_800, 3_600];
 const clocks = (_: uPlot, seconds: readonly number[]): string[] =>
-  seconds.map((each) => formatClock(each * 1_000).slice(0, 8));
+  seconds.map((each) => formatTick(each * 1_000));
 
 /** A line chart over time, in the colours of the theme. */
 export function Chart({

@@ -6,7 +6,7 @@ import type { Edge } from "../../model/edges.ts";
 import { goneCode, nameOf, roleOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
 import { type Column, DataTable } from "../../parts/data-table.tsx";
-import { formatClock, formatRate, formatRtt } from "../../parts/format.ts";
+import { formatDateTime, formatRate, formatRtt } from "../../parts/format.ts";
 import { PeerLink, peerColumn } from "../../parts/peer.tsx";
 import { Id, SafeText } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";
@@ -32,7 +32,7 @@ const peerColumns: readonly Column<Peer>[] = [
     by: ({ access }) => access?.state ?? "",
     cell: ({ access, heardAt }) => {
       if (access?.state === "failed" && access.code === goneCode)
-        return <strong class="bad">missing since {formatClock(heardAt).slice(0, 8)}</strong>;
+        return <strong class="bad">missing since {formatDateTime(heardAt)}</strong>;
       return access === undefined ? "–" : accessWords[access.state];
     },
   },
