@@ -9,11 +9,14 @@ const entries = {
   jobs: "src/jobs/index.ts",
   "event-log": "src/event-log/index.ts",
   views: "src/view/index.ts",
+  tools: "src/tools/index.ts",
   "threads-node": "src/jobs/thread/node/index.ts",
   "threads-browser": "src/jobs/thread/browser.ts",
 };
 
 export default defineConfig({
-  ...library(entries, [[entries.index, entries.views, entries.jobs, entries["event-log"]]]),
+  ...library(entries, [
+    [entries.index, entries.views, entries.jobs, entries["event-log"], entries.tools],
+  ]),
   external: ["#threads"], // another module in browsers
 });

@@ -9,6 +9,7 @@ import {
 } from "@mosaik/primitives";
 import { encodedKeyBytesMax } from "../config.ts";
 import { type Key, prefixRange, type Range } from "../engine/table.ts";
+import { anyValue } from "./any-value.ts";
 import { describePlace, invalid, unreadable, type ValuePlace } from "./errors.ts";
 import {
   type CollectionKey,
@@ -86,7 +87,7 @@ export class Keys<K extends CollectionKey> {
 
   /** @throws `UNREADABLE_VALUE` if the key does not fit the schema of this node. */
   decode(encoded: Key): K {
-    const key = decodeKey(encoded);
+    const key = this.#schema === anyValue ? decodeAnyKey(encoded) : decodeKey(encoded);
     const problem = this.#problemOf(key);
     if (problem === undefined) return key as K; // the schema has accepted it
     throw unreadable({ ...this.#place(), key }, problem);
@@ -194,5 +195,14 @@ export class Keys<K extends CollectionKey> {
 
   #place(field: string = this.#field): ValuePlace {
     return { collection: this.#collection, field };
+  }
+}
+
+/** A faulty client may have stored any bytes. A tool reads them as a string, so that they do not hide the other keys. */
+function decodeAnyKey(encoded: Key): CollectionKey {
+  try {
+    return decodeKey(encoded);
+  } catch {
+    return encoded;
   }
 }

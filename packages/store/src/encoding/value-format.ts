@@ -37,6 +37,11 @@ export function wrapCodecBytes(encoded: Uint8Array): Uint8Array {
   return writeBytes((writer) => writer.u8(tags.codec).raw(encoded));
 }
 
+/** A copy of the bytes that a codec has written, or of the whole stored value if it is malformed. */
+export function unwrapCodecBytes(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes[0] === tags.codec ? bytes.subarray(1) : bytes);
+}
+
 /** The stored form of a value, without any schema. @throws `INVALID_VALUE` if the codec cannot encode it. */
 export function encodeValue(codec: Codec, value: unknown): Uint8Array {
   if (typeof value === "number" && Number.isFinite(value)) return encodeNumberValue(value);

@@ -8,10 +8,11 @@ import {
   superjsonCodec,
   validate,
 } from "@mosaik/primitives";
+import { anyValue, OpaqueValue } from "./any-value.ts";
 import { invalid, unreadable, type ValuePlace } from "./errors.ts";
 import type { CollectionKey } from "./key-format.ts";
 import type { UnknownFields } from "./unknown-fields.ts";
-import { decodeValue, encodeValue, wrapCodecBytes } from "./value-format.ts";
+import { decodeValue, encodeValue, unwrapCodecBytes, wrapCodecBytes } from "./value-format.ts";
 
 /** The value that a comparison expects. Created by {@link Values.expect}. */
 export interface Expected {
@@ -37,6 +38,7 @@ export class Values<Value> {
   readonly #schema: Schema<Value> | undefined;
   readonly #codec: Codec;
   readonly #field: string;
+  readonly #isOfTool: boolean;
 
   /**
    * @param schema - without a schema, every value that the codec can encode is accepted.
@@ -52,7 +54,8 @@ export class Values<Value> {
     this.unknownFields = unknownFields;
     this.codecId = codec.id;
     this.#collection = collection;
-    this.#schema = schema;
+    this.#isOfTool = schema === anyValue;
+    this.#schema = this.#isOfTool ? undefined : schema;
     this.#codec = codec;
     this.#field = field;
   }
@@ -84,6 +87,7 @@ export class Values<Value> {
   /** A new copy of a stored value, as the schema of this node reads it. @throws `UNREADABLE_VALUE`. */
   decode(bytes: Uint8Array, key?: CollectionKey): Value {
     const decoded = decodeValue(this.#codec, bytes);
+    if (!decoded.ok && this.#isOfTool) return new OpaqueValue(unwrapCodecBytes(bytes)) as Value; // which is `unknown`
     const read = decoded.ok && this.#schema ? validate(this.#schema, decoded.value) : decoded;
     if (!read.ok) throw unreadable(this.#place(key), read.error);
     if (decoded.ok) this.unknownFields?.noteRead(decoded.value, read.value);

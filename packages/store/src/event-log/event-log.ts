@@ -37,14 +37,15 @@ export class EventLog<Value, Input = Value> {
   readonly #client: KeyspaceClient;
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
-  readonly #retain: LogRetention;
+  /** `undefined` for a tool, which does not know the definition. */
+  readonly #retain: LogRetention | undefined;
 
   /** Use `node.open` instead. */
   constructor(
     client: KeyspaceClient,
     log: CollectionRef,
     format: EventFormat<Value>,
-    retain: LogRetention,
+    retain: LogRetention | undefined,
   ) {
     this.name = log.name;
     this.#client = client;
@@ -211,7 +212,7 @@ export class EventLog<Value, Input = Value> {
 
   /** A first event may have created the log again after it was dropped or lost. If this fails, the next `open` does it. */
   #restoreRetention(appended: Appended | undefined): void {
-    if (appended?.offset !== 0) return;
+    if (appended?.offset !== 0 || this.#retain === undefined) return;
     const setting = call(this.#log, setRetention, { retain: this.#retain, replaces: false });
     this.#client.run(setting).catch(() => {});
   }

@@ -176,6 +176,14 @@ export function defineQueue<Value, Result = unknown, Input = Value, Returned = R
   checkDefineArguments("defineQueue", name, options, queueOptions);
   checkCollectionName(name);
   checkNoSeparator("a queue", name);
+  return queueDefinition(name, options);
+}
+
+/** Like {@link defineQueue}, for a name that was checked. It may be the name of a consumer group. */
+export function queueDefinition<Value, Result, Input, Returned>(
+  name: string,
+  options: QueueOptions<Value, Result, Input, Returned>,
+): QueueDefinition<Value, Result, Input, Returned> {
   const owner = `defineQueue("${name}")`;
   const { schema, result, codec, capacity, duplicateWindowMs = duplicateWindowMsDefault } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);

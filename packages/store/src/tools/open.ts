@@ -1,0 +1,160 @@
+import { type Codec, fail, MosaikError, type Schema } from "@mosaik/primitives";
+import type { WaitOptions } from "../client/client.ts";
+import { checkCollectionName } from "../client/definition.ts";
+import type { Keyspace } from "../client/keyspace.ts";
+import { anyValue } from "../encoding/any-value.ts";
+import type { CollectionKey } from "../encoding/key-format.ts";
+import { findCodec } from "../encoding/value-format.ts";
+import { catalogCollection, lookUpCollection } from "../engine/common-operations.ts";
+import { type CollectionRef, call } from "../engine/operation.ts";
+import type { ConsumerGroup } from "../event-log/consumer-group.ts";
+import { EventFormat } from "../event-log/event-format.ts";
+import { EventLog } from "../event-log/event-log.ts";
+import { parseGroupName } from "../event-log/group-names.ts";
+import { duplicateWindowMsDefault } from "../jobs/config.ts";
+import { queueDefinition } from "../jobs/queue/define-queue.ts";
+import type { Queue } from "../jobs/queue/queue.ts";
+import { defineList, type SharedList } from "../list/list.ts";
+import { defineCell, type SharedCell } from "../map/cell.ts";
+import { defineMap, type SharedMap } from "../map/map.ts";
+import { defineOnce, type SharedOnce } from "../map/once.ts";
+import { defineSet, type SharedSet } from "../map/set.ts";
+import { definePriorityQueue, type SharedPriorityQueue } from "../priority-queue/priority-queue.ts";
+
+/** A queue that was opened by name. It has no `work`, because a worker stores the rules of its definition. */
+export type NamedQueue = Omit<Queue<unknown, unknown>, "work">;
+
+/** An event log that was opened by name. */
+export type NamedLog = Omit<EventLog<unknown>, "work">;
+
+/** What {@link openByName} has found, with the ordinary handle of its kind. */
+export type Opened = { readonly name: string; readonly codec: string } & (
+  | { readonly kind: "map"; readonly handle: SharedMap<CollectionKey> }
+  | { readonly kind: "set"; readonly handle: SharedSet<CollectionKey> }
+  | { readonly kind: "cell"; readonly handle: SharedCell }
+  | { readonly kind: "once"; readonly handle: SharedOnce }
+  | { readonly kind: "list"; readonly handle: SharedList }
+  | { readonly kind: "priority-queue"; readonly handle: SharedPriorityQueue<CollectionKey> }
+  | { readonly kind: "queue"; readonly handle: NamedQueue }
+  | { readonly kind: "event-log"; readonly handle: NamedLog }
+  | {
+      readonly kind: "consumer-group";
+      /** The events that the group has taken, and its dead letters, as jobs whose ids are their offsets. */
+      readonly handle: NamedQueue;
+      readonly group: ConsumerGroup<unknown>;
+    }
+);
+
+/**
+ * Opens a collection, a queue, an event log or a consumer group (`LOG#GROUP`) without its definition. Unlike
+ * `node.open`, it writes nothing, so it neither creates anything nor changes a limit or a retention.
+ *
+ * The handle accepts every key and value, and reads a value that it cannot decode as an `OpaqueValue`. It does not
+ * enforce what only the definition knows: the schema, a capacity, or a default deadline.
+ *
+ * @throws `NOT_FOUND` if nothing has this name, and `NOT_ALLOWED` if this node may neither read it nor list the data.
+ * @example
+ * ```ts
+ * await node.open(defineMap("prices", { schema: z.number() }));
+ * const opened = await openByName(node.data, "prices");
+ * if (opened.kind === "map") await opened.handle.set("nail", 3);
+ * ```
+ */
+export async function openByName(
+  { client }: Pick<Keyspace, "client">,
+  name: string,
+  options?: WaitOptions,
+): Promise<Opened> {
+  checkCollectionName(name);
+  const found = await client.run(call(catalogCollection, lookUpCollection, name), options);
+  if (found === undefined) {
+    const message = `there is no collection, queue or event log "${name}"`;
+    throw new MosaikError("NOT_FOUND", message, { data: { collection: name } });
+  }
+  const { kind } = found;
+  const stored = { name, codec: found.codec };
+  const codec = findCodec(found.codec) ?? missingCodec(found);
+  const key = anyValue as Schema<CollectionKey>; // handles check that a key has one of these types
+  const values = { schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
+  const logOf = (log: string) => {
+    const format = new EventFormat(log, anyValue, codec, duplicateWindowMsDefault);
+    return new EventLog(client, { ...stored, name: log, kind: "event-log" }, format, undefined);
+  };
+  switch (kind) {
+    case "map":
+      return { ...stored, kind, handle: defineMap(name, { ...values, key }).createHandle(client) };
+    case "set":
+      return { ...stored, kind, handle: defineSet(name, { schema: key }).createHandle(client) };
+    case "cell":
+      return { ...stored, kind, handle: defineCell(name, values).createHandle(client) };
+    case "once":
+      return { ...stored, kind, handle: defineOnce(name, values).createHandle(client) };
+    case "list":
+      return { ...stored, kind, handle: defineList(name, values).createHandle(client) };
+    case "priority-queue": {
+      const handle = definePriorityQueue(name, { ...values, key }).createHandle(client);
+      return { ...stored, kind, handle };
+    }
+    case "event-log":
+      return { ...stored, kind, handle: logOf(name) };
+    case "queue": {
+      const definition = queueDefinition(name, { schema: anyValue, result: anyValue, codec });
+      const handle = definition.createHandle(client);
+      const names = parseGroupName(name);
+      if (names === undefined) return { ...stored, kind, handle };
+      const group = logOf(names.log).group(names.group);
+      return { ...stored, kind: "consumer-group", handle, group };
+    }
+    default:
+      throw new MosaikError("INCOMPATIBLE", `"${name}" is a ${kind}, which this release lacks`);
+  }
+}
+
+/**
+ * Opens a job queue, or the jobs of a consumer group, as {@link openByName} does.
+ *
+ * @throws `INCOMPATIBLE` if the name belongs to something else.
+ */
+export async function openQueueByName(
+  data: Pick<Keyspace, "client">,
+  name: string,
+  options?: WaitOptions,
+): Promise<NamedQueue> {
+  const opened = await openByName(data, name, options);
+  if (opened.kind === "queue" || opened.kind === "consumer-group") return opened.handle;
+  throw wrongKind(opened, "a job queue");
+}
+
+/**
+ * Opens an event log, as {@link openByName} does.
+ *
+ * @throws `INCOMPATIBLE` if the name belongs to something else.
+ */
+export async function openLogByName(
+  data: Pick<Keyspace, "client">,
+  name: string,
+  options?: WaitOptions,
+): Promise<NamedLog> {
+  const opened = await openByName(data, name, options);
+  if (opened.kind === "event-log") return opened.handle;
+  throw wrongKind(opened, "an event log");
+}
+
+/** The error for a name that belongs to another kind than a tool expects. */
+export function wrongKind({ name, kind }: Opened, expected: string): MosaikError {
+  const message = `"${name}" is ${kind === "event-log" ? "an" : "a"} ${kind}, not ${expected}`;
+  return new MosaikError("INCOMPATIBLE", message, { data: { collection: name, kind } });
+}
+
+/** Stands in for a codec of the application. Numbers work without it, because they have a stored form of their own. */
+function missingCodec({ codec: id }: CollectionRef): Codec {
+  const error = () =>
+    new MosaikError("INVALID_VALUE", `only the application has its codec, "${id}"`);
+  return {
+    id,
+    encode: () => {
+      throw error();
+    },
+    decode: () => fail(error()),
+  };
+}
