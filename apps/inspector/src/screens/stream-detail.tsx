@@ -347,7 +347,7 @@ export function Sample({
               isPaused.value = !isPaused.value;
             }}
           >
-            {isPaused.value ? "Resume" : "Pause"}
+            {isPaused.value ? "Resume the items" : "Pause the items"}
           </button>
         </div>
       </header>
@@ -376,7 +376,9 @@ export function Sample({
                     aria-label={`Use as template: #${sequence}`}
                     onClick={() => onPick(text)}
                   >
-                    ↧
+                    <svg viewBox="0 0 16 16" width="14" height="14" aria-hidden="true">
+                      <path class="copy" d="M8 2.5v10M4 8.5l4 4 4-4" />
+                    </svg>
                   </button>
                 )}
                 <Payload form={form} text={text} head={head} />

@@ -148,7 +148,7 @@ describe("mosaik inspect where a secret and tickets are required", () => {
     await row.waitFor();
     await page.getByRole("textbox", { name: "Key", exact: true }).fill("nail");
     await page.getByRole("button", { name: "Delete", exact: true }).first().click();
-    await page.getByRole("dialog").getByRole("button", { name: "Delete", exact: true }).click();
+    await page.getByRole("button", { name: /^Yes, / }).click();
     await row.waitFor({ state: "detached" });
     expect(await prices.get("nail")).toBeUndefined();
 

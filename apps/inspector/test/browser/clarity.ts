@@ -10,7 +10,7 @@ export function findUnclear(page: Page): Promise<string[]> {
     const buttons = [...document.querySelectorAll<HTMLElement>("button, [role=button]")].filter(
       (button) => button.checkVisibility() && button.closest("thead") === null,
     );
-    const visibleNames = buttons.map((button) => button.innerText.trim());
+    const visibleNames = buttons.map((button) => button.textContent.trim());
     const accessibleNames = buttons.map((button, at) => button.ariaLabel ?? visibleNames[at]);
     for (const names of [visibleNames, accessibleNames]) {
       const repeated = names.filter((name, at) => name !== "" && names.indexOf(name) !== at);
@@ -18,7 +18,7 @@ export function findUnclear(page: Page): Promise<string[]> {
     }
     for (const button of buttons) {
       if (button.matches(".danger") && button.closest(".danger-zone, dialog") === null)
-        found.push(`the dangerous button "${button.innerText}" does not stand apart`);
+        found.push(`the dangerous button "${button.textContent}" does not stand apart`);
     }
 
     const timeWithoutZone = /(?<![\d:])\d\d:\d\d:\d\d(?![\d:.]*(Z| UTC))/;

@@ -31,7 +31,7 @@ describe("what happens in the network", () => {
     await page.getByText("Command latency").waitFor();
     const was = await leader.textContent();
     await page.getByRole("button", { name: "Transfer leadership" }).first().click();
-    await page.getByRole("dialog").getByRole("button", { name: "Transfer leadership" }).click();
+    await page.getByRole("button", { name: /^Yes, / }).click();
     await leader.filter({ hasNotText: was ?? "", hasText: "aggregator" }).waitFor();
     expect(faults).toEqual([]);
     await page.context().close();
@@ -42,7 +42,7 @@ describe("what happens in the network", () => {
     await page.getByRole("link", { name: "chores" }).click();
     await page.getByText("Error: the paint is empty").waitFor();
     await page.getByRole("button", { name: "Retry failed jobs" }).click();
-    await page.getByRole("dialog").getByRole("button", { name: "Retry failed jobs" }).click();
+    await page.getByRole("button", { name: /^Yes, / }).click();
     await page.getByRole("status").filter({ hasText: "1 sent back" }).waitFor();
     await page.getByRole("combobox", { name: "In the state" }).selectOption("completed");
     await page.getByRole("cell", { name: "paint" }).first().waitFor();
@@ -64,7 +64,7 @@ describe("what happens in the network", () => {
     await search.fill("sa");
     await page.getByRole("button", { name: "sand" }).click();
     await detail.getByRole("button", { name: "Cancel job" }).click();
-    await page.getByRole("dialog").getByRole("button", { name: "Cancel job" }).click();
+    await page.getByRole("button", { name: /^Yes, / }).click();
     await detail.getByText("It is cancelled").waitFor();
     expect(faults).toEqual([]);
     await page.context().close();
@@ -75,7 +75,7 @@ describe("what happens in the network", () => {
     await page.getByRole("link", { name: "latest" }).click();
     const act = async (name: string): Promise<void> => {
       await page.getByRole("button", { name, exact: true }).first().click();
-      await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+      await page.getByRole("button", { name: /^Yes, / }).click();
     };
     await page.getByRole("textbox", { name: "Key", exact: true }).fill("by-hand");
     await page.getByRole("textbox", { name: "Value as JSON" }).fill("4242");
@@ -106,7 +106,7 @@ describe("what happens in the network", () => {
     // A sample takes the first of the items that go together: it may pass over this one.
     for (let attempt = 0; attempt < 10 && !(await passed.isVisible()); attempt++) {
       await page.getByRole("button", { name: "Send an item" }).first().click();
-      await page.getByRole("dialog").getByRole("button", { name: "Send an item" }).click();
+      await page.getByRole("button", { name: /^Yes, / }).click();
       await page.getByRole("status").filter({ hasText: "sent" }).waitFor();
       await passed.waitFor({ timeout: 2_000 }).catch(() => {}); // then once more
     }

@@ -192,13 +192,13 @@ export function nodeShape(page: Page, name: string): Locator {
   return page.locator("g.node", { hasText: name }).locator('path[class^="role-"]');
 }
 
-/** True if screenshots for the docs are enabled: `MOSAIK_PICTURES=1`. */
+/** True if screenshots are enabled: `MOSAIK_PICTURES=1`. */
 export const isPictured: boolean = Boolean(process.env["MOSAIK_PICTURES"]);
 
-/** Takes a picture for the docs, where they are asked for. */
+/** Writes a screenshot to `pictures/`, which git ignores. Copy it to `docs/` only if a page shows it. */
 export async function picture(page: Page, name: string): Promise<void> {
   if (!isPictured) return;
-  const folder = join(import.meta.dirname, "../../docs");
+  const folder = join(import.meta.dirname, "../../pictures");
   mkdirSync(folder, { recursive: true });
   await page.screenshot({ path: join(folder, `${name}.png`) });
 }

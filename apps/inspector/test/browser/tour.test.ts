@@ -1,6 +1,7 @@
 import type { Page } from "playwright";
 import { describe, expect, it } from "vitest";
 import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
+import { findUnclear } from "./clarity.ts";
 import { isPictured, picture, useNetwork } from "./rig.ts";
 
 /** A screen: the letter that leads there, or the link on the screen before, and what it must show. */
@@ -80,6 +81,7 @@ describe("the tour by keyboard", () => {
       for (const text of shows) await page.locator("main").getByText(text).first().waitFor();
       await page.getByText("waiting for the second").waitFor({ state: "detached" });
       if (name === "metrics" && isPictured) await page.waitForTimeout(10_000); // lines, not dots
+      wrong.push(...(await findUnclear(page)).map((each) => `${name}: ${each}`));
       for (const [form, size] of Object.entries({ "": wide, "-phone": phone })) {
         await page.setViewportSize(size);
         for (const theme of isPictured ? themes : []) {

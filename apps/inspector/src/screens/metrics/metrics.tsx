@@ -2,6 +2,7 @@ import { MetricsSection } from "@mosaik/transport/advanced";
 import { useMemo } from "preact/hooks";
 import { nameOf, peersOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
+import { formatZone } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { clock, pastViews, view } from "../../shell/app.ts";
@@ -80,7 +81,8 @@ export function Metrics() {
         <p class="hint">
           <SafeText text={metric.help} max={200} /> In{" "}
           {isCounter ? `${metric.unit} per second` : metric.unit}, by node
-          {peersOf(snapshot).length > linesMax && `; only the first ${linesMax} nodes`}.
+          {peersOf(snapshot).length > linesMax && `; only the first ${linesMax} nodes`}. Times are
+          in {formatZone(Date.now())}.
         </p>
         {isCounter && lines.some(({ samples }) => isUnrated(samples)) && (
           <p class="hint" role="status">
