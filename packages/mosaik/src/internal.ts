@@ -11,7 +11,7 @@ export {
   formatMargin,
   formatSpan,
 } from "./operations/health/format.ts";
-export { earliestStart } from "./operations/health/problem.ts";
+export { earliestStart, formatRemedy } from "./operations/health/problem.ts";
 export { isFallingBehind } from "./operations/health/problems/streams.ts";
 export { assessNetwork, type RoleHealth } from "./operations/health/verdict.ts";
 export type { WatchingNode, WatchNetworkOptions } from "./operations/network-watch.ts";

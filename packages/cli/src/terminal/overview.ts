@@ -1,4 +1,4 @@
-import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
+import { earliestStart, formatMargin, formatRemedy, formatSpan, hasMargin } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, Problem } from "mosaik/operations";
 import { cell, type Line, type Style, widthOf, wrap } from "./text.ts";
 
@@ -17,7 +17,8 @@ export function verdictLine({ state, summary, problems }: NetworkHealth, now: nu
 
 /** The problems of a network, each with its evidence and remedy. */
 function problemLines(problems: readonly Problem[], columns: number): Line[] {
-  return problems.flatMap(({ severity, title, evidence, remedy, since, endedAt }) => {
+  return problems.flatMap((problem) => {
+    const { severity, title, evidence, since, endedAt } = problem;
     const style: Style = endedAt !== undefined ? "dim" : severity === "error" ? "red" : "yellow";
     const time = since === undefined ? "" : `  since ${clockOf(since)}`;
     const over = endedAt === undefined ? "" : `, over at ${clockOf(endedAt)}`;
@@ -29,7 +30,9 @@ function problemLines(problems: readonly Problem[], columns: number): Line[] {
         { text: time + over, style: "dim" },
       ],
       ...wrap(evidence, width).map((text): Line => [{ text: `  ${text}` }]),
-      ...wrap(`→ ${remedy}`, width).map((text): Line => [{ text: `  ${text}`, style: "dim" }]),
+      ...wrap(`→ ${formatRemedy(problem)}`, width).map(
+        (text): Line => [{ text: `  ${text}`, style: "dim" }],
+      ),
     ];
   });
 }

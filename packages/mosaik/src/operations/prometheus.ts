@@ -6,6 +6,7 @@ import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store";
 import { streamsMetrics } from "@mosaik/streams";
 import { topicsMetrics } from "@mosaik/streams/topics";
 import { type MetricsSection, transportMetrics } from "@mosaik/transport/advanced";
+import { formatRemedy } from "./health/problem.ts";
 import type { NetworkHealth } from "./health/verdict.ts";
 
 /** Returns the definitions of all metrics that a node can have, by area. */
@@ -86,8 +87,8 @@ export function formatProblems({ problems }: Pick<NetworkHealth, "problems">): s
   const lines = [
     `# HELP ${problem} 1 for each problem of the network, as mosaik status shows it.`,
     `# TYPE ${problem} gauge`,
-    ...current.map(({ severity, title, remedy }) =>
-      sample(problem, { severity, title, remedy }, 1),
+    ...current.map((one) =>
+      sample(problem, { severity: one.severity, title: one.title, remedy: formatRemedy(one) }, 1),
     ),
     `# HELP ${count} Number of problems of the network.`,
     `# TYPE ${count} gauge`,

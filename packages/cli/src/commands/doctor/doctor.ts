@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { isMosaikError } from "@mosaik/primitives";
+import { formatRemedy } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { hintFor } from "../../error-pages.ts";
@@ -64,9 +65,10 @@ async function lookAround(environment: Environment, options: DoctorOptions): Pro
       const { summary, problems } = await assessOnce(environment, options, session);
       findings.push(passed("seed", "connected to the network"));
       if (problems.length === 0) findings.push(passed("network", summary));
-      for (const { severity, title, evidence, remedy } of problems) {
+      for (const problem of problems) {
+        const { severity, title, evidence } = problem;
         const finding = severity === "error" ? failed : warning;
-        findings.push(finding("network", `${title}: ${evidence}`, remedy));
+        findings.push(finding("network", `${title}: ${evidence}`, formatRemedy(problem)));
       }
     });
   } catch (error) {

@@ -16,6 +16,8 @@ export interface Problem {
   readonly evidence: string;
   /** What to do about it. */
   readonly remedy: string;
+  /** The command with which to begin the remedy. The inspector links to the `subject` instead. */
+  readonly command?: string | undefined;
   /**
    * When it began, in milliseconds since 1970 on the reader's clock, or `undefined` if that is
    * unknown.
@@ -26,8 +28,13 @@ export interface Problem {
    * ends.
    */
   readonly endedAt: number | undefined;
-  /** The node, group or stream that is affected. An empty id means the whole network. */
-  readonly subject: { readonly kind: "node" | "group" | "stream"; readonly id: string };
+  /**
+   * What is affected. A queue and an event log have their name as `id`, and `jobs` is the state of the jobs that need
+   * attention. The id is empty for the shared data, and for a `node` if the whole network is affected.
+   */
+  readonly subject:
+    | { readonly kind: "node" | "group" | "stream" | "data" | "log"; readonly id: string }
+    | { readonly kind: "queue"; readonly id: string; readonly jobs?: "failed" | "declined" };
   /** The peers that cause the problem. They are not reported a second time for its symptoms. */
   readonly causedBy: readonly string[];
 }
@@ -47,6 +54,11 @@ export function found(
   init: Pick<FoundProblem, Required> & Partial<Omit<FoundProblem, Required>>,
 ): FoundProblem {
   return { since: undefined, endedAt: undefined, causedBy: [], graceMs: 0, ...init };
+}
+
+/** The remedy of a problem with its command, for tools that have no links. */
+export function formatRemedy({ remedy, command }: Problem): string {
+  return command === undefined ? remedy : `${remedy}: \`${command}\``;
 }
 
 /** When the oldest of some problems began, or `undefined` if that is unknown. */

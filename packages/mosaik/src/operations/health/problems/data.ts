@@ -33,6 +33,9 @@ export function isDataInMemory({ dataNodes }: NetworkSnapshot): boolean {
 
 const network = { kind: "node", id: "" } as const;
 
+/** What differs between the problems of one queue or consumer group. */
+type Details = Pick<FoundProblem, "subject" | "evidence" | "remedy" | "command">;
+
 function isDataNode({ offers, dataNode }: ObservedNode): boolean {
   return dataNode !== undefined || offers[dataNodeOffer.kind] !== undefined;
 }
@@ -109,14 +112,15 @@ function full({ dataNodes, nameOf }: NetworkSnapshot): FoundProblem[] {
     found({
       id: `data ${level}`,
       severity: isFull ? "error" : "warning",
-      subject: network,
+      subject: { kind: "data", id: "" },
       title: isFull ? "The key space is full" : "The key space is nearly full",
       evidence:
         `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, the quota of ${nameOf(setBy)}` +
         (isFull ? "; writes that add data are refused" : "") +
         (areJobsHeld ? ", and no job starts, because results have used up the reserve" : ""),
       remedy:
-        "delete data (mosaik collections ls shows the sizes), or restart the data nodes one by one with a higher --quota or quotaBytes",
+        "restart the data nodes one by one with a higher --quota or quotaBytes, or delete data from the largest collections",
+      command: "mosaik collections ls",
     }),
   ];
 }
@@ -146,34 +150,37 @@ function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
   for (const { name, deadLetters, stuck, unserved, declined, group } of report?.troubledQueues ??
     []) {
     if (group !== undefined) continue;
-    const warn = (kind: string, texts: Pick<FoundProblem, "title" | "evidence" | "remedy">) =>
-      problems.push(
-        found({ id: `${kind} ${name}`, severity: "warning", subject: network, ...texts }),
-      );
+    const warn = (kind: string, details: Details & Pick<FoundProblem, "title">) =>
+      problems.push(found({ id: `${kind} ${name}`, severity: "warning", ...details }));
     if (deadLetters > 0) {
       warn("dead letters", {
         title: `The queue ${name} has dead letters`,
         evidence: `${countOf(deadLetters, "job")} failed permanently`,
-        remedy: `read the errors with \`mosaik queue jobs ${name}\`, then retry or remove the jobs`,
+        subject: { kind: "queue", id: name, jobs: "failed" },
+        remedy: "read the errors, then retry or remove the jobs",
+        command: `mosaik queue jobs ${name}`,
       });
     }
     if (stuck > 0) {
       warn("stuck handlers", {
         title: `The queue ${name} has stuck handlers`,
-        ...stuckHandlers(stuck),
+        ...stuckHandlers(name, stuck),
       });
     }
     if (declined > 0) {
       warn("declined jobs", {
         title: `The queue ${name} has jobs that its workers cannot run`,
         evidence: `it has ${countOf(declined, "declined job")}, and the oldest has waited for more than a minute`,
-        remedy: `read the reasons with \`mosaik queue jobs ${name} --state declined\`, then roll back or deploy a release that can run the jobs`,
+        subject: { kind: "queue", id: name, jobs: "declined" },
+        remedy: "read the reasons, then roll back or deploy a release that can run the jobs",
+        command: `mosaik queue jobs ${name} --state declined`,
       });
     }
     if (unserved > 0) {
       warn("no worker", {
         title: `The queue ${name} has jobs but no worker`,
         evidence: `it has ${countOf(unserved, "waiting job")}, and the oldest has waited for more than 5 minutes`,
+        subject: { kind: "queue", id: name },
         remedy: "start a worker, or pause the queue if this is intended",
       });
     }
@@ -190,52 +197,76 @@ function ofConsumerGroups({ dataNodes: [report] }: NetworkSnapshot): FoundProble
     const { log, lag, oldestMs, missed, deadLetters, workers } = group;
     const add = (
       what: string,
-      texts: Pick<FoundProblem, "evidence" | "remedy">,
+      details: Details,
       severity: FoundProblem["severity"] = "warning",
     ) => {
       const title = `The consumer group ${group.name} of ${log} ${what}`;
-      problems.push(found({ id: `${what} ${name}`, severity, subject: network, title, ...texts }));
+      problems.push(found({ id: `${what} ${name}`, severity, title, ...details }));
     };
     const backlog = `it is ${countOf(lag, "event")} behind, and the oldest was appended ${formatSpan(oldestMs)} ago`;
     const loss = `the retention has removed ${countOf(missed, "event")} before the group came to them`;
-    const catchUp =
+    const subject = { kind: "log", id: log } as const;
+    const [catchUp, command] =
       workers === 0
-        ? `start a worker, or delete the group if it is no longer used: \`mosaik log delete-group ${log} ${group.name}\``
-        : `check with \`mosaik log show ${log}\` that it is not paused or held up by pending events, and add workers or concurrency`;
+        ? [
+            "start a worker, or delete the group if it is no longer used",
+            `mosaik log delete-group ${log} ${group.name}`,
+          ]
+        : [
+            "add workers or concurrency, and check that it is not paused or held up by pending events",
+            `mosaik log show ${log}`,
+          ];
     if (group.isOvertaken) {
-      const remedy = `${catchUp}; a worker is told what is missing, so that you can make up for it`;
-      add("has missed events", { evidence: loss, remedy }, "error");
+      const remedy = `a worker is told what is missing, so that you can make up for it; ${catchUp}`;
+      add("has missed events", { subject, evidence: loss, remedy, command }, "error");
     } else if (isAtRisk) {
       add("will soon miss events", {
         evidence: `${backlog}; that is ${Math.floor(100 * Math.min(1, group.retentionUsed))} % of what the log retains`,
-        remedy: `${catchUp}; raising \`retain\` of the log gains time`,
+        subject,
+        remedy: `raising \`retain\` of the log gains time; ${catchUp}`,
+        command,
       });
     } else if (unserved > 0)
-      add("has events but no worker", { evidence: backlog, remedy: catchUp });
+      add("has events but no worker", { subject, evidence: backlog, remedy: catchUp, command });
     if (isOutOfRoom) {
       const evidence = `${backlog}; it has pending events or dead letters, and the key space has no room for more of them`;
-      const remedy = `raise quotaBytes or delete other data, or mend or remove those events: \`mosaik queue jobs '${name}'\`; a shorter retention would remove events that the group still needs`;
-      add("waits for room", { evidence, remedy }, "error");
+      const remedy =
+        "a shorter retention would remove events that the group still needs, so raise quotaBytes, delete other data, or mend or remove those events";
+      add(
+        "waits for room",
+        {
+          subject: { kind: "queue", id: name },
+          evidence,
+          remedy,
+          command: `mosaik queue jobs '${name}'`,
+        },
+        "error",
+      );
     }
     if (deadLetters > 0) {
       add("has dead letters", {
         evidence: `it has ${countOf(deadLetters, "dead letter")}${missed > 0 ? `, and ${loss}` : ""}`,
-        remedy: `read the errors with \`mosaik queue jobs '${name}'\`, then retry or remove them with \`mosaik queue\``,
+        subject: { kind: "queue", id: name, jobs: "failed" },
+        remedy: "read the errors, then retry or remove the events",
+        command: `mosaik queue jobs '${name}'`,
       });
     }
-    if (stuck > 0) add("has stuck handlers", stuckHandlers(stuck));
+    if (stuck > 0) add("has stuck handlers", stuckHandlers(name, stuck));
     if (declined > 0) {
       add("has events that its workers cannot read", {
         evidence: `it has ${countOf(declined, "declined event")}, and the oldest has waited for more than a minute`,
-        remedy: `read the reasons with \`mosaik queue jobs '${name}' --state declined\`, then roll back or deploy a release that can read the events`,
+        subject: { kind: "queue", id: name, jobs: "declined" },
+        remedy: "read the reasons, then roll back or deploy a release that can read the events",
+        command: `mosaik queue jobs '${name}' --state declined`,
       });
     }
   }
   return problems;
 }
 
-function stuckHandlers(count: number): Pick<FoundProblem, "evidence" | "remedy"> {
+function stuckHandlers(queue: string, count: number): Details {
   return {
+    subject: { kind: "queue", id: queue },
     evidence: `${countOf(count, "handler")} did not return after being aborted, and each still occupies a worker slot`,
     remedy: "restart those workers, and make the handler pass run.signal to everything it awaits",
   };

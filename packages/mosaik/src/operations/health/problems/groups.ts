@@ -268,7 +268,8 @@ function withoutLeader(groups: Groups): FoundProblem {
     ...about("stopped", first, "error"),
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} no leader`,
     evidence: `${first.present} of ${first.voters} voters are present and have not elected one`,
-    remedy: `check the connections between them: mosaik groups status ${first.id.slice(0, 8)}`,
+    remedy: "check the connections between them",
+    command: `mosaik groups status ${first.id.slice(0, 8)}`,
     graceMs: electionMs,
   });
 }
