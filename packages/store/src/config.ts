@@ -404,6 +404,8 @@ export const queueSurveyPauseMs = 250;
  * milliseconds.
  */
 export const queueUnservedMs = 300_000;
+/** The most queues and event logs in a client's diagnostics. Beyond that, the oldest without a worker is forgotten. */
+export const flowsMax = 256;
 /** A consumer group is reported once its backlog takes up this share of the retention, which leaves as long again to act. */
 export const retentionUsedWarning = 0.5;
 /** A job that has been declined for this long appears in the health verdict, in milliseconds. */

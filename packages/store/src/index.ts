@@ -54,7 +54,7 @@ export {
 export type { DataNode, DataNodeOptions } from "./data-node/data-node-api.ts";
 export { type Outlook, outlookOf } from "./data-node/outlook.ts";
 export { dataNode, keyspaceGroupKey } from "./data-node/service.ts";
-export { type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
+export { type ClientFlow, type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
 export { keyspaceMetrics, logMetrics, queueMetrics } from "./diagnostics/metrics.ts";
 export {
   AddJobAction,

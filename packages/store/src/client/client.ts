@@ -40,6 +40,7 @@ import { ReadQueue } from "./read-queue.ts";
 import type { PendingRequest, QueueHost } from "./requests.ts";
 import { Reserver } from "./reserver.ts";
 import { type ChangeListener, type SubscribeOptions, Subscriptions } from "./subscriptions.ts";
+import { Usage } from "./usage.ts";
 import { WriteSession } from "./write-session.ts";
 
 /** Options of every call that waits for the data nodes. */
@@ -91,6 +92,7 @@ export class KeyspaceClient implements Executor {
   readonly context: ServiceContext;
   readonly leases: Leases;
   readonly reserver: Reserver;
+  readonly usage: Usage = new Usage();
   readonly #connection: DataNodeConnection;
   readonly #writes: WriteSession;
   /** The writes of leases and reservations, which must not wait behind a write that a reservation holds up. */
@@ -202,6 +204,11 @@ export class KeyspaceClient implements Executor {
 
   /** The state of this client, for the diagnostics of its node. */
   report(): ClientReport {
+    const dataNode = this.#connection.attachedLink?.peer;
+    return { ...this.#state(), ...(dataNode && { dataNode }), ...this.usage.report() };
+  }
+
+  #state(): Pick<ClientReport, "state" | "reason"> {
     if (this.#loss !== undefined) return { state: "data-lost" };
     if (this.#connection.isSearching)
       return { state: "waiting", reason: this.#connection.explain().message };
@@ -290,6 +297,7 @@ export class KeyspaceClient implements Executor {
     const bytes = checkSize("read", calls, encodeRead(call, options?.point), readBytesMax);
     const outcome = this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal));
     this.#check(calls, undefined);
+    this.usage.read();
     return decodeReadOutcome(outcome, call);
   }
 
@@ -373,7 +381,9 @@ export class KeyspaceClient implements Executor {
     this.#gatherer.flush();
     this.#check(calls, signal);
     const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
-    return decodeWriteOutcome(await this.#request(session, bytes, signal, order), calls);
+    const written = decodeWriteOutcome(await this.#request(session, bytes, signal, order), calls);
+    this.usage.wrote(calls);
+    return written;
   }
 
   /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */

@@ -198,6 +198,8 @@ export interface ReadOperation<Input, Output> extends OperationBase<Input, Outpu
 export interface WriteOperation<Input, Output> extends OperationBase<Input, Output> {
   readonly access: "write";
   readonly allowance: Allowance;
+  /** How many jobs or events a call adds to its collection, for the diagnostics of the client. */
+  countAdded?(input: Input): number;
   /**
    * Changes the table and returns the output. It must be deterministic. If it throws, the whole
    * write is undone.
@@ -230,8 +232,17 @@ export function defineWrite<Input, Output>(
     readonly allowance?: Allowance;
   },
 ): WriteOperation<Input, Output> {
-  const { name, needs, input, output, run, allowance = "quota" } = declaration;
-  return { name, access: "write", needs, input, output, run, allowance };
+  const { name, needs, input, output, run, allowance = "quota", countAdded } = declaration;
+  return {
+    name,
+    access: "write",
+    needs,
+    input,
+    output,
+    run,
+    allowance,
+    ...(countAdded && { countAdded }),
+  };
 }
 
 /** One operation on one collection, with its input. */

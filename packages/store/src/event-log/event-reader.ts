@@ -126,8 +126,10 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
           await onGap(gap);
           offset = page.first;
         }
+        const usage = this.#client.usage.of(this.#log);
         for (const event of this.#eventsOf(page, offset, end)) {
           signal.throwIfAborted();
+          usage.taken += 1;
           yield event;
           offset++;
         }

@@ -97,13 +97,18 @@ test("a client says that it waits for a data node until one serves it", () =>
   inCluster(async (cluster) => {
     const client = await startClient(cluster);
     const own = await client.diagnostics.inspect(client.peer);
-    expect(await own.read(ClientSection)).toEqual({ state: "unused" });
+    expect(await own.read(ClientSection)).toEqual({
+      state: "unused",
+      reads: 0,
+      writes: 0,
+      flows: [],
+    });
     await expect(client.open(Prices)).rejects.toMatchObject({ code: "UNAVAILABLE" });
     expect(await own.read(ClientSection)).toMatchObject({ state: "waiting" });
     await cluster.dataNodes(1);
     await client.open(Prices);
     await cluster.sleep(1_000);
-    expect(await own.read(ClientSection)).toEqual({ state: "served" });
+    expect(await own.read(ClientSection)).toMatchObject({ state: "served" });
   }));
 
 test("entries are listed in pages, by prefix and by key", () =>

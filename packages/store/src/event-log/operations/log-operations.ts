@@ -79,6 +79,7 @@ const blockLimits = {
 /** Appends events in order, except for the duplicates among them. */
 export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended[]> = defineWrite({
   name: "log.append",
+  countAdded: (events) => events.length,
   needs: "add",
   input: layout.list(newEventLayout, logLimits.batchEvents),
   output: layout.list(appendedLayout),
@@ -169,6 +170,7 @@ const markLayout = layout.struct({
  */
 export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite({
   name: "log.record",
+  countAdded: ({ events }) => events.length,
   needs: "add",
   input: layout.struct({
     source: encodedText(queueLimits.idLength),

@@ -45,7 +45,12 @@ export class Registration {
     this.lease = lease;
     this.number = number;
     this.#listener = listener;
-    lease.signal.addEventListener("abort", () => this.#subscription?.[Symbol.dispose]());
+    const usage = client.usage.of(queue);
+    if (!lease.signal.aborted) usage.workers += 1;
+    lease.signal.addEventListener("abort", () => {
+      usage.workers -= 1;
+      this.#subscription?.[Symbol.dispose]();
+    });
     // The number is the version of the write that registered the worker, which may have assigned jobs already.
     this.#follow(number - 1);
   }
@@ -127,6 +132,7 @@ export class Registration {
         invariant(last !== undefined, "a delivery has an assignment");
         if (last.token <= this.#lastToken) return;
         this.#lastToken = last.token;
+        this.#client.usage.of(this.#queue).taken += mail.assignments.length;
         return this.#listener.delivered(mail);
       }
     }

@@ -183,7 +183,9 @@ export class Children {
     for (let failures = 1; ; failures++) {
       journal.throwIfEnded();
       try {
-        return await client.run(call(queue, startChild, start));
+        const id = await client.run(call(queue, startChild, start));
+        client.usage.of({ name: start.queue.name, kind: "queue" }).added += 1;
+        return id;
       } catch (error) {
         if (!isMosaikError(error)) throw error;
         // The handler must not mistake a lost lease for a refusal of the child, and continue

@@ -16,10 +16,11 @@ function dataNode(name: string, of: Partial<DataNodeReport> = {}): ObservedNode 
 }
 
 const assess = (...nodes: ObservedNode[]) => assessNetwork({ at: 1_000_000, nodes });
-const waiting = node("web-1", { dataClient: { state: "waiting" } });
+const idle = { reads: 0, writes: 0, flows: [] };
+const waiting = node("web-1", { dataClient: { ...idle, state: "waiting" } });
 
 test("a network without data nodes has a problem only if a client waits for one", () => {
-  expect(assess(node("web-1", { dataClient: { state: "unused" } })).problems).toEqual([]);
+  expect(assess(node("web-1", { dataClient: { ...idle, state: "unused" } })).problems).toEqual([]);
   expect(assess(waiting).problems).toMatchObject([
     {
       severity: "error",
@@ -59,7 +60,7 @@ test("data in memory is in the summary, and is a problem only beside data on dis
 test("a client that has lost its key space is an error, even if the data nodes are healthy", () => {
   const { problems } = assess(
     dataNode("db-1"),
-    node("web-1", { dataClient: { state: "data-lost" } }),
+    node("web-1", { dataClient: { ...idle, state: "data-lost" } }),
   );
   expect(problems).toMatchObject([
     { severity: "error", title: "The data nodes have lost the shared data" },

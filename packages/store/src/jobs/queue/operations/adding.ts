@@ -90,6 +90,7 @@ export interface Duplicate {
 /** Adds a job. For a duplicate, the output is the job that was there first. */
 export const addJob: WriteOperation<NewJob, AddReceipt | StoredJob> = defineWrite({
   name: "queue.add",
+  countAdded: () => 1,
   needs: (job, { collection }) => [
     ...needsToAdd([job], collection),
     { ...need(collection, "read"), isOnlyForOutput: true },
@@ -134,6 +135,7 @@ function removedJob(table: Table, job: NewJob): StoredJob | undefined {
 export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | Duplicate)[]> =
   defineWrite({
     name: "queue.add-many",
+    countAdded: (jobs) => jobs.length,
     needs: (jobs, { collection }) => needsToAdd(jobs, collection),
     input: batchOf(newJobLayout),
     output: batchOf(

@@ -21,6 +21,7 @@ export const signalOrAddJob: WriteOperation<
   { readonly isNew: boolean; readonly version: number }
 > = defineWrite({
   name: "queue.signal-or-add",
+  countAdded: () => 1,
   needs: "manage",
   input: layout.struct({
     job: newJobLayout,
