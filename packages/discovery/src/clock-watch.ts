@@ -75,6 +75,8 @@ export class ClockWatch {
       this.#problems.delete(peer);
     }
     for (const [peer, ms] of isOwn ? [[own, -aheadMs] as const] : differing) {
+      // A tool reports its wrong clock to its own user.
+      if (!isOwn && this.#context.names.isTool(peer)) continue;
       const checks = (this.#checks.get(peer) ?? 0) + 1;
       this.#checks.set(peer, checks);
       if (checks !== clockChecks) continue;

@@ -10,6 +10,7 @@ import {
   every,
   type Infer,
   invariant,
+  isTool,
   MosaikError,
   type OptionNames,
   type PeerId,
@@ -476,6 +477,7 @@ class RunningDiscovery implements Discovery {
     const { meter } = this.#context;
     if (event.kind === "discovered") meter.counter(discoveryMetrics.discovered).add();
     if (event.kind === "departed") meter.counter(discoveryMetrics.departed, event.reason).add();
+    if (isTool(event.entry.tags)) return;
     this.#context.diagnostics.emit(`peer.${event.kind}`, { peer: event.entry.peer, ...facts });
   }
 

@@ -20,6 +20,8 @@ const settings = v.object(v.entriesFromList(settingNames, count));
 
 const member = v.object({
   peer: text,
+  /** The name of its node, if this node has seen that node since it started. */
+  name: v.optional(text),
   kind: v.picklist(["data", "witness", "observer"]),
   /** True for a voter, which counts in majorities; false for a learner. */
   voting: v.boolean(),
@@ -209,7 +211,7 @@ export function describeGroups(
     const all = [...memberships].flatMap(([id, membership]) =>
       membership.present === undefined
         ? []
-        : [[id, describeMembership(membership, membership.present)] as const],
+        : [[id, describeMembership(membership, membership.present, context)] as const],
     );
     return Object.fromEntries(all);
   });
@@ -279,6 +281,7 @@ function findTransferee({ status }: AnyMember, name: string): MemberId {
 function describeMembership(
   { preference, storage }: JoinedGroup,
   member: AnyMember,
+  { names }: ServiceContext,
 ): GroupMembership {
   const {
     bonds: _,
@@ -301,7 +304,7 @@ function describeMembership(
     durable: storage.durable,
     conflicts: [...conflicts],
     alarms: [...alarms],
-    members: Object.fromEntries(members.map(describeMember)),
+    members: Object.fromEntries(members.map((one) => describeMember(one, names.find(one.peer)))),
     ...(catchUp === undefined ? {} : { catchUp }),
     ...(settings === undefined ? {} : { settings }),
     ...(reason === undefined ? {} : { reason }),
@@ -311,19 +314,13 @@ function describeMembership(
   };
 }
 
-function describeMember({
-  id,
-  peer,
-  kind,
-  voting,
-  bonded,
-  position,
-  lag,
-  version,
-}: GroupStatus["members"][number]): readonly [string, GroupMembership["members"][string]] {
+function describeMember(
+  { id, peer, kind, voting, bonded, position, lag, version }: GroupStatus["members"][number],
+  name: string | undefined,
+): readonly [string, GroupMembership["members"][string]] {
   const known = position === undefined || lag === undefined ? {} : { position, lag };
   const spoken = version === undefined ? {} : { version };
-  return [id, { peer, kind, voting, bonded, ...known, ...spoken }];
+  return [id, { peer, ...(name && { name }), kind, voting, bonded, ...known, ...spoken }];
 }
 
 function logOf(member: AnyMember, from: number): Infer<typeof GroupLogSection.value> {

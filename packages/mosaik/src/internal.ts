@@ -42,6 +42,7 @@ export {
   bestReport,
   groupsOf,
   hasMargin,
+  memberCountOf,
   type ObservedGroup,
   type ObservedMember,
 } from "./operations/snapshot/groups.ts";
@@ -66,7 +67,6 @@ export {
 } from "./operations/snapshot/streams.ts";
 export {
   isInspectable,
-  isObserver,
   nameFrom,
   roleFrom,
 } from "./operations/snapshot/tags.ts";

@@ -26,6 +26,14 @@ export function nodeName(tags: Iterable<string>, peer: string): string | undefin
   return givenName(all)?.slice(0, nameLengthMax) ?? (process && `${process}/${peer.slice(0, 4)}`);
 }
 
+/**
+ * True for the tags of a tool, such as a command or an inspector. Tools come and go and only visit a network, so they
+ * make no events and no problems, and are not counted as its nodes. Being a tool grants no rights.
+ */
+export function isTool(tags: Iterable<string>): boolean {
+  return [...tags].some((tag) => tag === "cli" || tag === "inspector");
+}
+
 /** True for a tag that {@link nodeName} reads. */
 export function isNameTag(tag: string): boolean {
   return tag.startsWith(namePrefix) || tag.startsWith(processPrefix);

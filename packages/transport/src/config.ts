@@ -319,5 +319,5 @@ export const discoveredEarlyMax = 16;
 /** How often a node with `joinWithinMs` checks whether every seed has refused it, in milliseconds. */
 export const refusalCheckMs = 100;
 
-/** How many names of peers a node remembers. Beyond that, logs show the ids of the peers that changed longest ago. */
+/** How many names of nodes, and how many of tools, a node remembers. Beyond that, logs show the ids of the peers that changed longest ago. */
 export const peerNamesMax = 4_096;

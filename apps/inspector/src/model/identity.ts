@@ -1,7 +1,7 @@
 import { DisappearedSection } from "@mosaik/discovery";
-import { nodeName } from "@mosaik/primitives";
+import { isTool, nodeName } from "@mosaik/primitives";
 import { NodeSection } from "@mosaik/transport/advanced";
-import { type DisappearedNode, isObserver, roleFrom } from "mosaik/internal";
+import { type DisappearedNode, roleFrom } from "mosaik/internal";
 import { sanitize } from "./sanitize.ts";
 import { type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 
@@ -56,7 +56,7 @@ function inOrder({ peers }: Snapshot): Peer[] {
 
 /** True for inspectors and commands, which only look at the network. The verdict leaves out the same peers. */
 function isInspector(peer: Peer): boolean {
-  return isObserver({ tags: tagsOf(peer) });
+  return isTool(tagsOf(peer));
 }
 
 const rolesKnown = new WeakMap<Snapshot, readonly string[]>();

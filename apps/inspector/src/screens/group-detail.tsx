@@ -29,7 +29,8 @@ const columns: readonly Column<ObservedMember>[] = [
     name: "part",
     title: "Role",
     by: ({ own }) => own?.role ?? "",
-    cell: ({ peer, own, voting, kind }) => {
+    cell: ({ peer, own, voting, kind, isReplaced }) => {
+      if (isReplaced) return <strong class="bad">replaced, but still a voter</strong>;
       const gone = view.value.missing.find(({ id }) => id === peer);
       if (gone !== undefined)
         return <strong class="bad">missing since {formatDateTime(gone.heardAt)}</strong>;

@@ -1,4 +1,5 @@
-import { MosaikError, type PeerId } from "@mosaik/primitives";
+import type { PeerEntry } from "@mosaik/discovery";
+import { isTool, MosaikError, type PeerId } from "@mosaik/primitives";
 import type { DiagnosticEvent, EventFact, MissedEvents } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -24,8 +25,8 @@ export async function followEvents(
   await withNode(environment, options, async ({ node, signal }) => {
     const key = await readKeyOf(environment, options);
     const following = new Set<PeerId>();
-    const follow = (peer: PeerId): void => {
-      if (following.has(peer)) return;
+    const follow = ({ peer, tags }: PeerEntry): void => {
+      if (following.has(peer) || isTool(tags)) return;
       following.add(peer);
       followNode(node, peer, { key, signal, old: options.old === true }, (event) => {
         if (isWanted(event, options.kind ?? [])) print(printer, peer, event);
@@ -38,9 +39,9 @@ export async function followEvents(
         .finally(() => following.delete(peer));
     };
     const { catalog } = node.discovery;
-    for (const peer of catalog.value.peers.keys()) follow(peer);
+    for (const entry of catalog.value.peers.values()) follow(entry);
     const newcomers = catalog.subscribe(({ peers }) => {
-      for (const peer of peers.keys()) follow(peer);
+      for (const entry of peers.values()) follow(entry);
     });
     await whenAborted(signal).finally(() => newcomers[Symbol.dispose]());
   });

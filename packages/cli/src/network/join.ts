@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import { Deadline, type Logger } from "@mosaik/primitives";
+import { Deadline, isTool, type Logger } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import {
   type ComposeNodeOptions,
@@ -91,7 +91,8 @@ export async function baseInit(
     ...admission,
     network: name,
     seeds,
-    tags: tag ?? ["cli"],
+    // A command that only visits stays a tool, even in a pod whose MOSAIK_TAGS describe its application.
+    tags: tag === undefined || !(isListening || isTool(tag)) ? [...(tag ?? []), "cli"] : tag,
     ...(secret === undefined ? {} : { secret }),
     log: logs === "json" ? jsonLog(levelOf(verbose)) : namedLog(shownWarnings, verbose),
     transport:

@@ -25,6 +25,7 @@ import { type NodeReport, readBriefReport } from "./report.ts";
 import type { ObservedEvent } from "./snapshot/network-snapshot.ts";
 import { accessAfter, type ObservedNode } from "./snapshot/observed-node.ts";
 import { withEarlier } from "./snapshot/rates.ts";
+import { isInspectable } from "./snapshot/tags.ts";
 
 /** What {@link watchNetwork} needs of a node. Every node from `createNode` has it. */
 export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | "closing"> {
@@ -207,6 +208,7 @@ export class NetworkWatch implements Disposable {
     for (const [peer, { isResponsive }] of this.#node.connections.value) {
       if (isResponsive) present.add(peer); // one with a wrong clock is in no catalog
     }
+    for (const entry of peers.values()) if (!isInspectable(entry)) present.delete(entry.peer);
     for (const [peer, watched] of this.#watched) {
       if (present.has(peer) && watched.goneAt === Number.POSITIVE_INFINITY) continue;
       if (present.has(peer))

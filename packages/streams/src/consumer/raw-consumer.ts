@@ -450,8 +450,9 @@ export class RawConsumer {
     this.#problems.delete(peer);
   }
 
-  #emit(name: string, facts: Readonly<Record<string, string>>): void {
-    const { diagnostics } = this.#consumer.environment.context;
+  #emit(name: string, facts: { readonly producer: string; readonly reason?: string }): void {
+    const { diagnostics, names } = this.#consumer.environment.context;
+    if (names.isTool(facts.producer)) return;
     diagnostics.emit(name, { stream: this.definition.name, ...facts });
   }
 

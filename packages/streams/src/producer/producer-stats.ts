@@ -57,7 +57,7 @@ export class ProducerStats {
 
   countTooSlow(consumer: PeerId): void {
     this.#context.meter.counter(streamsMetrics.tooSlow, this.#stream).add();
-    this.#emit("stream.too-slow", { consumer });
+    if (!this.#context.names.isTool(consumer)) this.#emit("stream.too-slow", { consumer });
   }
 
   /** Warns of consumers that had not confirmed the last item when the producer closed. */
@@ -143,7 +143,7 @@ export class ProducerStats {
 
   accept(consumer: PeerId): void {
     this.#refused.delete(consumer);
-    this.#emit("stream.subscribed", { consumer });
+    if (!this.#context.names.isTool(consumer)) this.#emit("stream.subscribed", { consumer });
   }
 
   refuse(consumer: PeerId, reason: string): void {

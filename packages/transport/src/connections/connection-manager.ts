@@ -24,7 +24,6 @@ import {
 import { reachedSelf } from "../failed-dials.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
-import type { PeerNames } from "../peer-names.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "../protocol.ts";
 import type { ConnectionInfo, ServiceContext } from "../service.ts";
 import type {
@@ -139,7 +138,6 @@ export class ConnectionManager {
     > &
       Pick<GateInit, "hasSecret" | "admit" | "grants"> &
       ConstructorParameters<typeof Revocations>[0] & {
-        readonly names: PeerNames;
         /** The initial tickets of this node. */
         readonly ownTickets: readonly string[];
       },

@@ -25,6 +25,7 @@ import {
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import { FramedLink } from "../link.ts";
 import { type LinkOwner, type MigratableLink, migrateLink } from "../link-migration.ts";
+import type { PeerNames } from "../peer-names.ts";
 import {
   type CloseReason,
   closeReason,
@@ -121,6 +122,7 @@ export class ManagedConnection implements LinkOwner {
       remote: connection.peer,
       nonce: random.bytes(32),
       keys: environment.keys,
+      isTool: environment.names.isTool(environment.local),
       tickets: () => {
         this.#shownTickets = environment.tickets();
         return this.#shownTickets;
@@ -469,6 +471,7 @@ export class ManagedConnection implements LinkOwner {
     const isDialler = this.connection.direction === "outbound";
     if (!this.#environment.makeRoom() && !isDialler) return this.#end("overloaded");
     this.#reply(step);
+    if (step.isTool) this.#environment.names.learnTool(this.connection.peer);
     this.#state = "admitted";
     this.#emptySince = clock.monotonic();
     this.#deadline.cancel();
@@ -614,6 +617,7 @@ export interface ConnectionEnvironment {
   /** The tickets of this node. */
   readonly tickets: () => readonly string[];
   readonly gate: NodeGate;
+  readonly names: PeerNames;
   /** The peer passes revocations on. Returns how many of them are in force here. */
   revoked(session: ManagedConnection, revocations: readonly Uint8Array[]): number;
   readonly clock: Clock;

@@ -40,6 +40,8 @@ type CborMessage =
       readonly kind: "proof";
       readonly proof: Uint8Array;
       readonly tickets?: readonly string[] | undefined;
+      /** Set by a command or an inspector, whose connections make no events. */
+      readonly tool?: true | undefined;
     }
   /** The acceptor gives its own proof and shows its tickets. Both ends are then admitted. */
   | {
@@ -61,7 +63,12 @@ const cborMessage = defineMessage<CborMessage>("mosaik/control", {
   schema: v.variant("kind", [
     v.object({ kind: v.literal("hello"), network: bytes32, nonce: bytes32 }),
     v.object({ kind: v.literal("challenge"), network: bytes32, nonce: bytes32 }),
-    v.object({ kind: v.literal("proof"), proof: bytes32, tickets: v.optional(tickets) }),
+    v.object({
+      kind: v.literal("proof"),
+      proof: bytes32,
+      tickets: v.optional(tickets),
+      tool: v.optional(v.literal(true)),
+    }),
     v.object({ kind: v.literal("welcome"), proof: bytes32, tickets: v.optional(tickets) }),
     v.object({ kind: v.literal("tickets"), tickets }),
     v.object({

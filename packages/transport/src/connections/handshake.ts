@@ -51,18 +51,24 @@ export class Handshake {
         // No proof yet: the dialler may be a stranger, who could test guesses of the secret against it.
         return { send: { kind: "challenge", network: encodeId(network), nonce } };
       }
-      case "challenge":
+      case "challenge": {
         if (this.#state !== "awaiting-challenge") return outOfOrder(message);
         if (!this.#sameNetwork(message.network)) return { refuse: "different-network" };
         this.#remoteNonce = message.nonce;
         this.#state = "awaiting-welcome";
-        return { send: { kind: "proof", proof: this.#proof("dialler"), ...this.#tickets() } };
+        const proof = { proof: this.#proof("dialler"), ...this.#tickets() };
+        return { send: { kind: "proof", ...proof, ...(this.#init.isTool && { tool: true }) } };
+      }
       case "proof": {
         if (this.#state !== "awaiting-proof") return outOfOrder(message);
         if (!this.#isProven("dialler", message.proof)) return { refuse: "wrong-secret" };
         this.#state = "over";
         const welcome = { proof: this.#proof("acceptor"), ...this.#tickets() };
-        return { send: { kind: "welcome", ...welcome }, admitted: message.tickets ?? [] };
+        return {
+          send: { kind: "welcome", ...welcome },
+          admitted: message.tickets ?? [],
+          ...(message.tool && { isTool: true }),
+        };
       }
       case "welcome":
         if (this.#state !== "awaiting-welcome") return outOfOrder(message);
@@ -120,6 +126,8 @@ export interface HandshakeInit {
   readonly keys: readonly [Uint8Array, ...Uint8Array[]];
   /** The tickets that this end shows. */
   readonly tickets: () => readonly string[];
+  /** True if this end is a command or an inspector. */
+  readonly isTool?: boolean;
 }
 
 /** The result of handling a message: a message to send, and the decision if it has been made. */
@@ -130,6 +138,8 @@ export interface HandshakeStep {
    * secret.
    */
   readonly admitted?: readonly string[];
+  /** Set with `admitted` if the dialler calls itself a tool. */
+  readonly isTool?: true;
   readonly refuse?: "different-network" | "wrong-secret" | "protocol-violation";
 }
 

@@ -16,6 +16,7 @@ import {
 } from "../diagnostics/sections.ts";
 import { reachedSelf } from "../failed-dials.ts";
 import { transportMetrics } from "../metrics.ts";
+import type { PeerNames } from "../peer-names.ts";
 import type { CloseReason } from "../protocol.ts";
 import { pathOf } from "../transport.ts";
 import type { ManagedConnection } from "./connection.ts";
@@ -30,6 +31,7 @@ export class ConnectionHistory {
   readonly #clock: Clock;
   readonly #diagnostics: Diagnostics;
   readonly #meter: Meter;
+  readonly #names: PeerNames;
   /** The traffic of each connection that was counted already. */
   readonly #counted = new WeakMap<ManagedConnection, ManagedConnection["traffic"]>();
   readonly #dials = new DialLog();
@@ -40,12 +42,14 @@ export class ConnectionHistory {
     readonly clock: Clock;
     readonly diagnostics: Diagnostics;
     readonly meter: Meter;
+    readonly names: PeerNames;
     /** The admitted connections, by peer. */
     readonly admitted: () => readonly ManagedConnection[];
   }) {
     const { clock, diagnostics, meter, admitted } = init;
     this.#refusalEvents = new TokenBucket({ ...refusalEvents, nowMs: clock.monotonic() });
     this.#meter = meter;
+    this.#names = init.names;
     this.connected(0);
     this.#clock = clock;
     this.#diagnostics = diagnostics;
@@ -73,6 +77,7 @@ export class ConnectionHistory {
         add(outcome);
         const { code = "", detail = code, reason = "" } = outcome;
         this.#meter.counter(transportMetrics.dialsFailed, detail).add();
+        if (this.#names.isTool(target)) return;
         this.#diagnostics.emit("dial.failed", {
           target: target.slice(0, 512),
           code,
@@ -86,6 +91,7 @@ export class ConnectionHistory {
   /** Records an admitted connection. */
   opened({ info: { peer, direction, address } }: ManagedConnection): void {
     this.#meter.counter(transportMetrics.opened, direction).add();
+    if (this.#names.isTool(peer)) return;
     this.#diagnostics.emit("connection.opened", { peer, direction, address });
   }
 
@@ -94,6 +100,7 @@ export class ConnectionHistory {
     const { peer } = managed.connection;
     this.#countTraffic(managed);
     this.#meter.counter(transportMetrics.closed, name).add();
+    if (this.#names.isTool(peer)) return;
     this.#diagnostics.emit("connection.closed", { peer, reason: name, by });
   }
 

@@ -10,7 +10,7 @@ import { readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, formatCount, notice } from "../../output/printer.ts";
 import { type CatchingUp, catchUpColumns } from "../groups/catch-up.ts";
-import { findGroup, type GroupView, readGroupViews } from "../groups/views.ts";
+import { findGroup, type GroupView, memberLabel, readGroupViews } from "../groups/views.ts";
 import { type InspectedDataNode, readDataNodes } from "./data-nodes.ts";
 
 /**
@@ -65,12 +65,13 @@ export async function readKeyspaceGroup(
 
 function rowsOf(
   reports: readonly InspectedDataNode[],
-  { best, reports: memberships }: GroupView,
+  { best, members, reports: memberships }: GroupView,
 ): DataNodeRow[] {
   const rows = new Map<string, DataNodeRow>();
-  for (const { peer, voting, bonded } of Object.values(best.members)) {
+  for (const member of members.filter(({ id }) => id in best.members)) {
+    const { peer, voting, bonded } = member;
     const state = bonded ? "not inspected" : "missing";
-    rows.set(peer, { peer, name: peerLabel(peer), state, role: voting ? "voter" : "spare" });
+    rows.set(peer, { peer, name: memberLabel(member), state, role: voting ? "voter" : "spare" });
   }
   for (const { peer, ...report } of reports) {
     const { catchUp, haltedBy } = memberships.get(peer) ?? {};

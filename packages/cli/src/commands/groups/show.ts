@@ -1,6 +1,6 @@
 import { type GroupLogEntry, GroupLogSection } from "@mosaik/groups";
 import { formatBytes } from "@mosaik/primitives";
-import { formatMargin, type ObservedMember } from "mosaik/internal";
+import { formatMargin, memberCountOf, type ObservedMember } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -12,7 +12,7 @@ import { peerLabel, writerLabel } from "../../output/peer-label.ts";
 import { type Column, notice, Printer, shortenId } from "../../output/printer.ts";
 import { marginStyle } from "../../terminal/overview.ts";
 import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
-import { findGroup, type GroupView, readGroupViews } from "./views.ts";
+import { findGroup, type GroupView, memberLabel, readGroupViews } from "./views.ts";
 
 interface GroupRow {
   readonly [name: string]: unknown;
@@ -48,7 +48,7 @@ function groupRow(group: GroupView): GroupRow {
     group: id,
     name,
     machine: name,
-    members: Object.keys(best.members).length,
+    members: memberCountOf(group),
     voters,
     observers,
     leader,
@@ -119,10 +119,8 @@ function memberRows({ members, best }: GroupView): MemberRow[] {
   return rows.sort((a, b) => (a.peer < b.peer ? -1 : 1));
 }
 
-function memberRow(
-  { peer, kind, voting, bonded, lag, own }: ObservedMember,
-  leads: boolean,
-): MemberRow {
+function memberRow(member: ObservedMember, leads: boolean): MemberRow {
+  const { peer, kind, voting, bonded, lag, own } = member;
   const role =
     kind === "observer" ? kind : (own?.role ?? (leads ? "leader" : kind === "data" ? "?" : kind));
   const inside = own && {
@@ -136,7 +134,7 @@ function memberRow(
   };
   return {
     peer,
-    name: peerLabel(peer),
+    name: memberLabel(member),
     role,
     voting,
     bonded,

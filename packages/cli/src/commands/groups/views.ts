@@ -1,11 +1,11 @@
 import { GroupsSection } from "@mosaik/groups";
-import type { PeerId } from "@mosaik/primitives";
+import { isTool, type PeerId } from "@mosaik/primitives";
 import {
   assessNetwork,
   bestReport,
   groupsOf,
-  isObserver,
   type ObservedGroup,
+  type ObservedMember,
 } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
@@ -13,6 +13,8 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { readFromAll } from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
+
+import { peerLabel } from "../../output/peer-label.ts";
 
 /** A group, as reported by its members that allow inspection. */
 export interface GroupView extends ObservedGroup<PeerId> {
@@ -38,7 +40,7 @@ export async function readGroupViews(
     return { peer, tags, offers: {}, access: "open", groups } as const;
   });
   const { problems } = assessNetwork({ at: Date.now(), nodes });
-  return groupsOf(nodes.filter((node) => !isObserver(node))).map((group) => {
+  return groupsOf(nodes.filter((node) => !isTool(node.tags))).map((group) => {
     const members = new Set(Object.values(group.best.members).map(({ peer }) => peer));
     const its = problems.filter(({ subject, causedBy }) => {
       return subject.id === group.id || causedBy.some((peer) => members.has(peer));
@@ -54,6 +56,11 @@ export function instancesOf({ reports }: GroupView): GroupInstance[] {
   return [...found]
     .map(([id, its]) => ({ id, reports: new Map(its), best: bestReport(new Map(its)) }))
     .sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/** The name of a member in tables. A voter that was replaced is told apart from the node that has its name now. */
+export function memberLabel({ peer, name = peerLabel(peer), isReplaced }: ObservedMember): string {
+  return isReplaced ? `${name} (former)` : name;
 }
 
 /** The leader of a group, if it has one. */

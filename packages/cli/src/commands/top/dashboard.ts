@@ -1,3 +1,4 @@
+import { isTool } from "@mosaik/primitives";
 import { type NodeReport, watchNetwork } from "mosaik/operations";
 import { pause } from "../../output/repeat.ts";
 import { openScreen, type Screen } from "../../terminal/screen.ts";
@@ -44,7 +45,9 @@ export async function showDashboard(
   let before: readonly NodeReport[] = [];
   try {
     for (;;) {
-      const reports = network.reports.filter(({ peer }) => peer !== node.peer);
+      const reports = network.reports.filter(
+        (report) => report.peer !== node.peer && !isTool(report.node?.tags ?? []),
+      );
       const health = network.assess();
       const hasAnswer = reports.some((report) => report.node !== undefined);
       // Once there are rows, they are updated even if no node answers: the last ones may have died.

@@ -3,6 +3,7 @@ import {
   type ComparedReport,
   compareReports,
   groupsOf,
+  memberCountOf,
   nameFrom,
   type ObservedGroup,
   perSecond,
@@ -127,13 +128,14 @@ function traffic(
     .reduce((sum, one) => sum + one[name], 0);
 }
 
-function groupRow(health: GroupHealth, { best, reports }: ObservedGroup): TopGroupRow {
-  const { term, commit, members } = best;
+function groupRow(health: GroupHealth, group: ObservedGroup): TopGroupRow {
+  const { best, reports } = group;
+  const { term, commit } = best;
   return {
     ...health,
     term,
     commit,
-    members: Object.keys(members).length,
+    members: memberCountOf(group),
     lag: Math.max(0, ...[...reports.values()].map(({ applied }) => commit - applied)),
   };
 }

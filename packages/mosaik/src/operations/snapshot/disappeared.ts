@@ -1,8 +1,7 @@
-import { givenName, withoutHost } from "@mosaik/primitives";
+import { givenName, isTool, withoutHost } from "@mosaik/primitives";
 import { noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
 import { clockAheadMs, type ObservedNode } from "./observed-node.ts";
-import { isObserver } from "./tags.ts";
 
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
 export type DisappearedNode = Readonly<
@@ -27,7 +26,7 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   const reports = nodes.flatMap((node) => Object.entries(node.disappeared ?? {}));
   const dismissed = new Set(reports.flatMap(([peer, one]) => (one.dismissed ? [peer] : [])));
   for (const [peer, one] of reports) {
-    if (present.has(peer) || dismissed.has(peer) || isObserver(one)) continue;
+    if (present.has(peer) || dismissed.has(peer) || isTool(one.tags)) continue;
     if (one.at < (first.get(peer)?.at ?? Number.POSITIVE_INFINITY))
       first.set(peer, { peer, ...one });
   }

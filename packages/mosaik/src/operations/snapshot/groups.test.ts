@@ -42,3 +42,27 @@ test("observers and members of another instance are listed, but are not counted 
     { peer: "e", kind: "observer", bonded: true, lag: 4 },
   ]);
 });
+
+/** The members of a group in which `d` has joined after `c`, which is called `db-3`, was lost. */
+function afterLoss(lost: { readonly voting: boolean }, newName: string) {
+  const member = { kind: "data", voting: true, bonded: true };
+  const members = {
+    "a#1": { ...member, peer: "a", name: "db-1" },
+    "c#1": { ...member, peer: "c", name: "db-3", bonded: false, ...lost },
+    "d#1": { ...member, peer: "d", name: newName, voting: !lost.voting },
+  };
+  return groupOf({ a: { role: "leader", members } });
+}
+
+test("a member that was replaced under its name is listed for as long as it has a vote", () => {
+  const voting = afterLoss({ voting: true }, "db-3");
+  expect(voting).toMatchObject({ voters: 2, present: 1, missing: ["c"] });
+  expect(voting?.members.filter(({ isReplaced }) => isReplaced)).toMatchObject([{ peer: "c" }]);
+  const demoted = afterLoss({ voting: false }, "db-3");
+  expect(demoted?.members.map(({ peer }) => peer)).toEqual(["a", "d"]);
+});
+
+test("a lost member stays listed without a vote if no other member has its name", () => {
+  const members = afterLoss({ voting: false }, "db-4")?.members;
+  expect(members?.map(({ name }) => name)).toEqual(["db-1", "db-4", "db-3"]);
+});

@@ -43,7 +43,10 @@ export interface ObservedGroup<Peer extends string = string>
   readonly reports: ReadonlyMap<Peer, GroupMembership>;
   /** The report that counts if the members disagree, and the peer that gave it. */
   readonly best: GroupMembership & { readonly peer: Peer };
-  /** The voters, followed by the learners and the observers that have reported. */
+  /**
+   * The voters, followed by the learners and the observers that have reported. A member that was replaced is left out
+   * once it has lost its vote, although the group keeps it as a learner for a day.
+   */
   readonly members: readonly ObservedMember[];
   /** The peer ids of the voters that are disconnected. */
   readonly missing: readonly string[];
@@ -60,6 +63,10 @@ export interface ObservedMember
   readonly id: string;
   /** The member's own report, if it can be inspected. */
   readonly own: GroupMembership | undefined;
+  /** The name of its node, if any member knows it. */
+  readonly name?: string | undefined;
+  /** True if it is disconnected, and a connected member has its name. It is still listed because it still votes. */
+  readonly isReplaced?: boolean;
 }
 
 type ReportingNode<Peer extends string = string> = { readonly peer: Peer } & Partial<
@@ -169,9 +176,34 @@ function membersOf(
       members.set(id, { id, peer, kind: listed.kind, voting: listed.voting, bonded: false, own });
     }
   }
-  return [...members.values()].sort(
+  return withoutReplaced([...members.values()], reports).sort(
     (a, b) => Number(b.voting) - Number(a.voting) || (a.peer < b.peer ? -1 : 1),
   );
+}
+
+/** Names the members, and leaves out those that were replaced under their name and no longer count for the majority. */
+function withoutReplaced(
+  members: readonly ObservedMember[],
+  reports: ReadonlyMap<string, GroupMembership>,
+): ObservedMember[] {
+  const names = new Map<string, string>();
+  for (const report of reports.values()) {
+    for (const { peer, name } of Object.values(report.members)) if (name) names.set(peer, name);
+  }
+  const connected = members.filter(({ bonded, kind }) => bonded && kind !== "observer");
+  const taken = new Set(connected.flatMap(({ peer }) => names.get(peer) ?? []));
+  return members.flatMap((member) => {
+    const name = names.get(member.peer);
+    // A member that answers for itself is alive, whatever it is called.
+    const isAway = !member.bonded && !reports.has(member.peer);
+    const isReplaced = isAway && name !== undefined && taken.has(name);
+    return isReplaced && !member.voting ? [] : [{ ...member, name, isReplaced }];
+  });
+}
+
+/** The number of voters and learners of a group. */
+export function memberCountOf({ members, best }: Pick<ObservedGroup, "members" | "best">): number {
+  return members.filter(({ id }) => id in best.members).length;
 }
 
 function compareStates(reports: readonly GroupMembership[]): ObservedGroup["states"] {

@@ -1,10 +1,11 @@
+import { isTool } from "@mosaik/primitives";
 import type { EventFact } from "@mosaik/transport/advanced";
 import { dataNodesOf } from "./data-nodes.ts";
 import { type Disappearances, findGone } from "./disappeared.ts";
 import { groupsOf, type ObservedGroup } from "./groups.ts";
 import type { ObservedNode } from "./observed-node.ts";
 import { type ObservedStream, streamsOf } from "./streams.ts";
-import { isObserver, nameFrom } from "./tags.ts";
+import { nameFrom } from "./tags.ts";
 
 /**
  * The input of {@link assessNetwork}: the state of a network at one time, as seen by one of its
@@ -32,7 +33,7 @@ export interface ObservedEvent {
 }
 
 /**
- * A network as the checks see it. Observers are left out, but what they report about other nodes is
+ * A network as the checks see it. Tools are left out, but what they report about other nodes is
  * used.
  */
 export interface NetworkSnapshot extends Disappearances {
@@ -59,18 +60,27 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
       producers.set(id, [...(producers.get(id) ?? []), peer]);
     }
   }
-  const counted = nodes.filter((node) => !isObserver(node));
+  const counted = nodes.filter((node) => !isTool(node.tags));
+  const groups = groupsOf(counted);
+  const members = new Map(groups.flatMap(({ members }) => members.map((one) => [one.peer, one])));
+  const nameOf = (peer: string): string => {
+    const known = tags.get(peer);
+    const member = members.get(peer);
+    // A member stays in its group for longer than the network remembers its tags.
+    const name = (known === undefined ? member?.name : undefined) ?? nameFrom(known ?? [], peer);
+    return member?.isReplaced ? `the former ${name}` : name;
+  };
   return {
     at,
     nodes: counted,
-    groups: groupsOf(counted),
+    groups,
     streams: streamsOf(counted),
     dataNodes: dataNodesOf(counted),
     producers,
     gone,
     departures,
     events,
-    nameOf: (peer) => nameFrom(tags.get(peer) ?? [], peer),
+    nameOf,
   };
 }
 

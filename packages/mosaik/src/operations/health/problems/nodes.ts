@@ -146,13 +146,18 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
     const { name, present, voters } = group;
     return `${name} has ${present} of ${voters} voters: ${formatMargin(group)}`;
   });
+  const isReplaced = its.some(({ members }) =>
+    members.some((one) => one.peer === peer && one.isReplaced),
+  );
   return found({
     id: `node ${peer}`,
     severity: "warning",
     subject: { kind: "node", id: peer },
     title: `${snapshot.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
     evidence: margins.join("; "),
-    remedy: "start it again, or check its connection to the leader",
+    remedy: isReplaced
+      ? "wait until its replacement has caught up and takes over its vote"
+      : "start it again, or check its connection to the leader",
     causedBy: [peer],
     graceMs: reconnectMs,
   });
