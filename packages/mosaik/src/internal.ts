@@ -5,6 +5,7 @@
  * @module
  */
 export type { ConnectivityCauseKind, ExplainDisconnectOptions } from "./operations/connectivity.ts";
+export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,
   formatCatchUp,

@@ -446,7 +446,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "locks",
         listing,
         "list the locks and elections with their holders and waiters",
-      ).action(run(async () => (await import("./data/coordination.ts")).listLocks)),
+      ).action(run(async () => (await import("./data/coordination.ts")).printLocks)),
       command("end-lease", acting, "take a lock, an election or jobs from their holder")
         .argument("<name>", "name of the lock, election or schedule, or of the workers' queue")
         .addOption(

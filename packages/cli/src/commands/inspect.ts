@@ -6,10 +6,9 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { serveInspector } from "../inspector/serve.ts";
 import { readKeyOf } from "../network/inspect.ts";
-import { withCustomNode } from "../network/join.ts";
+import { startCliNode, withCustomNode } from "../network/join.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
-import { startClient } from "./data/lock.ts";
 
 /** Options of `inspect`. */
 export type InspectorOptions = ActFlags & {
@@ -28,7 +27,7 @@ export async function inspect(environment: Environment, options: InspectorOption
   const key = await readKeyOf(environment, options);
   // Without this tag, the node would count as a member of the network that it only watches.
   const tag = [...new Set(["inspector", ...(options.tag ?? [])])];
-  await withCustomNode(environment, { ...options, tag }, startClient, async ({ node, signal }) => {
+  await withCustomNode(environment, { ...options, tag }, startCliNode, async ({ node, signal }) => {
     await using server = await serveInspector(node, { folder: () => folder, port, key });
     const url = server.oneTimeUrl();
     if (printer.format === "table") printer.value(`open this URL (it works once): ${url}`);

@@ -1,10 +1,9 @@
-import { CollectionsSection } from "@mosaik/store";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { Printer } from "../output/printer.ts";
-import { openToRead } from "./data/data-nodes.ts";
+import { connectToData } from "./data/data-nodes.ts";
 import { readGroupViews } from "./groups/views.ts";
 import { readStreams } from "./streams/list.ts";
 
@@ -27,10 +26,8 @@ export async function printNames(
         return streams.map(({ name }) => name);
       },
       collections: async () => {
-        await using dataNode = await openToRead(environment, options, session);
-        // The first page has more names than anyone would choose from in a shell.
-        const page = await dataNode.read(CollectionsSection, { signal: session.deadline });
-        return page.collections.map(({ name }) => name);
+        const data = await connectToData(environment, options, session, "list");
+        return (await data.list({ signal: session.deadline })).map(({ name }) => name);
       },
     };
     // Peers choose these names, and shells would split them at spaces.

@@ -125,11 +125,16 @@ export async function inspectToWrite(
   const client = await inspectToRead(environment, options, session, peer);
   if (client.mayAct) return client;
   client.close();
+  throw notAnOperator(options, `the node ${peerLabel(peer)}`);
+}
+
+/** The error for a command that wants to act, but is not an operator of a node. */
+export function notAnOperator(options: Pick<ActFlags, "authorityKey">, node: string): CliError {
   if (options.authorityKey === undefined) {
     const message = 'acting on a node needs the grant "operate:node"';
-    throw new CliError("NOT_ALLOWED", message, { detail: "diagnostics-grant" });
+    return new CliError("NOT_ALLOWED", message, { detail: "diagnostics-grant" });
   }
-  throw new CliError("NOT_ALLOWED", `the node ${peerLabel(peer)} does not trust this authority`, {
+  return new CliError("NOT_ALLOWED", `${node} does not trust this authority`, {
     hint: "start the node with the peer id of that key in --authority or `authorities`",
   });
 }

@@ -1,6 +1,7 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
 import { Deadline, isTool, type Logger } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
+import { type KeyspaceServices, keyspaceClient } from "@mosaik/store";
 import {
   type ComposeNodeOptions,
   composeNode,
@@ -210,6 +211,9 @@ export type CliNode = NodeHandle & {
   readonly diagnostics: DiagnosticsService;
 };
 
+/** The usual node of a command, which is an ordinary client of the shared data too. */
+export type ClientNode = CliNode & KeyspaceServices;
+
 /** A node that has joined the network, with its deadlines. */
 export interface NodeSession<Node> {
   readonly node: Node;
@@ -236,7 +240,7 @@ export function deadlineOf(environment: Environment, options: JoinFlags): AbortS
 export function withNode(
   environment: Environment,
   options: JoinFlags & CredentialFiles,
-  act: (session: NodeSession<CliNode>) => Promise<void>,
+  act: (session: NodeSession<ClientNode>) => Promise<void>,
   defaults: NodeDefaults = {},
 ): Promise<void> {
   const { nodes } = environment;
@@ -298,11 +302,15 @@ async function findLocalKey(): Promise<string | undefined> {
   return (await import("@mosaik/primitives/storage/node")).localKey();
 }
 
-/** Starts a node for inspecting others, which offers nothing itself. */
-export function startCliNode(init: BaseInit): Promise<CliNode> {
+/** Starts a node for inspecting others and for using the shared data, which offers nothing itself. */
+export function startCliNode(init: BaseInit): Promise<ClientNode> {
   return composeNode({
     ...init,
-    services: { discovery: discovery(), diagnostics: diagnostics({ localKey: findLocalKey }) },
+    services: {
+      discovery: discovery(),
+      diagnostics: diagnostics({ localKey: findLocalKey }),
+      ...keyspaceClient(),
+    },
   });
 }
 

@@ -2,7 +2,7 @@ import type { ListFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { Printer } from "../output/printer.ts";
 import { pause } from "../output/repeat.ts";
-import { type CliNode, type NodeSession, withNode } from "./join.ts";
+import { type ClientNode, type NodeSession, withNode } from "./join.ts";
 
 const everyMsDefault = 2_000;
 /** Clears the screen and moves the cursor to the top left. */
@@ -15,7 +15,7 @@ const clear = "\u001b[2J\u001b[H";
 export async function showListing(
   environment: Environment,
   options: ListFlags,
-  print: (session: NodeSession<CliNode>, printer: Printer) => Promise<void>,
+  print: (session: NodeSession<ClientNode>, printer: Printer) => Promise<void>,
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {

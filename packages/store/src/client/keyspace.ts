@@ -9,7 +9,7 @@ import {
   listCollections,
   lookUpCollection,
 } from "../engine/common-operations.ts";
-import { type CollectionInfo, call } from "../engine/operation.ts";
+import { type CatalogQuery, type CollectionInfo, call } from "../engine/operation.ts";
 import { version } from "../version.ts";
 import { KeyspaceClient, type WaitOptions } from "./client.ts";
 
@@ -82,7 +82,9 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
         client,
         list: async (options) => {
           checkOptions("list()", options, waitOptions);
-          return list(client, options);
+          const all: CollectionInfo[] = [];
+          for await (const page of catalogPages(client, options)) all.push(...page);
+          return all;
         },
         drop: async (name, options) => {
           checkType("the name of a collection", "a string", name, typeof name === "string");
@@ -108,15 +110,17 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
   };
 }
 
-async function list(
+/** Yields the records of the catalog, sorted by name, a page at a time. */
+export async function* catalogPages(
   client: KeyspaceClient,
-  options: WaitOptions | undefined,
-): Promise<CollectionInfo[]> {
-  const all: CollectionInfo[] = [];
-  for (;;) {
-    const after = all.at(-1)?.name ?? "";
-    const page = await client.run(call(catalogCollection, listCollections, { after }), options);
-    if (page.length === 0) return all;
-    all.push(...page);
+  options: (WaitOptions & Pick<CatalogQuery, "onlyQueuesAndLogs">) | undefined,
+): AsyncGenerator<readonly CollectionInfo[], void> {
+  for (let after = ""; ; ) {
+    const query = { after, onlyQueuesAndLogs: options?.onlyQueuesAndLogs };
+    const page = await client.run(call(catalogCollection, listCollections, query), options);
+    const last = page.at(-1);
+    if (last === undefined) return;
+    yield page;
+    after = last.name;
   }
 }

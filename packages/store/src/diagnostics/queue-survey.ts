@@ -7,16 +7,17 @@ import {
   queueUnservedMs,
   retentionUsedWarning,
 } from "../config.ts";
-import { unlessEngineFails } from "../engine/engine.ts";
+import { isEngineFailure, unlessEngineFails } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
+import type { CollectionRef } from "../engine/operation.ts";
 import { needsRoom } from "../event-log/operations/feed.ts";
 import { readDeclinedAge } from "../jobs/queue/operations/declining.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
-import { describeCollections } from "./collections.ts";
+import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
 import { browseLimits } from "./limits.ts";
 import { logMetrics, queueMetrics } from "./metrics.ts";
-import type { CollectionReport, DataNodeReport } from "./sections.ts";
+import type { DataNodeReport } from "./sections.ts";
 
 type Trouble = NonNullable<DataNodeReport["troubledQueues"]>[number];
 
@@ -91,8 +92,21 @@ export class QueueSurvey implements Disposable {
   }
 
   #page(start: string, limit: number = browseLimits.surveyedQueues) {
-    const { now } = this.#node.status();
-    return describeCollections(this.#node.machine, now, { start, limit, onlyQueuesAndLogs: true });
+    const { machine } = this.#node;
+    const context = {
+      now: this.#node.status().now,
+      table: (ref: CollectionRef) => machine.view(ref),
+    };
+    const page = machine.store.catalog.list({ start, limit: limit + 1, onlyQueuesAndLogs: true });
+    const collections = page.slice(0, limit).map((collection) => {
+      try {
+        return reportOf(collection, context);
+      } catch (error) {
+        if (isEngineFailure(error)) throw error;
+        return reportOfRecord(collection); // one damaged queue must not end the survey
+      }
+    });
+    return { collections, next: page[limit]?.name };
   }
 
   #troubleOf(report: CollectionReport): Trouble | undefined {

@@ -1,14 +1,12 @@
 import type { Discovery } from "@mosaik/discovery";
-import { every, invariant } from "@mosaik/primitives";
+import { every } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { KeyspaceClient } from "../client/client.ts";
 import { metricsIntervalMs } from "../config.ts";
 import type { KeyspaceMember } from "../data-node/member.ts";
-import { dropCollection } from "../engine/common-operations.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
-import { type Call, call } from "../engine/operation.ts";
+import type { Call } from "../engine/operation.ts";
 import { need } from "../engine/rights.ts";
-import { appendCall, describeEvents, moveCall } from "../event-log/diagnostics.ts";
 import {
   addJobCall,
   changeQueue,
@@ -16,33 +14,21 @@ import {
   restartWorkflow,
   signalCall,
 } from "../jobs/queue/diagnostics.ts";
-import { describeSchedules } from "../jobs/schedule/diagnostics.ts";
+import { schedulePage } from "../jobs/schedule/operations.ts";
+import { noNextMs, schedulesCollection, unplannedMs } from "../jobs/schedule/record-operations.ts";
 import { describeSteps } from "../jobs/workflow/diagnostics.ts";
-import { describeLocks, endLeaseCalls } from "../lock/diagnostics.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { DataNodeStatus } from "../wire.ts";
-import { describeCollections, getCollection } from "./collections.ts";
-import { countChanged, describeEntries, editCalls } from "./entries.ts";
 import { browseLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";
 import { QueueSurvey } from "./queue-survey.ts";
 import {
   AddJobAction,
-  AppendEventAction,
   ChangeQueueAction,
-  CollectionsSection,
   type DataNodeReport,
   DataNodeSection,
-  DropCollectionAction,
-  EditEntriesAction,
-  EndLeaseAction,
-  EntriesSection,
   JobsSection,
-  LocksSection,
-  LogEventsSection,
-  MoveGroupAction,
   RestartJobAction,
-  SchedulesSection,
   SignalJobAction,
   StepsSection,
 } from "./sections.ts";
@@ -89,14 +75,6 @@ export class Reporter implements Disposable {
     this.#registered = [
       this.#queues,
       diagnostics.addSection(DataNodeSection, () => this.#report()),
-      diagnostics.addSection(CollectionsSection, (query) =>
-        describeCollections(node.machine, node.status().now, query),
-      ),
-      diagnostics.addSection(
-        EntriesSection,
-        (query) => describeEntries(node.machine, query),
-        ({ collection }) => `read:collection:${collection}`,
-      ),
       diagnostics.addSection(
         JobsSection,
         (query) => describeJobs(node.machine, query),
@@ -107,34 +85,6 @@ export class Reporter implements Disposable {
         (query) => describeSteps(node.machine, node.status().now, query),
         grantToRead,
       ),
-      diagnostics.addSection(
-        LogEventsSection,
-        (query) => describeEvents(node.machine, query),
-        ({ log }) => `read:log:${log}`,
-      ),
-      diagnostics.addSection(
-        LocksSection,
-        () => describeLocks(node.machine),
-        () => "list:data",
-      ),
-      diagnostics.addSection(SchedulesSection, (query) =>
-        describeSchedules(node.machine, query?.start),
-      ),
-      diagnostics.addAction(EditEntriesAction, async (input) => {
-        const { version, outputs } = await write(editCalls(node.machine, input));
-        return { changed: countChanged(input.change, outputs), version };
-      }),
-      diagnostics.addAction(DropCollectionAction, async ({ collection }) => {
-        const dropping = call(getCollection(node.machine, collection), dropCollection, null);
-        return { version: (await write([dropping])).version };
-      }),
-      diagnostics.addAction(EndLeaseAction, async (input) => {
-        let ended = 0;
-        // Each lease has a write of its own, because the end of a worker gives all its jobs back.
-        for (const ending of endLeaseCalls(node.machine, input))
-          if ((await write([ending])).outputs[0] === true) ended++;
-        return { ended };
-      }),
       diagnostics.addAction(AddJobAction, async (input) => {
         const [added] = (await write([addJobCall(node.machine, input)])).outputs;
         return { isNew: Array.isArray(added) && !("original" in added[0]) };
@@ -145,15 +95,6 @@ export class Reporter implements Disposable {
       }),
       diagnostics.addAction(ChangeQueueAction, (input) => changeQueue(node.machine, input, run)),
       diagnostics.addAction(RestartJobAction, (input) => restartWorkflow(node.machine, input, run)),
-      diagnostics.addAction(AppendEventAction, async (input) => {
-        const [appended] = await run(appendCall(node.machine, input));
-        invariant(appended !== undefined, "each event has an outcome");
-        return appended;
-      }),
-      diagnostics.addAction(MoveGroupAction, async (input) => {
-        await run(moveCall(node.machine, input));
-        return {};
-      }),
     ];
   }
 
@@ -206,9 +147,10 @@ export class Reporter implements Disposable {
       meter.gauge(keyspaceMetrics.scheduleNext, label).set(nextMs / 1_000);
     };
     for (const label of this.#schedules.splice(0)) set(label);
-    for (const { queue, name, lastAt, nextAt } of describeSchedules(this.#node.machine).schedules) {
-      const label = queue === undefined ? name : `${queue}/${name}`;
-      set(label, lastAt, nextAt);
+    const { schedules } = schedulePage(this.#node.machine.view(schedulesCollection), {});
+    for (const { queue, name, lastMs, nextMs } of schedules) {
+      const label = queue === "" ? name : `${queue}/${name}`;
+      set(label, lastMs ?? 0, nextMs === unplannedMs || nextMs === noNextMs ? 0 : nextMs);
       this.#schedules.push(label);
     }
   }

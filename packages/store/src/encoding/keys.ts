@@ -199,7 +199,7 @@ export class Keys<K extends CollectionKey> {
 }
 
 /** A faulty client may have stored any bytes. A tool reads them as a string, so that they do not hide the other keys. */
-function decodeAnyKey(encoded: Key): CollectionKey {
+export function decodeAnyKey(encoded: Key): CollectionKey {
   try {
     return decodeKey(encoded);
   } catch {

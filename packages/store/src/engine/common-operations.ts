@@ -138,15 +138,20 @@ export const commonOperations: readonly AnyOperation[] = [
 ];
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
-export const listCollections: ReadOperation<{ readonly after: string }, readonly CollectionInfo[]> =
-  defineRead({
-    name: "catalog.list",
-    needs: "read",
-    input: layout.struct({ after: layout.text(collectionNameMax) }),
-    output: layout.cbor(),
-    run: (_table, { after }, context) =>
-      context.collections({ start: keyAfter(after), limit: pageEntriesMax }),
-  });
+export const listCollections: ReadOperation<
+  { readonly after: string; readonly onlyQueuesAndLogs?: boolean | undefined },
+  readonly CollectionInfo[]
+> = defineRead({
+  name: "catalog.list",
+  needs: "read",
+  input: layout.struct({
+    after: layout.text(collectionNameMax),
+    onlyQueuesAndLogs: layout.optional(layout.flag),
+  }),
+  output: layout.cbor(),
+  run: (_table, { after, onlyQueuesAndLogs }, context) =>
+    context.collections({ start: keyAfter(after), limit: pageEntriesMax, onlyQueuesAndLogs }),
+});
 
 /** Finds the kind and the codec of a collection. A client that may read a name could learn both from an error too. */
 export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead({

@@ -6,6 +6,7 @@ import { holderKind, leaseKind } from "../lock/ending-operations.ts";
 import { lockKind } from "../lock/operations.ts";
 import { cellKind, mapKind, onceKind, setKind } from "../map/operations.ts";
 import { priorityQueueKind } from "../priority-queue/operations.ts";
+import { toolsKind } from "../tools/operations.ts";
 import { catalogKind } from "./common-operations.ts";
 import type { Kind } from "./operation.ts";
 
@@ -20,6 +21,7 @@ export const builtInKinds: readonly Kind[] = [
   holderKind,
   lockKind,
   scheduleKind,
+  toolsKind,
   // the application's
   mapKind,
   setKind,

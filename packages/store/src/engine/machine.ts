@@ -232,7 +232,8 @@ export class KeyspaceMachine
   read(bytes: Uint8Array, readAt: number, { peer, check }: Reader): Uint8Array | undefined {
     const { version, now } = this.#head;
     let collection: CollectionRef | undefined;
-    let table: TableView | undefined;
+    const tables: TableView[] = [];
+    const isBlocked = () => tables.some((table) => table.isBlocked);
     const budget = new Budget();
     this.#readBudget = budget;
     budget.begin(true);
@@ -250,17 +251,22 @@ export class KeyspaceMachine
         throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
       const point = askedPoint ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
       if (point.version > version) throw outdated();
-      table = new TableView(this.store, collection, point, budget);
+      const table = (ref: CollectionRef): TableView => {
+        const view = new TableView(this.store, ref, point, budget);
+        tables.push(view);
+        return view;
+      };
       const context = {
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
         collections: (query: CatalogQuery) => this.store.list(query, budget),
         has: (ref: CollectionRef) => this.store.has(ref),
+        table,
       };
-      const output = operation.run(table, input, context, collection);
-      if (table.isBlocked) return undefined;
-      if (!table.hasReadExpired) {
+      const output = operation.run(table(collection), input, context, collection);
+      if (isBlocked()) return undefined;
+      if (!tables.some(({ hasReadExpired }) => hasReadExpired)) {
         const outcome = encodeReadOutcome(operation, point, output);
         budget.add(costOfBytes(outcome.length));
         checkOutcomeSize(outcome.length);
@@ -270,7 +276,7 @@ export class KeyspaceMachine
       if (askedPoint !== undefined && now >= readAt) throw outdated();
       return undefined;
     } catch (error) {
-      if (table?.isBlocked) return undefined;
+      if (isBlocked()) return undefined;
       return encodeFailure(this.#refusal(error, collection));
     }
   }

@@ -79,6 +79,8 @@ export interface ReadContext {
   collections(query: CatalogQuery): readonly CollectionInfo[];
   /** Whether a collection is in the catalog. */
   has(collection: CollectionRef): boolean;
+  /** The table of another collection. The needs of the operation must cover whatever it reveals of that table. */
+  table(collection: CollectionRef): ReadonlyTable;
 }
 
 /**

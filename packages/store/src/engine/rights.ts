@@ -21,6 +21,9 @@ export const keepData = { grant: "keep:data" } as const;
 /** The requirement for being a data node. */
 export const needToKeep: Requirement = { anyOf: ["keep:data"] };
 
+/** The requirement for ending the leases of other nodes. */
+export const needToOperate: Requirement = { anyOf: ["operate:node", "keep:data"] };
+
 /**
  * The requirement for reads that span many names: the list of collections, and the records of
  * locks, leases and schedules.

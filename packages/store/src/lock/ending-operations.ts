@@ -7,7 +7,7 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../engine/operation.ts";
-import { needToKeep } from "../engine/rights.ts";
+import { needToKeep, needToOperate } from "../engine/rights.ts";
 import { prefixRange, type Table, take } from "../engine/table.ts";
 import {
   abandonLease,
@@ -92,7 +92,7 @@ export const revokeLease: WriteOperation<
   boolean
 > = defineWrite({
   name: "lease.revoke",
-  needs: () => [needToKeep],
+  needs: () => [needToOperate],
   allowance: "always",
   input: layout.struct({
     id: leaseIdLayout,

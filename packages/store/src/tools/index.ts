@@ -5,6 +5,19 @@
  * @module
  */
 export { OpaqueValue } from "../encoding/any-value.ts";
+export type { ConsumerGroupReport } from "../event-log/operations/group-report.ts";
+export type { LockListing, LockReport } from "../lock/listing-operations.ts";
+export { describeCollection, listCollections } from "./collections.ts";
+export {
+  deleteEntry,
+  type EntryEdit,
+  type EntryQuery,
+  type EntryReport,
+  parseTypedValue,
+  readEntries,
+  setEntries,
+} from "./entries.ts";
+export { endLeases, type LeaseChoice, listLocks } from "./locks.ts";
 export {
   type NamedLog,
   type NamedQueue,
@@ -13,4 +26,5 @@ export {
   openLogByName,
   openQueueByName,
 } from "./open.ts";
+export type { CollectionReport } from "./operations.ts";
 export { type ValueText, valueText } from "./text.ts";

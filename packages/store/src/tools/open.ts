@@ -1,5 +1,5 @@
 import { type Codec, fail, MosaikError, type Schema } from "@mosaik/primitives";
-import type { WaitOptions } from "../client/client.ts";
+import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import { checkCollectionName } from "../client/definition.ts";
 import type { Keyspace } from "../client/keyspace.ts";
 import { anyValue } from "../encoding/any-value.ts";
@@ -28,7 +28,11 @@ export type NamedQueue = Omit<Queue<unknown, unknown>, "work">;
 export type NamedLog = Omit<EventLog<unknown>, "work">;
 
 /** What {@link openByName} has found, with the ordinary handle of its kind. */
-export type Opened = { readonly name: string; readonly codec: string } & (
+export type Opened = {
+  readonly name: string;
+  readonly codec: string;
+  readonly client: KeyspaceClient;
+} & (
   | { readonly kind: "map"; readonly handle: SharedMap<CollectionKey> }
   | { readonly kind: "set"; readonly handle: SharedSet<CollectionKey> }
   | { readonly kind: "cell"; readonly handle: SharedCell }
@@ -72,13 +76,18 @@ export async function openByName(
     throw new MosaikError("NOT_FOUND", message, { data: { collection: name } });
   }
   const { kind } = found;
-  const stored = { name, codec: found.codec };
-  const codec = findCodec(found.codec) ?? missingCodec(found);
+  const stored = { name, codec: found.codec, client };
+  const codec = codecOf(found);
   const key = anyValue as Schema<CollectionKey>; // handles check that a key has one of these types
   const values = { schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
   const logOf = (log: string) => {
     const format = new EventFormat(log, anyValue, codec, duplicateWindowMsDefault);
-    return new EventLog(client, { ...stored, name: log, kind: "event-log" }, format, undefined);
+    return new EventLog(
+      client,
+      { name: log, kind: "event-log", codec: found.codec },
+      format,
+      undefined,
+    );
   };
   switch (kind) {
     case "map":
@@ -146,8 +155,10 @@ export function wrongKind({ name, kind }: Opened, expected: string): MosaikError
   return new MosaikError("INCOMPATIBLE", message, { data: { collection: name, kind } });
 }
 
-/** Stands in for a codec of the application. Numbers work without it, because they have a stored form of their own. */
-function missingCodec({ codec: id }: CollectionRef): Codec {
+/** The codec of a collection, or a stand-in for a custom codec. Numbers have a stored form that needs no codec. */
+export function codecOf({ codec: id }: CollectionRef): Codec {
+  const known = findCodec(id);
+  if (known !== undefined) return known;
   const error = () =>
     new MosaikError("INVALID_VALUE", `only the application has its codec, "${id}"`);
   return {

@@ -112,6 +112,9 @@ export interface GateInit {
   readonly revocations?: Pick<Revocations, "isBanned" | "withoutRevoked">;
 }
 
+/** What the ticket of an authority gives to an operator. */
+const operatorGrants = new GrantSet(["operate:node"]);
+
 const noTickets: readonly string[] = [];
 
 /** The {@link Gate} of a node, with the methods by which its connections keep it informed. */
@@ -250,9 +253,13 @@ export class NodeGate implements Gate {
   }
 
   #isGranted(who: Applicant, grant: Grant, now: number): boolean {
-    if (grant === "operate:node") {
-      if (this.#isAppointed(who.peer, now)) return true;
-    } else if (!this.checksGrants) return true;
+    if (!this.checksGrants && grant !== "operate:node") return true;
+    if (this.#isGiven(who, grant, now)) return true;
+    return operatorGrants.has(grant) && this.#isAppointed(who.peer, now);
+  }
+
+  /** True if this node's configuration, or a ticket that `admit` accepts, gives a peer a grant. */
+  #isGiven(who: Applicant, grant: Grant, now: number): boolean {
     if (this.#configured.get(who.peer)?.has(grant) || this.#configured.get("*")?.has(grant)) {
       return true;
     }

@@ -35,8 +35,8 @@ const keySpaceKinds: readonly Kind[] = [
  * `subscribe:topic:chat/room.42` or `publish:topic:chat/user.ann.*`.
  *
  * Four grants name no resource: `list:data` shows the names of everything in the key space, `keep:data` lets a node be
- * a data node and includes every right in the key space, `operate:node` allows actions through diagnostics, and `*`
- * grants everything.
+ * a data node and includes every right in the key space, `operate:node` allows actions on nodes, and reading and
+ * changing all collections, queues and event logs, and `*` grants everything.
  */
 export type Grant =
   | { [K in Kind]: `${keyof (typeof actionsByKind)[K] & string}:${K}:${string}` }[Kind]
@@ -67,7 +67,15 @@ const wholeGrants: Readonly<Record<string, readonly string[]>> = {
       Object.keys(actionsByKind[kind]).map((action) => `${action}:${kind}:*`),
     ),
   ],
-  "operate:node": [],
+  // An operator looks into all data and mends it, but neither runs jobs nor holds locks.
+  "operate:node": [
+    "list:data",
+    ...(["collection", "queue", "log"] as const).flatMap((kind) =>
+      Object.keys(actionsByKind[kind])
+        .filter((action) => action !== "work")
+        .map((action) => `${action}:${kind}:*`),
+    ),
+  ],
   "*": [],
 };
 

@@ -88,6 +88,8 @@ export function connectClient(
 export class DiagnosticsClient implements AsyncDisposable {
   /** True if this node had the grant `operate:node` when it connected. The other node checks it again for each action. */
   readonly mayAct: boolean;
+  /** False if the other node has let this node in without any key, so that tools must not show the application's data. */
+  readonly mayReadData: boolean;
   /** The versions of the node's sections, by name. */
   readonly sections: ReadonlyMap<string, number>;
   /** The versions of the node's actions, by name. */
@@ -105,6 +107,7 @@ export class DiagnosticsClient implements AsyncDisposable {
     this.#link = link;
     this.#pending = pending;
     this.mayAct = welcome.mayAct;
+    this.mayReadData = welcome.mayReadData;
     this.sections = new Map(welcome.sections.map(({ name, version }) => [name, version]));
     this.actions = new Map(welcome.actions.map(({ name, version }) => [name, version]));
   }

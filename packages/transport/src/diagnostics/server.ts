@@ -161,7 +161,9 @@ export class DiagnosticsServer {
     this.#hasEntered = true;
     this.#reviewing = gate.onReview(() => this.#review());
     const { sections, actions } = this.#registry;
-    this.#link.send({ kind: "welcome", mayAct, sections, actions });
+    // Where grants are checked, they alone decide, for each request.
+    const mayReadData = mayAct || gate.checksGrants || this.#entrance !== "same-machine";
+    this.#link.send({ kind: "welcome", mayAct, mayReadData, sections, actions });
   }
 
   #refuse(): void {

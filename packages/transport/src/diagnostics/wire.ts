@@ -55,7 +55,13 @@ const schema = v.variant("kind", [
   v.object({ kind: v.literal("hello"), nonce: bytes32 }),
   v.object({ kind: v.literal("challenge"), nonce: bytes32 }),
   v.object({ kind: v.literal("enter"), proof: v.optional(bytes32) }),
-  v.object({ kind: v.literal("welcome"), mayAct: v.boolean(), sections: listed, actions: listed }),
+  v.object({
+    kind: v.literal("welcome"),
+    mayAct: v.boolean(),
+    mayReadData: v.boolean(),
+    sections: listed,
+    actions: listed,
+  }),
   // Requests.
   v.object({ kind: v.literal("read"), ...id, name, version, query: v.optional(plain) }),
   v.object({

@@ -1,5 +1,6 @@
 import { createInterface } from "node:readline";
-import { DropCollectionAction, EditEntriesAction, type EntryEdit } from "@mosaik/store";
+import { isMosaikError } from "@mosaik/primitives";
+import { deleteEntry, describeCollection, type EntryEdit, setEntries } from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import { readInput } from "../../config/secrets.ts";
 import type { Environment } from "../../environment.ts";
@@ -7,10 +8,9 @@ import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { notice, Printer } from "../../output/printer.ts";
-import { openToWrite } from "../data/data-nodes.ts";
-import { paced } from "../data/paced.ts";
+import { connectToData } from "../data/data-nodes.ts";
 import { parseLine } from "./lines.ts";
-import { findCollectionReport, getCollectionReport, noCollection } from "./list.ts";
+import { noCollection, openCollection } from "./list.ts";
 
 /**
  * An import writes batches of at most this many entries and characters. A longer line is written by
@@ -29,9 +29,9 @@ export async function setEntry(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    const { kind } = await getCollectionReport(session, dataNode, name);
-    const isValueOnly = second === undefined && ["cell", "once", "list"].includes(kind);
+    await connectToData(environment, options, session, "act");
+    const opened = await openCollection(session, name);
+    const isValueOnly = second === undefined && ["cell", "once", "list"].includes(opened.kind);
     const given = isValueOnly ? first : second;
     const value = given === "-" ? (await readInput(environment)).trim() : given;
     const entry: EntryEdit = {
@@ -40,16 +40,12 @@ export async function setEntry(
       ...(options.priority !== undefined && { priority: options.priority }),
       ...(options.ttl !== undefined && { ttlMs: options.ttl }),
     };
-    const input = { collection: name, change: "set" as const, entries: [entry] };
-    const { changed, version } = await dataNode.act(EditEntriesAction, input, {
-      signal: session.deadline,
-    });
-    if (changed === 0)
+    if ((await setEntries(opened, [entry], { signal: session.deadline })) === 0)
       throw new CliError(
         "ALREADY_EXISTS",
         `'${name}' can be set only once, and already has a value`,
       );
-    printer.one({ collection: name, version }, () => [[{ text: "set" }]]);
+    printer.one({ collection: name }, () => [[{ text: "set" }]]);
   });
 }
 
@@ -62,24 +58,16 @@ export async function deleteCollectionEntry(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    await getCollectionReport(session, dataNode, name);
+    await connectToData(environment, options, session, "act");
+    const opened = await openCollection(session, name);
     const what = key === undefined ? "the value" : `'${key}'`;
     await confirm(environment, options, `delete ${what} from '${name}'?`);
-    const input = {
-      collection: name,
-      change: "delete" as const,
-      entries: [key === undefined ? {} : { key }],
-    };
-    const { changed, version } = await dataNode.act(EditEntriesAction, input, {
-      signal: session.deadline,
-    });
-    if (changed === 0)
+    if (!(await deleteEntry(opened, key, { signal: session.deadline })))
       throw new CliError(
         "NOT_FOUND",
         `'${name}' ${key === undefined ? "is empty" : `has no entry ${what}`}`,
       );
-    printer.one({ collection: name, version }, () => [[{ text: "deleted" }]]);
+    printer.one({ collection: name }, () => [[{ text: "deleted" }]]);
   });
 }
 
@@ -91,8 +79,8 @@ export async function dropWholeCollection(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    const found = await findCollectionReport(session, dataNode, name);
+    await connectToData(environment, options, session, "act");
+    const found = await describeCollection(session.node.data, name, { signal: session.deadline });
     if (found === undefined) throw noCollection(name);
     const { kind, size } = found;
     await confirm(
@@ -100,12 +88,8 @@ export async function dropWholeCollection(
       options,
       `drop the ${kind} '${name}' and everything in it (${size})? This cannot be undone`,
     );
-    const { version } = await dataNode.act(
-      DropCollectionAction,
-      { collection: name },
-      { signal: session.deadline },
-    );
-    printer.one({ collection: name, version }, () => [[{ text: `dropped ${name}` }]]);
+    await session.node.data.drop(name, { signal: session.deadline });
+    printer.one({ collection: name }, () => [[{ text: `dropped ${name}` }]]);
   });
 }
 
@@ -120,8 +104,8 @@ export async function importEntries(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    const { kind } = await getCollectionReport(session, dataNode, name);
+    await connectToData(environment, options, session, "act");
+    const opened = await openCollection(session, name);
     let written = 0;
     let expired = 0;
     try {
@@ -129,14 +113,12 @@ export async function importEntries(
         createInterface({ input: environment.stdin }),
         () => expired++,
       )) {
-        const entries = kind === "list" ? batch.map(({ key: _index, ...entry }) => entry) : batch;
-        const input = { collection: name, change: "set" as const, entries };
-        const { changed } = await paced(session.deadline, (signal) =>
-          dataNode.act(EditEntriesAction, input, { signal }),
-        );
-        written += changed;
+        const entries =
+          opened.kind === "list" ? batch.map(({ key: _index, ...entry }) => entry) : batch;
+        written += await setEntries(opened, entries, { signal: session.deadline });
       }
     } catch (error) {
+      if (isMosaikError(error)) written += Number(error.data?.["written"] ?? 0);
       if (written > 0)
         notice(environment, options, `${written} entries were written before the error`);
       throw error;

@@ -1,4 +1,4 @@
-import type { EntryEdit, EntryReport } from "@mosaik/store";
+import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/tools";
 import { CliError } from "../../errors.ts";
 import type { Facts } from "../../output/printer.ts";
 
@@ -6,10 +6,11 @@ import type { Facts } from "../../output/printer.ts";
  * An entry as JSON, as `export` prints it and `import` reads it. A key that JSON cannot represent, such as the bigint
  * `7n`, is in `keyText` instead of `key`.
  */
-export function factsOf({ key, value, shown, priority, expiresAt }: EntryReport): Facts {
+export function factsOf({ key, value: stored, priority, expiresAt }: EntryReport): Facts {
+  const { value, shown } = valueText(stored);
   return {
     ...(key !== undefined && keyFacts(key)),
-    ...(value !== undefined && { value: shown === undefined ? JSON.parse(value) : value }),
+    ...(value !== undefined && { value: JSON.parse(value) }),
     ...(shown !== undefined && { shown }),
     ...(priority !== undefined && { priority }),
     ...(expiresAt !== undefined && { expiresAt }),
@@ -28,7 +29,7 @@ function keyFacts(text: string): Facts {
  * Parses a line of `export`. The entry keeps its expiry time, and the result is `undefined` if it
  * has expired by `now`.
  *
- * @throws `USAGE` if the line is malformed or its value was truncated.
+ * @throws `USAGE` if the line is malformed or its value is opaque.
  */
 export function parseLine(line: string, number: number, now: number): EntryEdit | undefined {
   let facts: unknown;

@@ -1,14 +1,17 @@
-import { formatBytes } from "@mosaik/primitives";
-import { type CollectionReport, CollectionsSection } from "@mosaik/store";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { formatBytes, isMosaikError } from "@mosaik/primitives";
+import {
+  type CollectionReport,
+  listCollections,
+  type Opened,
+  openByName,
+} from "@mosaik/store/tools";
 import type { ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import type { CliNode, NodeSession } from "../../network/join.ts";
+import type { ClientNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { type Column, type Facts, notice } from "../../output/printer.ts";
-import { openToRead } from "../data/data-nodes.ts";
-import { pagesOf } from "../data/paced.ts";
+import { connectToData } from "../data/data-nodes.ts";
 
 /** What a listing of collections prints. */
 interface Listing<Row> {
@@ -24,12 +27,11 @@ export async function printListing<Row extends Facts>(
   { name, columns, rowOf }: Listing<Row>,
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    await using dataNode = await openToRead(environment, options, session);
+    const data = await connectToData(environment, options, session, "list");
     const onlyQueuesAndLogs = name !== "collections";
-    const read = (start: string, signal: AbortSignal) =>
-      dataNode.read(CollectionsSection, { query: { start, onlyQueuesAndLogs }, signal });
     async function* pages(): AsyncGenerator<Row[]> {
-      for await (const { collections } of pagesOf(session, read)) {
+      const query = { onlyQueuesAndLogs, signal: session.deadline };
+      for await (const collections of listCollections(data, query)) {
         yield collections.map(rowOf).filter((row) => row !== undefined);
         for (const { name, problem } of collections)
           if (problem !== undefined)
@@ -40,33 +42,21 @@ export async function printListing<Row extends Facts>(
   });
 }
 
-/** The collection or job queue with a name, if there is one. */
-export async function findCollectionReport(
-  session: NodeSession<CliNode>,
-  dataNode: DiagnosticsClient,
+/** Opens a collection that has entries. @throws `NOT_FOUND`, or `USAGE` for a job queue, an event log or a consumer group. */
+export async function openCollection(
+  { node, deadline: signal }: NodeSession<ClientNode>,
   name: string,
-): Promise<CollectionReport | undefined> {
-  const query = { start: name, limit: 1 };
-  const {
-    collections: [first],
-  } = await dataNode.read(CollectionsSection, { query, signal: session.deadline });
-  return first?.name === name ? first : undefined;
-}
-
-/** A collection that has entries. @throws `NOT_FOUND`, or `USAGE` for a job queue, an event log or a consumer group. */
-export async function getCollectionReport(
-  session: NodeSession<CliNode>,
-  dataNode: DiagnosticsClient,
-  name: string,
-): Promise<CollectionReport> {
-  const found = await findCollectionReport(session, dataNode, name);
-  if (found === undefined) throw noCollection(name);
+): Promise<Opened> {
+  const opened = await openByName(node.data, name, { signal }).catch((error: unknown) => {
+    throw isMosaikError(error, "NOT_FOUND") ? noCollection(name) : error;
+  });
   const refuse = (what: string, hint: string) =>
     new CliError("USAGE", `'${name}' is ${what}`, { hint });
-  if (found.log) throw refuse("an event log", `mosaik log read ${name}`);
-  if (found.group) throw refuse("a consumer group", `mosaik log show ${found.group.log}`);
-  if (found.queue) throw refuse("a job queue", `mosaik queue jobs ${name}`);
-  return found;
+  if (opened.kind === "event-log") throw refuse("an event log", `mosaik log read ${name}`);
+  if (opened.kind === "queue") throw refuse("a job queue", `mosaik queue jobs ${name}`);
+  if (opened.kind === "consumer-group")
+    throw refuse("a consumer group", `mosaik log show ${name.split("#")[0]}`);
+  return opened;
 }
 
 /** The error for a name that no collection has. */

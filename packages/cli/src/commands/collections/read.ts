@@ -1,22 +1,24 @@
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { onAbort } from "@mosaik/primitives";
-import { EntriesSection, type EntryReport } from "@mosaik/store";
+import { type EntryReport, readEntries, valueText } from "@mosaik/store/tools";
 import { behindDashes, type InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { type Column, type Facts, notice, Printer } from "../../output/printer.ts";
-import { openToRead } from "../data/data-nodes.ts";
-import { pagesOf } from "../data/paced.ts";
+import { pause } from "../../output/repeat.ts";
+import { connectToData } from "../data/data-nodes.ts";
 import { startCommand } from "../node/child-command.ts";
 import { factsOf } from "./lines.ts";
-import { getCollectionReport } from "./list.ts";
+import { openCollection } from "./list.ts";
 
 /**
- * The maximum number of entries that a data node returns at a time. This also limits how many can
+ * The maximum number of entries that are read at a time. This also limits how many can
  * be watched.
  */
 const pageEntries = 256;
+/** How often `watch` reads its entries, in milliseconds. */
+const pollMs = 250;
 
 /** Prints the value of a key, of an index or of a cell. */
 export async function printEntry(
@@ -27,16 +29,16 @@ export async function printEntry(
 ): Promise<void> {
   const printer = new Printer(environment, options, "value");
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToRead(environment, options, session);
-    const { kind } = await getCollectionReport(session, dataNode, name);
+    await connectToData(environment, options, session, "read");
+    const opened = await openCollection(session, name);
+    const { kind } = opened;
     const isSingle = kind === "cell" || kind === "once";
     if (isSingle !== (key === undefined))
       throw new CliError(
         "USAGE",
         `'${name}' is a ${kind}, so it ${isSingle ? "has no keys" : "needs a key"}`,
       );
-    const query = { collection: name, whole: true, ...(key !== undefined && { key }) };
-    const { entries } = await dataNode.read(EntriesSection, { query, signal: session.deadline });
+    const { entries } = await readEntries(opened, { key, signal: session.deadline });
     const [entry] = entries;
     if (entry === undefined) {
       const what = key === undefined ? "is empty" : `has no entry '${key}'`;
@@ -44,7 +46,8 @@ export async function printEntry(
         hint: `mosaik collections keys ${name}`,
       });
     }
-    const { value = "", version, expiresAt, shown } = entry;
+    const { version, expiresAt } = entry;
+    const { value = "", shown } = valueText(entry.value);
     printer.whole({ ...factsOf(entry), version }, value);
     if (printer.format === "table" && expiresAt !== undefined)
       notice(environment, options, `expires at ${new Date(expiresAt).toISOString()}`);
@@ -87,47 +90,44 @@ async function printEntries(
   const texts = new WeakMap<Facts, EntryReport>();
   const column = (field: "key" | "value"): Column<Facts> => ({
     title: field.toUpperCase(),
-    of: (facts) => texts.get(facts)?.[field] ?? "",
+    of: (facts) =>
+      (field === "key" ? texts.get(facts)?.key : valueText(texts.get(facts)?.value).value) ?? "",
   });
   const columns = what === "keys" ? [column("key")] : [column("key"), column("value")];
   // Formats with one line for each entry are printed as the pages arrive, so their size has no limit.
   const isStreamed = printer.format === "ndjson" || printer.format === "value";
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToRead(environment, options, session);
-    await getCollectionReport(session, dataNode, name);
+    await connectToData(environment, options, session, "read");
+    const opened = await openCollection(session, name);
     const { prefix } = options;
     const rows: Facts[] = [];
     let left = options.limit ?? Number.POSITIVE_INFINITY;
     let incompleteCount = 0;
-    const query = {
-      collection: name,
-      whole: what === "entries",
-      ...(prefix !== undefined && { prefix }),
-    };
-    const read = (start: string, signal: AbortSignal) =>
-      dataNode.read(EntriesSection, {
-        query: { ...query, start, limit: Math.min(left, pageEntries) },
-        signal,
-      });
-    for await (const page of pagesOf(session, read)) {
+    for (let start: string | undefined = ""; start !== undefined && left > 0; ) {
+      const limit = Math.min(left, pageEntries);
+      const page = await readEntries(opened, { prefix, start, limit, signal: session.deadline });
       for (const entry of page.entries) {
-        const facts = factsOf(what === "keys" ? { key: entry.key, version: entry.version } : entry);
+        const facts = factsOf(what === "keys" ? keyOnly(entry) : entry);
         if (facts["shown"] !== undefined) incompleteCount++;
         texts.set(facts, entry);
         rows.push(facts);
       }
       if (isStreamed) printer.list(what, rows.splice(0), columns);
       left -= page.entries.length;
-      if (left === 0) break;
+      start = page.next;
     }
     if (!isStreamed) printer.list(what, rows, columns);
     if (incompleteCount > 0) throw incomplete(incompleteCount);
   });
 }
 
+function keyOnly({ key, version }: EntryReport): EntryReport {
+  return { ...(key !== undefined && { key }), version };
+}
+
 function incomplete(count: number): CliError {
   const values = count === 1 ? "1 value was" : `${count} values were`;
-  const message = `${values} not printed completely, because of their size or a custom codec`;
+  const message = `${values} not printed, because of a custom codec or malformed bytes`;
   return new CliError("UNREADABLE_VALUE", message, {
     hint: "read them in a program; mosaik data backup saves all values",
   });
@@ -152,23 +152,22 @@ export async function watchCollection(
   if (more.length > 0) throw new CliError("USAGE", `unexpected arguments: ${more.join(" ")}`);
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToRead(environment, options, session);
-    await getCollectionReport(session, dataNode, name);
+    await connectToData(environment, options, session, "read");
+    const opened = await openCollection(session, name);
     const { signal } = session;
-    const query = {
-      collection: name,
-      limit: pageEntries,
-      whole: key !== undefined,
-      ...(key !== undefined && { key }),
-      ...(options.prefix !== undefined && { prefix: options.prefix }),
-    };
     const handle = async (change: Change, entry: EntryReport): Promise<void> => {
       if (command.length === 0) return print(printer, change, entry);
       const exitCode = await run(environment, command, change, entry, signal);
       if (exitCode !== 0) notice(environment, options, `${command[0]} exited with ${exitCode}`);
     };
     let before = new Map<string | undefined, EntryReport>();
-    for await (const page of dataNode.follow(EntriesSection, { query, signal })) {
+    for (;;) {
+      const page = await readEntries(opened, {
+        key,
+        prefix: options.prefix,
+        limit: pageEntries,
+        signal,
+      });
       // An entry that no longer fits into the page would look as if it had been deleted.
       if (page.next !== undefined) {
         const message = `cannot watch more than ${pageEntries} entries, or very large values`;
@@ -180,6 +179,7 @@ export async function watchCollection(
       }
       for (const entry of before.values()) if (!now.has(entry.key)) await handle("delete", entry);
       before = now;
+      await pause(pollMs, signal);
     }
   });
 }
@@ -189,10 +189,11 @@ async function run(
   environment: Environment,
   command: readonly string[],
   change: Change,
-  { key = "", value = "", shown }: EntryReport,
+  { key = "", value: stored }: EntryReport,
   signal: AbortSignal,
 ): Promise<number> {
   signal.throwIfAborted();
+  const { value = "", shown } = valueText(stored);
   const running = startCommand(environment, command, {
     MOSAIK_CHANGE: change,
     MOSAIK_KEY: key,
@@ -203,9 +204,10 @@ async function run(
 }
 
 function print(printer: Printer, change: Change, entry: EntryReport): void {
-  const { key, value = "", version } = entry;
+  const { key, version } = entry;
+  const { value = "" } = valueText(entry.value);
   const isSet = change === "set";
-  const facts = isSet ? { version, ...factsOf(entry) } : factsOf({ key, version });
+  const facts = isSet ? { version, ...factsOf(entry) } : factsOf(keyOnly(entry));
   printer.item({ change, ...facts }, () => [
     { text: change.padEnd(8), style: isSet ? "green" : "red" },
     { text: isSet ? `${key ?? ""}  ${value}` : (key ?? "") },

@@ -1,21 +1,23 @@
-import {
-  type LockReport,
-  LocksSection,
-  type ScheduleReport,
-  SchedulesSection,
-} from "@mosaik/store";
+import { type LockReport, listLocks } from "@mosaik/store/tools";
 import type { ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { showListing } from "../../network/listing.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, formatCount, formatDuration, notice } from "../../output/printer.ts";
-import { openToRead } from "./data-nodes.ts";
+import { connectToData } from "./data-nodes.ts";
+
+/** A schedule as it is printed. Its times are in milliseconds since 1970. */
+type ScheduleRow = Readonly<Record<"name" | "times" | "timeZone" | "author", string>> & {
+  readonly queue?: string;
+  readonly lastAt?: number;
+  readonly nextAt?: number;
+};
 
 /** Lists the locks and elections that are held or waited for. */
-export async function listLocks(environment: Environment, options: ListFlags): Promise<void> {
+export async function printLocks(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    await using dataNode = await openToRead(environment, options, session);
-    const { locks, total } = await dataNode.read(LocksSection, { signal: session.deadline });
+    const data = await connectToData(environment, options, session, "read");
+    const { locks, total } = await listLocks(data, { signal: session.deadline });
     printer.list("locks", locks, lockColumns);
     if (total > locks.length) notice(environment, options, `${locks.length} of ${total} are shown`);
   });
@@ -34,14 +36,17 @@ const lockColumns: readonly Column<LockReport>[] = [
 /** Lists the schedules of `node.schedule` and of job queues. */
 export async function printSchedules(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    await using dataNode = await openToRead(environment, options, session);
-    const schedules: ScheduleReport[] = [];
-    for (let start: string | undefined = ""; start !== undefined; ) {
-      const query: { start: string } = { start };
-      const page = await dataNode.read(SchedulesSection, { query, signal: session.deadline });
-      schedules.push(...page.schedules);
-      start = page.next;
-    }
+    await connectToData(environment, options, session, "list");
+    const stored = await Array.fromAsync(session.node.schedule.list({ signal: session.deadline }));
+    const schedules = stored.map(({ name, queue, times, timeZone, author, last, next }) => ({
+      name,
+      ...(queue !== undefined && { queue }),
+      times: typeof times === "string" ? times : `every ${times.everyMs / 1_000} s`,
+      timeZone,
+      author,
+      ...(last && { lastAt: last.getTime() }),
+      ...(next && { nextAt: next.getTime() }),
+    }));
     printer.list("schedules", schedules, scheduleColumns);
   });
 }
@@ -49,7 +54,7 @@ export async function printSchedules(environment: Environment, options: ListFlag
 const timeOf = (at: number | undefined): string =>
   at === undefined ? "" : new Date(at).toISOString();
 
-const scheduleColumns: readonly Column<ScheduleReport>[] = [
+const scheduleColumns: readonly Column<ScheduleRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   { title: "QUEUE", of: ({ queue = "" }) => queue },
   { title: "TIMES", of: ({ times }) => times },

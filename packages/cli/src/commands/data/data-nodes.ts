@@ -1,13 +1,23 @@
 import type { PeerId } from "@mosaik/primitives";
-import { type DataNodeReport, DataNodeSection, dataNodeOffer } from "@mosaik/store";
+import { type DataNodeReport, DataNodeSection, dataNodeOffer, type Keyspace } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
-import { dataNodesOf } from "mosaik/internal";
+import { dataAccessOf, dataNodesOf } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { inspectNodes, inspectToRead, inspectToWrite, readKeyOf } from "../../network/inspect.ts";
-import type { CliNode, NodeSession } from "../../network/join.ts";
+import {
+  inspectNodes,
+  inspectToRead,
+  inspectToWrite,
+  notAnOperator,
+  readKeyOf,
+} from "../../network/inspect.ts";
+import type { ClientNode, CliNode, NodeSession } from "../../network/join.ts";
 import { notice } from "../../output/printer.ts";
+import { pause } from "../../output/repeat.ts";
+
+/** How often, and at what interval, a command asks again whether the data nodes have elected a leader. */
+const electionWait = { times: 8, everyMs: 250 };
 
 /** The report of a data node, with its peer id. */
 export type InspectedDataNode = DataNodeReport & { readonly peer: PeerId };
@@ -42,6 +52,40 @@ export async function readDataNodes(
   const [best, ...others] = dataNodesOf(reports);
   if (best === undefined) throw failure;
   return [best, ...others];
+}
+
+/**
+ * Returns `node.data` once it is clear that the data nodes serve requests, and that this command may do what it intends.
+ *
+ * @throws `NOT_ALLOWED`, `UNAVAILABLE` if the network has no data node, or `NO_QUORUM`.
+ */
+export async function connectToData(
+  environment: Environment,
+  options: InspectFlags & Pick<ActFlags, "authorityKey">,
+  session: NodeSession<ClientNode>,
+  intent: "list" | "read" | "act",
+): Promise<Keyspace> {
+  const { node } = session;
+  // The client would wait for a majority until `--timeout`, and the command could then not say why.
+  for (let attempt = 1; ; attempt++) {
+    const [{ problem }] = await readDataNodes(environment, options, session);
+    if (problem === undefined) break;
+    if (attempt === electionWait.times)
+      throw new CliError("NO_QUORUM", problem, { hint: "mosaik data status" });
+    await pause(electionWait.everyMs, session.signal);
+  }
+  if (intent !== "list") {
+    const key = await readKeyOf(environment, options);
+    const { mayRead, mayAct } = await dataAccessOf(node, { key, signal: session.deadline });
+    if (intent === "act" && !mayAct) throw notAnOperator(options, "a data node");
+    if (!mayRead) {
+      const message = 'reading this data needs the read key, or the grant "operate:node"';
+      throw new CliError("NOT_ALLOWED", message, { detail: "diagnostics-grant" });
+    }
+  }
+  // A node that is kept between commands remembers the key space of an earlier command.
+  node.data.acceptDataLoss();
+  return node.data;
 }
 
 /** Connects to the diagnostics of the most up-to-date data node. It warns if that node may be behind. */

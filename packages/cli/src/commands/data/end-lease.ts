@@ -1,15 +1,15 @@
-import { EndLeaseAction, type LockReport } from "@mosaik/store";
+import { endLeases, type LeaseChoice } from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { Printer } from "../../output/printer.ts";
-import { openToWrite } from "./data-nodes.ts";
+import { connectToData } from "./data-nodes.ts";
 
 /** Options of `data end-lease`. */
 export type EndLeaseFlags = ActFlags & {
-  readonly kind?: LockReport["kind"] | "worker" | undefined;
+  readonly kind?: LeaseChoice["kind"] | undefined;
   readonly holder?: string | undefined;
   readonly force?: boolean | undefined;
 };
@@ -24,13 +24,13 @@ export async function endChosenLeases(
   const printer = new Printer(environment, options);
   const subject = `the ${kind === "worker" ? "queue" : kind} '${name}'`;
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
+    const data = await connectToData(environment, options, session, "act");
     const question = force
       ? `take ${subject} from its holder now? The holder may go on working, and only fencing tokens protect its writes`
       : `end the lease on ${subject}?`;
     await confirm(environment, options, question);
     const choice = { kind, name, force, ...(holder !== undefined && { peer: holder }) };
-    const { ended } = await dataNode.act(EndLeaseAction, choice, { signal: session.deadline });
+    const ended = await endLeases(data, choice, { signal: session.deadline });
     if (ended === 0) {
       throw new CliError(
         "NOT_FOUND",

@@ -1,11 +1,8 @@
-import { discovery } from "@mosaik/discovery";
 import { isMosaikError, onAbort } from "@mosaik/primitives";
-import { keyspaceClient } from "@mosaik/store";
-import { composeNode, diagnostics } from "@mosaik/transport";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, Exit, exitCodes, Interrupted } from "../../errors.ts";
-import { type BaseInit, withCustomNode } from "../../network/join.ts";
+import { startCliNode, withCustomNode } from "../../network/join.ts";
 import { notice } from "../../output/printer.ts";
 import { startCommand } from "../node/child-command.ts";
 
@@ -32,7 +29,7 @@ export async function runLocked(
   let exitCode: number = exitCodes.failed;
   // Ctrl-Z would suspend only this process, and the command would go on without the lock.
   const ignore = (): void => {};
-  await withCustomNode(environment, options, startClient, async ({ node, signal }) => {
+  await withCustomNode(environment, options, startCliNode, async ({ node, signal }) => {
     notice(environment, options, `waiting for the lock '${name}'`);
     const lock = await node.lock(name, { waitMs, leaseMs, signal }).catch((cause: unknown) => {
       if (!isMosaikError(cause, "TIMEOUT")) throw cause;
@@ -65,11 +62,4 @@ export async function runLocked(
       : error;
   });
   throw new Exit(exitCode);
-}
-
-export function startClient(init: BaseInit) {
-  return composeNode({
-    ...init,
-    services: { discovery: discovery(), diagnostics: diagnostics(), ...keyspaceClient() },
-  });
 }

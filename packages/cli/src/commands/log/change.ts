@@ -1,19 +1,12 @@
-import {
-  AppendEventAction,
-  type ConsumerGroupReport,
-  DropCollectionAction,
-  MoveGroupAction,
-} from "@mosaik/store";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { type ConsumerGroupReport, describeCollection, parseTypedValue } from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { Printer } from "../../output/printer.ts";
-import { findCollectionReport } from "../collections/list.ts";
-import { openToWrite } from "../data/data-nodes.ts";
-import { getLogReport, noOffset } from "./show.ts";
+import { connectToData } from "../data/data-nodes.ts";
+import { noOffset, openLog } from "./show.ts";
 
 /** Appends an event, and prints its offset. */
 export async function appendEvent(
@@ -23,14 +16,12 @@ export async function appendEvent(
   options: ActFlags & { readonly id?: string | undefined; readonly key?: string | undefined },
 ): Promise<void> {
   const { id, key } = options;
-  const input = { log, value, ...(id !== undefined && { id }), ...(key !== undefined && { key }) };
+  const event = parseTypedValue(value);
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    await getLogReport(session, dataNode, log);
-    const { offset, isNew } = await dataNode.act(AppendEventAction, input, {
-      signal: session.deadline,
-    });
+    await connectToData(environment, options, session, "act");
+    const opened = await openLog(session, log);
+    const { offset, isNew } = await opened.append(event, { id, key, signal: session.deadline });
     const text = isNew
       ? `appended the event at the offset ${offset}`
       : `the event '${id}' is at the offset ${offset} already, so nothing was appended`;
@@ -49,9 +40,10 @@ export async function moveConsumerGroup(
   const { discardDeadLetters = false } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    const { nextOffset } = await getLogReport(session, dataNode, log);
-    const { deadLetters } = await getGroup(session, dataNode, log, group);
+    await connectToData(environment, options, session, "act");
+    const opened = await openLog(session, log);
+    const { nextOffset } = await opened.status({ signal: session.deadline });
+    const { deadLetters } = await getGroup(session, log, group);
     if (typeof to === "number" && to > nextOffset) throw noOffset(log, to, nextOffset);
     if (deadLetters > 0 && !discardDeadLetters) {
       throw new CliError("REJECTED", `moving '${group}' would discard its dead letters`, {
@@ -60,8 +52,8 @@ export async function moveConsumerGroup(
     }
     const question = `move '${group}' to ${to}? It skips the events before that, and handles all later events, even again`;
     await confirm(environment, options, question);
-    const input = { log, group, to, discardDeadLetters };
-    await dataNode.act(MoveGroupAction, input, { signal: session.deadline });
+    const start = typeof to === "number" ? { offset: to } : to;
+    await opened.group(group).move(start, { discardDeadLetters, signal: session.deadline });
     printer.one({ log, group, to }, () => [[{ text: `moved '${group}' to ${to}` }]]);
   });
 }
@@ -75,27 +67,27 @@ export async function deleteConsumerGroup(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    if ((await getGroup(session, dataNode, log, group)).workers > 0) {
+    await connectToData(environment, options, session, "act");
+    if ((await getGroup(session, log, group)).workers > 0) {
       const message = `'${group}' has workers, which would create it again`;
       throw new CliError("REJECTED", message, { hint: "stop its workers first" });
     }
     const question = `delete '${group}' with its position and its dead letters? This cannot be undone`;
     await confirm(environment, options, question);
-    const input = { collection: `${log}#${group}` };
-    await dataNode.act(DropCollectionAction, input, { signal: session.deadline });
+    await (await openLog(session, log)).group(group).delete({ signal: session.deadline });
     printer.one({ log, group }, () => [[{ text: `deleted '${group}'` }]]);
   });
 }
 
 async function getGroup(
-  session: NodeSession<CliNode>,
-  dataNode: DiagnosticsClient,
+  session: NodeSession<ClientNode>,
   log: string,
   name: string,
 ): Promise<ConsumerGroupReport> {
-  const group = (await findCollectionReport(session, dataNode, `${log}#${name}`))?.group;
-  if (group !== undefined) return group;
+  const report = await describeCollection(session.node.data, `${log}#${name}`, {
+    signal: session.deadline,
+  });
+  if (report?.group !== undefined) return report.group;
   throw new CliError("NOT_FOUND", `'${log}' has no consumer group '${name}'`, {
     hint: `mosaik log show ${log}`,
   });

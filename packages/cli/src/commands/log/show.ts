@@ -1,41 +1,35 @@
-import { formatBytes } from "@mosaik/primitives";
+import { formatBytes, isMosaikError } from "@mosaik/primitives";
+import type { EventGap, LoggedEvent } from "@mosaik/store/event-log";
 import {
   type CollectionReport,
-  CollectionsSection,
   type ConsumerGroupReport,
-  type EventReport,
-  LogEventsSection,
-} from "@mosaik/store";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+  describeCollection,
+  type NamedLog,
+  openLogByName,
+  valueText,
+} from "@mosaik/store/tools";
 import { formatSpan } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { type Column, notice, Printer } from "../../output/printer.ts";
-import { pause } from "../../output/repeat.ts";
-import { findCollectionReport, printListing } from "../collections/list.ts";
-import { openToRead } from "../data/data-nodes.ts";
-import { paced } from "../data/paced.ts";
+import { printListing } from "../collections/list.ts";
+import { connectToData } from "../data/data-nodes.ts";
 
 type LogStatus = NonNullable<CollectionReport["log"]>;
 type LogRow = LogStatus & Pick<CollectionReport, "name" | "bytes"> & { readonly events: number };
 type GroupRow = ConsumerGroupReport & { readonly isPaused: boolean };
 
-/** The most events that a data node returns at a time. */
-const pageEvents = 256;
-/** How often `--follow` asks for new events, in milliseconds. */
-const pollMs = 250;
-
-/** The extent of an event log. @throws `NOT_FOUND`. */
-export async function getLogReport(
-  session: NodeSession<CliNode>,
-  dataNode: DiagnosticsClient,
+/** Opens an event log. @throws `NOT_FOUND`. */
+export function openLog(
+  { node, deadline: signal }: NodeSession<ClientNode>,
   name: string,
-): Promise<LogStatus> {
-  const log = (await findCollectionReport(session, dataNode, name))?.log;
-  if (log !== undefined) return log;
-  throw new CliError("NOT_FOUND", `there is no event log '${name}'`, { hint: "mosaik log ls" });
+): Promise<NamedLog> {
+  return openLogByName(node.data, name, { signal }).catch((error: unknown) => {
+    if (!isMosaikError(error, "NOT_FOUND") && !isMosaikError(error, "INCOMPATIBLE")) throw error;
+    throw new CliError("NOT_FOUND", `there is no event log '${name}'`, { hint: "mosaik log ls" });
+  });
 }
 
 /** Lists the event logs of the network. */
@@ -55,13 +49,14 @@ export async function showLog(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToRead(environment, options, session);
-    await getLogReport(session, dataNode, name);
-    // The groups of a log follow each other, and all of them fit into one page.
-    const query = { start: `${name}#`, onlyQueuesAndLogs: true };
-    const page = await dataNode.read(CollectionsSection, { query, signal: session.deadline });
-    const rows = page.collections.flatMap(({ group, queue }) =>
-      group?.log === name ? [{ ...group, isPaused: queue?.mode === "paused" }] : [],
+    const data = await connectToData(environment, options, session, "list");
+    const wait = { signal: session.deadline };
+    const { groups } = await (await openLog(session, name)).status(wait);
+    const reports = await Promise.all(
+      groups.map((group) => describeCollection(data, `${name}#${group.name}`, wait)),
+    );
+    const rows = reports.flatMap((report) =>
+      report?.group ? [{ ...report.group, isPaused: report.queue?.mode === "paused" }] : [],
     );
     printer.list("groups", rows, groupColumns);
   });
@@ -78,28 +73,20 @@ export async function readLog(
 ): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToRead(environment, options, session);
-    const { firstOffset, nextOffset } = await getLogReport(session, dataNode, name);
-    const { from: start = "first", follow } = options;
-    let from = start === "first" ? firstOffset : start === "latest" ? nextOffset : start;
-    const end = follow ? Number.POSITIVE_INFINITY : nextOffset;
-    do {
-      const query = { log: name, from, limit: pageEvents, whole: true };
-      const page = await paced(session.deadline, (signal) =>
-        dataNode.read(LogEventsSection, { query, signal }),
+    await connectToData(environment, options, session, "read");
+    const log = await openLog(session, name);
+    const { from = "first", follow = false } = options;
+    const { nextOffset } = await log.status({ signal: session.deadline });
+    if (typeof from === "number" && from > nextOffset) throw noOffset(name, from, nextOffset);
+    const start = typeof from === "number" ? { offset: from } : from;
+    const onGap = (gap: EventGap) =>
+      notice(
+        environment,
+        options,
+        `the retention has removed the events ${gap.from} to ${gap.to - 1}`,
       );
-      if (from > page.nextOffset) throw noOffset(name, from, page.nextOffset);
-      const first = page.events[0]?.offset ?? page.nextOffset;
-      if (first > from)
-        notice(
-          environment,
-          options,
-          `the retention has removed the events ${from} to ${first - 1}`,
-        );
-      for (const event of page.events) printEvent(printer, event);
-      from = first + page.events.length;
-      if (follow && from === page.nextOffset) await pause(pollMs, session.signal);
-    } while (from < end);
+    for await (const event of log.read({ start, follow, onGap, signal: session.signal }))
+      printEvent(printer, event);
   });
 }
 
@@ -109,10 +96,12 @@ export function noOffset(log: string, offset: number, nextOffset: number): CliEr
   return new CliError("NOT_FOUND", message, { hint: "mosaik log ls" });
 }
 
-function printEvent(printer: Printer, event: EventReport): void {
-  const { offset, atMs, key, value = "", shown } = event;
+function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
+  const { offset, atMs, id, key } = event;
+  const { value = "", shown } = valueText(event.value);
+  const names = { ...(id !== undefined && { id }), ...(key !== undefined && { key }) };
   printer.item(
-    { ...event, ...(shown === undefined && { value: JSON.parse(value) }) },
+    { offset, atMs, ...names, ...(shown === undefined ? { value: JSON.parse(value) } : { shown }) },
     () => [
       { text: `${offset}  `, style: "cyan" },
       { text: `${new Date(atMs).toISOString()}  ${key === undefined ? "" : `${key}  `}` },

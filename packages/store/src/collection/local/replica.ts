@@ -101,7 +101,14 @@ export abstract class CollectionReplica implements Disposable {
     input: NoInfer<Input>,
   ): Output {
     const table = this.table.snapshot();
-    const context = { now: table.now, epoch: 0, peer: "", collections: () => [], has: () => true };
+    const context = {
+      now: table.now,
+      epoch: 0,
+      peer: "",
+      collections: () => [],
+      has: () => true,
+      table: () => table,
+    };
     return operation.run(table, input, context, this.#source.collection);
   }
 }

@@ -181,7 +181,14 @@ describe("a list", () => {
       scan: () => expect.unreachable(),
       count: () => 1_000_000,
     };
-    const context = { now: 0, epoch: 0, peer: "", collections: () => [], has: () => true };
+    const context = {
+      now: 0,
+      epoch: 0,
+      peer: "",
+      collections: () => [],
+      has: () => true,
+      table: () => table,
+    };
     expect(() => readListItem.run(table, 500_000, context, Numbers)).toThrow(
       "20000 values away from both ends",
     );

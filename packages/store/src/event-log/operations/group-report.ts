@@ -1,32 +1,48 @@
-import type { ConsumerGroupReport } from "../diagnostics/sections.ts";
-import type { KeyspaceMachine } from "../engine/machine.ts";
-import type { CollectionRef } from "../engine/operation.ts";
-import type { ReadonlyTable } from "../engine/table.ts";
-import { decodeJobId } from "../jobs/queue/job-format.ts";
-import { idInIndex, indexPrefixes } from "../jobs/queue/operations/job-index.ts";
-import { readJobRecord } from "../jobs/queue/operations/job-record.ts";
-import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
-import { listIndex } from "../jobs/queue/operations/reading.ts";
-import { parseGroupName } from "./group-names.ts";
-import { jobIdOf } from "./operations/feed.ts";
-import { consumerGroupStatus, readProgress } from "./operations/group-operations.ts";
-import { findBlock, readLogHead, timeOfBlock } from "./operations/log-layout.ts";
+import { decodeKey } from "../../encoding/key-format.ts";
+import type { CollectionRef, ReadContext } from "../../engine/operation.ts";
+import type { ReadonlyTable } from "../../engine/table.ts";
+import { idInIndex, indexPrefixes } from "../../jobs/queue/operations/job-index.ts";
+import { readJobRecord } from "../../jobs/queue/operations/job-record.ts";
+import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
+import { listIndex } from "../../jobs/queue/operations/reading.ts";
+import type { ConsumerGroupStatus } from "../event-api.ts";
+import { parseGroupName } from "../group-names.ts";
+import { jobIdOf } from "./feed.ts";
+import { consumerGroupStatus, readProgress } from "./group-operations.ts";
+import { findBlock, readLogHead, timeOfBlock } from "./log-layout.ts";
+
+/** The status of a consumer group, with what tools and health checks need in addition. */
+export interface ConsumerGroupReport extends ConsumerGroupStatus {
+  readonly log: string;
+  /**
+   * How long ago the oldest event that it still has to handle was appended, in milliseconds; 0 if
+   * there is none. It may be too low if more than 64 events are pending.
+   */
+  readonly oldestMs: number;
+  /**
+   * The share of the retention, by age or by bytes, that the events from `nextOffset` on take up. At
+   * 1, the group begins to miss events. The bytes are estimated from the average size of an event.
+   */
+  readonly retentionUsed: number;
+  /** True if the retention has removed its next events, and no worker has been told yet. */
+  readonly isOvertaken: boolean;
+}
 
 /** No index sorts the pending events by age, so the oldest is looked for among this many in each state. */
 const examinedJobs = 64;
 
 /** Describes a queue as a consumer group, or returns `undefined` if it is an ordinary queue. */
 export function describeGroup(
-  machine: KeyspaceMachine,
   queue: CollectionRef,
-  now: number,
+  context: Pick<ReadContext, "now" | "table">,
 ): ConsumerGroupReport | undefined {
+  const { now } = context;
   const names = parseGroupName(queue.name);
   if (names === undefined) return undefined;
-  const table = machine.view(queue);
+  const table = context.table(queue);
   const [{ feed }, progress] = [readQueueHead(table), readProgress(table)];
   if (feed === null || progress === undefined) return undefined;
-  const log = machine.view(feed.log);
+  const log = context.table(feed.log);
   const head = readLogHead(log);
   const status = consumerGroupStatus(names.group, progress, head);
   const { nextOffset } = status;
@@ -49,7 +65,7 @@ export function describeGroup(
 function ageOfJobs(table: ReadonlyTable, now: number): number {
   const offsets = (["running", "waiting", "delayed", "declined"] as const)
     .flatMap((state) => listIndex(table, state, indexPrefixes[state], examinedJobs))
-    .map((key) => Number(decodeJobId(idInIndex(key))));
+    .map((key) => Number(decodeKey(idInIndex(key))));
   if (offsets.length === 0) return 0;
   const oldest = readJobRecord(table, jobIdOf(Math.min(...offsets)));
   return now - (oldest?.settings?.event?.atMs ?? now);

@@ -1,0 +1,48 @@
+import type { Discovery } from "@mosaik/discovery";
+import { MosaikError } from "@mosaik/primitives";
+import { dataNodeOffer } from "@mosaik/store";
+import type { DiagnosticsService } from "@mosaik/transport/advanced";
+
+/** What a tool may do with the stored data, in addition to listing it. */
+export interface DataAccess {
+  /** Whether it may show values, jobs, events and the holders of locks. */
+  readonly mayRead: boolean;
+  /** Whether it is an operator, who may change the data by hand. */
+  readonly mayAct: boolean;
+}
+
+/**
+ * Asks the data nodes what a tool may do. It works without a majority.
+ *
+ * Data nodes check the grants of every request, but a network without grants lets every program read and write. There,
+ * a tool keeps to this answer, so that whoever was given only a read key cannot change anything with it.
+ *
+ * @param options - `key` is the read key, if the tool has one.
+ * @throws `NOT_ALLOWED` if the tool may not even list the data, and `UNAVAILABLE` if no data node is running.
+ */
+export async function dataAccessOf(
+  node: { readonly discovery: Discovery; readonly diagnostics: DiagnosticsService },
+  { key, signal }: { readonly key?: string | undefined; readonly signal?: AbortSignal | undefined },
+): Promise<DataAccess> {
+  const dataNodes = node.discovery.catalog.value.offering(dataNodeOffer.kind, dataNodeOffer.id);
+  if (dataNodes.length === 0)
+    throw new MosaikError("UNAVAILABLE", "the network has no running data node");
+  const answered = new AbortController();
+  const options = {
+    signal: AbortSignal.any([answered.signal, ...(signal ? [signal] : [])]),
+    ...(key !== undefined && { key }),
+  };
+  const answers = dataNodes.map(async ({ peer }) => {
+    await using inspection = await node.diagnostics.inspect(peer, options);
+    return { mayRead: inspection.mayReadData, mayAct: inspection.mayAct };
+  });
+  try {
+    return await Promise.any(answers);
+  } catch (error) {
+    const { errors } = error as AggregateError; // the only error of Promise.any
+    // A refusal says more than the failure to reach a data node that has just stopped.
+    throw errors.find((one) => one?.code === "NOT_ALLOWED") ?? errors[0];
+  } finally {
+    answered.abort();
+  }
+}
