@@ -1,3 +1,4 @@
+import type { ScheduleInfo } from "@mosaik/store";
 import { type LockReport, listLocks } from "@mosaik/store/tools";
 import type { ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -18,7 +19,11 @@ export async function printLocks(environment: Environment, options: ListFlags): 
   await showListing(environment, options, async (session, printer) => {
     const data = await connectToData(environment, options, session, "read");
     const { locks, total } = await listLocks(data, { signal: session.deadline });
-    printer.list("locks", locks, lockColumns);
+    printer.list(
+      "locks",
+      locks.map((lock) => ({ ...lock })),
+      lockColumns,
+    );
     if (total > locks.length) notice(environment, options, `${locks.length} of ${total} are shown`);
   });
 }
@@ -37,7 +42,9 @@ const lockColumns: readonly Column<LockReport>[] = [
 export async function printSchedules(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
     await connectToData(environment, options, session, "list");
-    const stored = await Array.fromAsync(session.node.schedule.list({ signal: session.deadline }));
+    const stored: ScheduleInfo[] = [];
+    for await (const one of session.node.schedule.list({ signal: session.deadline }))
+      stored.push(one);
     const schedules = stored.map(({ name, queue, times, timeZone, author, last, next }) => ({
       name,
       ...(queue !== undefined && { queue }),

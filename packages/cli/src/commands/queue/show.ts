@@ -1,11 +1,12 @@
 import { type CollectionReport, type JobReport, JobsSection } from "@mosaik/store";
+import { describeCollection } from "@mosaik/store/tools";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { type Column, notice, Printer } from "../../output/printer.ts";
-import { findCollectionReport, printListing } from "../collections/list.ts";
+import { printListing } from "../collections/list.ts";
 import { openToRead } from "../data/data-nodes.ts";
 import { pagesOf } from "../data/paced.ts";
 
@@ -18,11 +19,11 @@ const jobsDefault = 64;
 
 /** The status of a job queue. @throws `NOT_FOUND`. */
 export async function getQueue(
-  session: NodeSession<CliNode>,
-  dataNode: DiagnosticsClient,
+  session: NodeSession<ClientNode>,
+  _dataNode: DiagnosticsClient,
   name: string,
 ): Promise<QueueStatus> {
-  const queue = (await findCollectionReport(session, dataNode, name))?.queue;
+  const queue = (await describeCollection(session.node.data, name))?.queue;
   if (queue !== undefined) return queue;
   throw new CliError("NOT_FOUND", `there is no job queue '${name}'`, { hint: "mosaik queue ls" });
 }

@@ -55,6 +55,7 @@ export function describeJobs(
     peer: "",
     collections: store.catalog.list.bind(store.catalog),
     has: store.has.bind(store),
+    table: (ref: CollectionRef) => machine.view(ref),
   };
   const limit = Math.min(query.limit ?? jobsPerPage, jobsPerPage);
   const page =
