@@ -9,6 +9,7 @@ import {
   setEntries,
 } from "@mosaik/store";
 import { keyspaceMachine } from "@mosaik/store/machine";
+import { describeCollection, endLeases, listCollections } from "@mosaik/store/tools";
 import type { Grant } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
@@ -85,6 +86,19 @@ function missing(request: PromiseLike<unknown>): PromiseLike<unknown> {
 function revokeGrants(scene: Scene, { raw }: SceneNode): void {
   scene.revoke({ ticket: raw.tickets[0] ?? "" });
 }
+
+test("a listing has the status of only those queues that the node may read", () =>
+  withDataNode(async ({ db, client }) => {
+    await db.open(Emails);
+    await db.open(defineQueue("reports", { schema: z.string() }));
+    const { data } = await client("list:data", "read:queue:reports");
+    const [emails, , reports] = (await listCollections(data).next()).value ?? [];
+    expect(emails?.problem).toContain("read:queue:emails");
+    expect(emails).not.toHaveProperty("queue");
+    expect(reports?.queue).toMatchObject({ mode: "running" });
+    expect(await missing(describeCollection(data, "emails"))).toBe("read:queue:emails");
+    expect(await missing(endLeases(data, { kind: "lock", name: "invoice" }))).toBe("operate:node");
+  }));
 
 describe("a node that may only read a map", () => {
   test("reads it in every way, and is told which grant anything else needs", () =>

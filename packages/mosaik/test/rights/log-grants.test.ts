@@ -1,12 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
-import {
-  call,
-  getEntry,
-  JobsSection,
-  LogEventsSection,
-  readPage,
-  StepsSection,
-} from "@mosaik/store";
+import { call, getEntry, readPage } from "@mosaik/store";
+import { describeCollection, openQueueByName } from "@mosaik/store/tools";
 import type { Grant } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { z } from "zod";
@@ -25,10 +19,6 @@ import { Scene, type SceneNode } from "./scene.ts";
 
 const Orders = defineEventLog("orders", { schema: z.string() });
 const billing = groupRef(Orders, "billing");
-const key = "acf34345b4d512bec12999285075b726";
-/** A client knows the keys of the diagnostics, so only grants can keep it out. */
-const diagnostics = { readKey: key, localKey: async () => key };
-
 /** Runs a test with a log whose group `billing` has a dead letter, and with a client that has some grants. */
 function withGrants(
   grants: Grant[],
@@ -36,7 +26,7 @@ function withGrants(
 ) {
   const scene = new Scene();
   return scene.play(async () => {
-    const db = await scene.start({ data: "memory", diagnostics });
+    const db = await scene.start({ data: "memory" });
     const orders = await db.open(Orders);
     await orders.append("lamp");
     const worker = orders.work("billing", () => Promise.reject(new PermanentError("no card")));
@@ -47,12 +37,11 @@ function withGrants(
 }
 
 /** The calls that a node gets past the check of its grants, whether or not they succeed. */
-async function allowedCalls(node: SceneNode, db: SceneNode): Promise<string[]> {
+async function allowedCalls(node: SceneNode): Promise<string[]> {
   const { client } = node.data;
   const orders = Orders.createHandle(client);
   const group = orders.group("billing");
   await node.data.list().catch(() => {}); // the node has joined by then
-  await using tool = await node.diagnostics.inspect(db.peer, { key });
   const [id, value] = [jobIdOf(0), new Uint8Array(1)];
   const calls: Record<string, () => PromiseLike<unknown>> = {
     "read: events": () => orders.read({ follow: false }).next(),
@@ -63,10 +52,11 @@ async function allowedCalls(node: SceneNode, db: SceneNode): Promise<string[]> {
     "read: raw blocks": () => client.run(call(Orders, readPage, {})),
     "read: raw head": () => client.run(call(Orders, getEntry, "h")),
     "read: raw group": () => client.run(call(billing, readPage, {})),
-    "read: events in a tool": () => tool.read(LogEventsSection, { query: { log: "orders" } }),
-    "read: jobs in a tool": () => tool.read(JobsSection, { query: { queue: billing.name } }),
-    "read: steps in a tool": () =>
-      tool.read(StepsSection, { query: { queue: billing.name, id: "0" } }),
+    "read: report of a log": () => describeCollection(node.data, "orders"),
+    "read: report of a group": () => describeCollection(node.data, billing.name),
+    "read: jobs in a tool": async () => (await openQueueByName(node.data, billing.name)).get("0"),
+    "read: steps in a tool": async () =>
+      (await openQueueByName(node.data, billing.name)).steps("0"),
     "append: one": () => orders.append("desk"),
     "append: many": () => orders.appendMany([{ value: "desk" }]),
     "append: in a transaction": () => node.transaction((tx) => tx.open(Orders).append("desk")),
@@ -109,10 +99,11 @@ test.each<[Grant[], string[]]>([
   [["work:log:orders#billing"], ["billing"]],
   [["work:log:orders#audit"], ["audit"]],
   [["manage:log:orders"], ["read", "append", "billing", "audit", "manage"]],
+  [["operate:node"], ["read", "append", "manage"]],
   [["manage:log:other", "manage:queue:*", "manage:collection:*", "list:data"], []],
 ])("the grants %j allow exactly the calls %j", (grants, expected) =>
-  withGrants(grants, async (node, db) => {
-    expect(await allowedCalls(node, db)).toEqual(expected);
+  withGrants(grants, async (node) => {
+    expect(await allowedCalls(node)).toEqual(expected);
   }),
 );
 

@@ -8,12 +8,12 @@ import {
 } from "@mosaik/groups";
 import { invariant } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
-import { EditEntriesAction, EntriesSection } from "@mosaik/store";
 import { PublishAction, StreamSampleSection } from "@mosaik/streams";
 import { NodeSection } from "@mosaik/transport/advanced";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap, defineStream, GroupKey, type NodeOptions } from "../../src/index.ts";
+import { dataAccessOf } from "../../src/internal.ts";
 import { insiders, Scene } from "./scene.ts";
 
 const secret = "7c1e9a40b35fd8266e04c7f1a9b28d53";
@@ -27,27 +27,26 @@ async function meet(scene: Scene, options: Partial<NodeOptions>) {
   const node = await scene.visit([], { data: "memory", founders: 1, ...options, diagnostics });
   const visitor = await scene.visit([], options.secret === undefined ? {} : { secret });
   await visitor.connect(node.addresses[0] ?? "");
-  return { node, inspect: () => visitor.diagnostics.inspect(node.peer, { key: secret }) };
+  return { node, visitor, inspect: () => visitor.diagnostics.inspect(node.peer, { key: secret }) };
 }
 
 test("a secret that is the only key allows reading, editing, a backup and a restore", async () => {
   const scene = new Scene();
   const story = async (): Promise<void> => {
-    const { node, inspect } = await meet(scene, { secret });
+    const { node, visitor, inspect } = await meet(scene, { secret });
     const prices = await node.open(Prices);
     await prices.set("nail", 3);
     invariant(node.dataNode !== undefined, "the node keeps data");
     const { id: group } = node.dataNode.group;
     const client = await inspect();
     expect(client.mayAct).toBe(true);
-    await client.read(EntriesSection, { query: { collection: "prices" } });
+    await visitor.data.list(); // it has found the data node by then
+    expect(await dataAccessOf(visitor, {})).toEqual({ mayRead: true, mayAct: true });
 
     const backup: Uint8Array[] = [];
     for await (const chunk of downloadSnapshot(client, group)) backup.push(chunk);
     await verifySnapshot(backup);
-    const entries = [{ key: "nail", value: "4" }];
-    await client.act(EditEntriesAction, { collection: "prices", change: "set", entries });
-    expect(await prices.get("nail")).toBe(4);
+    await prices.set("nail", 4);
     await uploadSnapshot(client, group, backup);
     expect(await prices.get("nail")).toBe(3);
   };
@@ -65,6 +64,20 @@ test.each<[string, Partial<NodeOptions>]>([
   const scene = new Scene();
   const { inspect } = await scene.world.settle(meet(scene, options));
   await expect(scene.world.settle(inspect())).rejects.toMatchObject({ code: "NOT_ALLOWED" });
+});
+
+test.each<[string, { key?: string; loopback?: true }, object]>([
+  ["the read key reads, but does not act", { key: readKey }, { mayRead: true, mayAct: false }],
+  ["no key on the same machine only lists", { loopback: true }, { mayRead: false, mayAct: false }],
+  ["no key on another machine does nothing", {}, { code: "NOT_ALLOWED" }],
+])("without grants, a tool with %s", async (_, { key, loopback = false }, expected) => {
+  const scene = new Scene();
+  const story = async (): Promise<unknown> => {
+    const { visitor } = await meet(scene, { secret, diagnostics: { readKey, loopback } });
+    await visitor.data.list();
+    return dataAccessOf(visitor, { key }).catch((error: unknown) => error);
+  };
+  expect(await scene.world.settle(story())).toMatchObject(expected);
 });
 
 test("the secret stops working when the node gets its first ticket", async () => {

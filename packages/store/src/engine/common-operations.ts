@@ -17,7 +17,7 @@ import {
   type ReadOperation,
   type WriteOperation,
 } from "./operation.ts";
-import { need, needToList, needToRead } from "./rights.ts";
+import { need, needToRead } from "./rights.ts";
 import { type Entry, type Key, keyAfter, keyRange, type Range } from "./table.ts";
 
 /** Reads one entry. */
@@ -153,18 +153,11 @@ export const listCollections: ReadOperation<
     context.collections({ start: keyAfter(after), limit: pageEntriesMax, onlyQueuesAndLogs }),
 });
 
-/** Finds the kind and the codec of a collection. A client that may read a name could learn both from an error too. */
+/** Finds the kind and the codec of a collection that the client wants to drop. */
 export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> = defineRead({
   name: "catalog.find",
   needs: (name) => [
-    {
-      anyOf: [
-        `read:collection:${name}`,
-        ...need({ name, kind: "queue" }, "read").anyOf,
-        `read:log:${name}`,
-        ...needToList.anyOf,
-      ],
-    },
+    { anyOf: [`manage:collection:${name}`, `manage:queue:${name}`, `manage:log:${name}`] },
   ],
   input: layout.text(collectionNameMax),
   output: layout.optional(collectionLayout),

@@ -7,7 +7,7 @@ import type {
   Workload,
   WorkloadRun,
 } from "@mosaik/simulator";
-import { EndLeaseAction, LocksSection } from "../diagnostics/sections.ts";
+import { endLeases, listLocks } from "../tools/locks.ts";
 import {
   checkCopies,
   checkExclusion,
@@ -93,13 +93,12 @@ class DataRun implements WorkloadRun {
 
   /** Takes a lock or an election from its holder, as an operator would. */
   async #endLease({ node, dice }: Process): Promise<void> {
-    await using inspection = await node.diagnostics.inspect(node.peer);
-    const { locks } = await inspection.read(LocksSection);
+    const { locks } = await listLocks(node.data);
     for (const { kind, name, holder } of dice.some(locks, 0.5)) {
       if (holder === undefined || kind === "schedule") continue;
       const [{ token }, force] = [holder, dice.chance(0.3)];
       if (force) this.#journal.forcedTokens.add(token);
-      const { ended } = await inspection.act(EndLeaseAction, { kind, name, token, force });
+      const ended = await endLeases(node.data, { kind, name, token, force });
       this.#sim.count(force ? "forcedLeases" : "revokedLeases", ended);
     }
   }

@@ -2,11 +2,11 @@ import { isMosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import { checkCollectionName } from "../client/definition.ts";
 import { catalogPages, type Keyspace } from "../client/keyspace.ts";
-import { catalogCollection, lookUpCollection } from "../engine/common-operations.ts";
 import { type CollectionInfo, call } from "../engine/operation.ts";
 import { isQueueOrLog } from "../engine/stored-collection.ts";
 import {
   type CollectionReport,
+  findCollection,
   readReport,
   reportOfRecord,
   toolsCollection,
@@ -54,7 +54,7 @@ export async function describeCollection(
   options?: WaitOptions,
 ): Promise<CollectionReport | undefined> {
   checkCollectionName(name);
-  const found = await client.run(call(catalogCollection, lookUpCollection, name), options);
+  const found = await client.run(call(toolsCollection, findCollection, name), options);
   if (found === undefined) return undefined;
   return (await client.run(call(toolsCollection, readReport, found), options)) ?? undefined;
 }

@@ -1,6 +1,5 @@
 import type { WaitOptions } from "../client/client.ts";
 import type { Keyspace } from "../client/keyspace.ts";
-import { catalogCollection, lookUpCollection } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
 import { revokeLease } from "../lock/ending-operations.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
@@ -12,7 +11,7 @@ import {
   readLocks,
 } from "../lock/listing-operations.ts";
 import { nameKey } from "../lock/names.ts";
-import { toolsCollection } from "./operations.ts";
+import { findCollection, toolsCollection } from "./operations.ts";
 
 /**
  * Lists the locks and elections that are held or waited for, with their holders and waiters.
@@ -54,7 +53,7 @@ export async function endLeases(
     throw new RangeError(`expected a peer id or its beginning, got "${peer}"`);
   const isOfQueue = kind === "worker";
   const collection = isOfQueue
-    ? await client.run(call(catalogCollection, lookUpCollection, name), options)
+    ? await client.run(call(toolsCollection, findCollection, name), options)
     : lockCollections[kind];
   if (collection === undefined) return 0;
   const query = { collection, lock: isOfQueue ? "" : nameKey("a lock", name), peer, token };

@@ -5,7 +5,6 @@ import type { Keyspace } from "../client/keyspace.ts";
 import { anyValue } from "../encoding/any-value.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
 import { findCodec } from "../encoding/value-format.ts";
-import { catalogCollection, lookUpCollection } from "../engine/common-operations.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import type { ConsumerGroup } from "../event-log/consumer-group.ts";
 import { EventFormat } from "../event-log/event-format.ts";
@@ -20,6 +19,7 @@ import { defineMap, type SharedMap } from "../map/map.ts";
 import { defineOnce, type SharedOnce } from "../map/once.ts";
 import { defineSet, type SharedSet } from "../map/set.ts";
 import { definePriorityQueue, type SharedPriorityQueue } from "../priority-queue/priority-queue.ts";
+import { findCollection, toolsCollection } from "./operations.ts";
 
 /** A queue that was opened by name. It has no `work`, because a worker stores the rules of its definition. */
 export type NamedQueue = Omit<Queue<unknown, unknown>, "work">;
@@ -70,7 +70,7 @@ export async function openByName(
   options?: WaitOptions,
 ): Promise<Opened> {
   checkCollectionName(name);
-  const found = await client.run(call(catalogCollection, lookUpCollection, name), options);
+  const found = await client.run(call(toolsCollection, findCollection, name), options);
   if (found === undefined) {
     const message = `there is no collection, queue or event log "${name}"`;
     throw new MosaikError("NOT_FOUND", message, { data: { collection: name } });

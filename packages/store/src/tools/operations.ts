@@ -1,4 +1,5 @@
 import { layout } from "@mosaik/primitives/binary";
+import { lookUpCollection } from "../engine/common-operations.ts";
 import {
   type CollectionInfo,
   type CollectionLimit,
@@ -9,7 +10,7 @@ import {
   type ReadContext,
   type ReadOperation,
 } from "../engine/operation.ts";
-import { need } from "../engine/rights.ts";
+import { need, needToList } from "../engine/rights.ts";
 import { type ConsumerGroupReport, describeGroup } from "../event-log/operations/group-report.ts";
 import { readLogHead } from "../event-log/operations/log-layout.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
@@ -74,6 +75,25 @@ export function reportOf(
   return report;
 }
 
+/** Finds the kind and the codec of a collection. A client that may read a name could learn both from an error too. */
+export const findCollection: ReadOperation<string, CollectionRef | undefined> = defineRead({
+  ...lookUpCollection,
+  name: "tools.find",
+  needs: (name) => {
+    const { anyOf: ofQueueOrGroup } = need({ name, kind: "queue" }, "read");
+    return [
+      {
+        anyOf: [
+          `read:collection:${name}`,
+          ...ofQueueOrGroup,
+          `read:log:${name}`,
+          ...needToList.anyOf,
+        ],
+      },
+    ];
+  },
+});
+
 /** Describes one collection. The output is `null` if there is none with this name and this kind. */
 export const readReport: ReadOperation<CollectionRef, CollectionReport | null> = defineRead({
   name: "tools.report",
@@ -94,5 +114,5 @@ export const toolsCollection: CollectionRef = { name: "mosaik/tools", kind: "too
 export const toolsKind: Kind = {
   name: "tools",
   ownCollections: [toolsCollection],
-  operations: [readReport, readLocks, findLeases],
+  operations: [findCollection, readReport, readLocks, findLeases],
 };

@@ -3,6 +3,7 @@ import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
 import { decisionsMax, doubtMsMax } from "../config.ts";
+import { signedTicket } from "../../test/signed-ticket.ts";
 import { type GateInit, NodeGate } from "./gate.ts";
 import { decodeRevocation, Revocations, signRevocation, ticketId } from "./revocations.ts";
 import type { TicketRule } from "./rules.ts";
@@ -13,7 +14,7 @@ const peerAt = (at: number) => at.toString(16).padStart(64, "0") as PeerId; // a
 const ada = { peer: peerAt(1), network, tickets: [] };
 const readPrices = { grant: "read:collection:prices" } as const;
 
-function setUp(settings: Pick<GateInit, "admit" | "grants"> = {}) {
+function setUp(settings: Pick<GateInit, "admit" | "grants" | "operators"> = {}) {
   const world = new World({ seed: 1 });
   const clock = world.clock();
   const revocations = new Revocations({ network, authorities: [authority.peer], ed25519 });

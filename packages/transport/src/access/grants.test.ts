@@ -22,6 +22,12 @@ it.each([
   ["subscribe:topic:chat/room.*", "subscribe:topic:chat/", true],
   ["keep:data", "operate:node", false],
   ["*", "operate:node", true],
+  ["operate:node", "list:data", true],
+  ["operate:node", "manage:log:orders", true],
+  ["operate:node", "work:queue:emails", false],
+  ["operate:node", "hold:lock:x", false],
+  ["operate:node", "keep:data", false],
+  ["operate:node", "subscribe:topic:chat/room.1", false],
   ["read:*", "read:collection:prices", false],
 ] as const)("%s gives %s: %s", (held, needed, isGiven) => {
   expect(new GrantSet([held]).has(needed)).toBe(isGiven);

@@ -1,4 +1,5 @@
-import { CollectionsSection, DataNodeSection, LogEventsSection } from "@mosaik/store";
+import { DataNodeSection } from "@mosaik/store";
+import { listCollections } from "@mosaik/store/tools";
 import { type DiagnosticsClient, MetricsSection } from "@mosaik/transport/advanced";
 import { expect, test } from "vitest";
 import { z } from "zod";
@@ -150,7 +151,7 @@ test("the gauges count events, and a group is not counted as a queue too", async
     log_group_dead_letters: ofGroup(1),
     log_group_workers: ofGroup(1),
   });
-  expect((await tool.read(CollectionsSection)).collections).toMatchObject([
+  expect((await listCollections(node.data).next()).value).toMatchObject([
     { name: "orders", kind: "event-log", size: 100 },
     { name: "orders#billing", kind: "consumer-group", size: 2 },
   ]);
@@ -165,16 +166,4 @@ test("the gauges of a log fall to zero when it is dropped", async () => {
   await node.data.drop("orders");
   await untilMeasured(node);
   expect(new Set(Object.values(await gaugesOf(tool)).flatMap(Object.values))).toEqual(new Set([0]));
-});
-
-test("a tool gets the latest events, or those from an offset, in pages that fit into a message", async () => {
-  await using node = await createTestNode();
-  await using tool = await node.diagnostics.inspect(node.peer);
-  await appendMany(await openLog(node), 5, "€".repeat(100_000));
-  const offsets = async (query: object) => {
-    const { events } = await tool.read(LogEventsSection, { query: { log: "orders", ...query } });
-    return events.map(({ offset }) => offset);
-  };
-  expect(await offsets({ limit: 2 })).toEqual([3, 4]);
-  expect(await offsets({ from: 1, whole: true })).toEqual([1, 2]);
 });

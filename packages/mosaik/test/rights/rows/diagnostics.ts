@@ -1,17 +1,9 @@
 import { downloadSnapshot, GroupLogSection, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
 import { invariant } from "@mosaik/primitives";
-import {
-  EditEntriesAction,
-  EntriesSection,
-  JobsSection,
-  LocksSection,
-  LogEventsSection,
-  StepsSection,
-} from "@mosaik/store";
-import { StreamSampleSection } from "@mosaik/streams";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams";
 import { type DiagnosticsClient, NodeSection } from "@mosaik/transport/advanced";
 import { z } from "zod";
-import { defineMap, defineQueue, defineStream } from "../../../src/index.ts";
+import { defineMap, defineStream } from "../../../src/index.ts";
 import { insiders, type Scene, type SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
 
@@ -64,76 +56,11 @@ export const rows: readonly Row[] = [
     protocols,
     needs: ["operate:node"],
     async setUp(scene) {
-      const { node, prices } = await startDataNode(scene);
-      let price = 100;
-      return inspecting(node, (client) => async () => {
-        const entries = [{ key: "nail", value: `${++price}` }];
-        const edit = { collection: "prices", change: "set" as const, entries };
-        await Promise.allSettled([client.act(EditEntriesAction, edit)]);
-        return (await prices.get("nail")) === price;
-      });
-    },
-  },
-  {
-    way: "follows the entries of a collection",
-    protocols,
-    needs: ["read:collection:prices"],
-    async setUp(scene) {
-      const { node, prices } = await startDataNode(scene);
-      let price = 100;
-      return inspecting(node, (client) => {
-        const pages = client.follow(EntriesSection, { query: { collection: "prices" } });
-        return async () => {
-          await prices.set("nail", ++price);
-          for (let page = await pages.next(); !page.done; page = await pages.next()) {
-            if (page.value.entries[0]?.value === `${price}`) return true;
-          }
-          return false;
-        };
-      });
-    },
-  },
-  {
-    way: "reads the jobs of a queue",
-    protocols,
-    needs: ["read:queue:mails"],
-    async setUp(scene) {
-      const { node } = await startDataNode(scene);
-      await (await node.open(defineQueue("mails", { schema: z.string() }))).add("welcome");
-      const query = { queue: "mails", state: "waiting" } as const;
-      return asking(node, (client) => [client.read(JobsSection, { query })]);
-    },
-  },
-  {
-    way: "reads the steps of a job",
-    protocols,
-    needs: ["read:queue:mails"],
-    async setUp(scene) {
-      const { node } = await startDataNode(scene);
-      const mails = await node.open(defineQueue("mails", { schema: z.string() }));
-      const query = { queue: "mails", id: (await mails.add("welcome")).id };
-      return asking(node, (client) => [client.read(StepsSection, { query })]);
-    },
-  },
-  {
-    way: "reads the events of a log, or the dead letters of its groups",
-    protocols,
-    needs: ["read:log:orders"],
-    async setUp(scene) {
-      const { node } = await startDataNode(scene);
-      return asking(node, (client) => [
-        client.read(LogEventsSection, { query: { log: "orders" } }),
-        client.read(JobsSection, { query: { queue: "orders#billing" } }),
-      ]);
-    },
-  },
-  {
-    way: "reads who holds locks",
-    protocols,
-    needs: ["list:data"],
-    async setUp(scene) {
-      const { node } = await startDataNode(scene);
-      return asking(node, (client) => [client.read(LocksSection)]);
+      const node = await scene.start({ diagnostics });
+      const Prices = defineStream<number>("prices");
+      node.streams.produce(Prices);
+      const input = { stream: Prices.id, item: { json: "1" } };
+      return asking(node, (client) => [client.act(PublishAction, input)]);
     },
   },
   {

@@ -1,5 +1,14 @@
 import { keyspaceGroupKey } from "@mosaik/store";
 import { keyspaceMachine } from "@mosaik/store/machine";
+import {
+  describeCollection,
+  endLeases,
+  listLocks,
+  openByName,
+  openQueueByName,
+  readEntries,
+  setEntries,
+} from "@mosaik/store/tools";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
@@ -74,6 +83,33 @@ export const rows: readonly Row[] = [
   }),
   row("lists the collections", ["list:data"], (visitor) => async () => {
     return (await visitor.data.list()).length > 0;
+  }),
+  row(
+    "reads the entries of a collection by its name",
+    ["read:collection:prices"],
+    (visitor) => async () => {
+      return (await readEntries(await openByName(visitor.data, "prices"))).entries.length > 0;
+    },
+  ),
+  row("reads the status of a queue by its name", ["read:queue:emails"], (visitor) => async () => {
+    return (await describeCollection(visitor.data, "emails"))?.queue !== undefined;
+  }),
+  row("reads a job and its steps", ["read:queue:emails"], (visitor, db) => async () => {
+    const { id } = await emailsOf(db).add(1);
+    const emails = emailsOf(visitor);
+    const answers = await Promise.allSettled([emails.get(id), emails.steps(id)]);
+    return answers.some(({ status }) => status === "fulfilled");
+  }),
+  row("reads who holds locks", ["list:data"], (visitor) => async () => {
+    return (await listLocks(visitor.data)).total === 0;
+  }),
+  row("edits entries and jobs as an operator", ["operate:node"], (visitor) => async () => {
+    await setEntries(await openByName(visitor.data, "prices"), [{ key: "nail", value: "0" }]);
+    return (await (await openQueueByName(visitor.data, "emails")).add(1)).isNew;
+  }),
+  row("ends the lease of another node", ["operate:node"], (visitor, db) => async () => {
+    await using _lock = await db.lock("invoice");
+    return (await endLeases(visitor.data, { kind: "lock", name: "invoice", force: true })) === 1;
   }),
   row("drops a collection", ["manage:collection:prices"], (visitor, db) => async () => {
     await pricesOf(db).set("nail", 0);

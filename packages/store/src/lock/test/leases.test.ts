@@ -7,8 +7,9 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { type Client, type Cluster, inCluster } from "../../../test/cluster.ts";
 import { budgets, leaseBatchMax, longLocksMax } from "../../config.ts";
-import { call, countEntries, dataNode, EndLeaseAction, keyspaceClient } from "../../index.ts";
+import { call, countEntries, dataNode, keyspaceClient } from "../../index.ts";
 import { defineQueue } from "../../jobs/queue/define-queue.ts";
+import { endLeases } from "../../tools/locks.ts";
 import {
   holderOf,
   holdersCollection,
@@ -40,7 +41,7 @@ async function start(cluster: Cluster) {
     for await (const part of downloadSnapshot(operator, id)) backup.push(part);
     return () => uploadSnapshot(operator, id, backup);
   };
-  return { server, node, operator, cutOff, backUp };
+  return { server, node, cutOff, backUp };
 }
 
 function takeMany(node: Client, count: number, leaseMs: (at: number) => number) {
@@ -142,10 +143,10 @@ describe("a lease that an operator ends", () => {
 
   test("passes on once its holder has been told, who keeps its other locks and can take more", () =>
     inCluster(async (cluster) => {
-      const { server, node, operator } = await start(cluster);
+      const { server, node } = await start(cluster);
       const [lock, other] = [await node.lock("invoice"), await node.lock("other")];
       const reason = server.lock("invoice").then(() => lock.signal.reason.message);
-      expect(await operator.act(EndLeaseAction, invoice)).toEqual({ ended: 1 });
+      expect(await endLeases(server.data, invoice)).toBe(1);
       await node.lock("more");
       expect(await cluster.within(600, reason)).toContain("an operator");
       await cluster.sleep(5_000);
@@ -154,12 +155,12 @@ describe("a lease that an operator ends", () => {
 
   test("cannot be renewed, and runs out if its holder does not give it back", () =>
     inCluster(async (cluster) => {
-      const { server, node, operator } = await start(cluster);
+      const { server, node } = await start(cluster);
       const { lease } = await node.lock("invoice");
       const renewal = call(leasesCollection, renewLeases, {
         holder: holderOf(lease.id),
       });
-      await operator.act(EndLeaseAction, invoice);
+      await endLeases(server.data, invoice);
       expect(await node.data.client.run(renewal)).toMatchObject({ isRenewed: false });
       cluster.kill(node);
       await cluster.within(4_100, server.lock("invoice"));
@@ -167,11 +168,10 @@ describe("a lease that an operator ends", () => {
 
   test("is given back by a renewal only if an earlier answer has named it", () =>
     inCluster(async (cluster) => {
-      const { node, operator } = await start(cluster);
+      const { server, node } = await start(cluster);
       const locks = await takeMany(node, 3, () => 600_000);
       const [first, second = "", third] = locks.map(({ lease }) => lease.id);
-      const end = (at: number) =>
-        operator.act(EndLeaseAction, { kind: "lock", name: `user:${at}` });
+      const end = (at: number) => endLeases(server.data, { kind: "lock", name: `user:${at}` });
       const holder = holderOf(second);
       const { client } = node.data;
       await Promise.all([end(1), end(2)]);
@@ -186,10 +186,10 @@ describe("a lease that an operator ends", () => {
     "waits for a holder that is cut off, unless it is forced (%s)",
     (force) =>
       inCluster(async (cluster) => {
-        const { server, node, operator, cutOff } = await start(cluster);
+        const { server, node, cutOff } = await start(cluster);
         const lock = await node.lock("invoice");
         cutOff();
-        await operator.act(EndLeaseAction, { ...invoice, peer: node.peer.slice(0, 8), force });
+        await endLeases(server.data, { ...invoice, peer: node.peer.slice(0, 8), force });
         await server.lock("invoice");
         expect(lock.signal.aborted).toBe(!force);
       }),
@@ -197,7 +197,7 @@ describe("a lease that an operator ends", () => {
 
   test("takes the jobs from a worker", () =>
     inCluster(async (cluster) => {
-      const { node, operator } = await start(cluster);
+      const { server, node } = await start(cluster);
       const queue = await node.open(defineQueue("emails", { schema: z.string() }));
       const signals: AbortSignal[] = [];
       queue.work(async (_, { signal }) => {
@@ -205,7 +205,7 @@ describe("a lease that an operator ends", () => {
       });
       await queue.add("ann");
       await cluster.until(() => signals.length === 1, 1_000);
-      await operator.act(EndLeaseAction, { kind: "worker", name: "emails" });
+      await endLeases(server.data, { kind: "worker", name: "emails" });
       await cluster.until(() => signals.length === 2, 5_000);
       expect(signals[0]?.reason.message).toContain("an operator");
     }));
