@@ -105,7 +105,7 @@ export const watchesMax = 65_536;
 
 /** The resources that one peer may use on a data node, summed over all its links. */
 export const peerLimits = {
-  /** A node has one link for its client, one for comparing clocks, and one for each action of diagnostics. */
+  /** A node has one link for its client and one for comparing clocks. The rest is room for links that are being replaced. */
   links: 32,
   watches: watchesMax as number,
   /** The bytes of the names and prefixes of those watches, with their bookkeeping. */

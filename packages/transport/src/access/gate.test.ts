@@ -2,8 +2,8 @@ import { networkId, type PeerId, silentLogger } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import { decisionsMax, doubtMsMax } from "../config.ts";
 import { signedTicket } from "../../test/signed-ticket.ts";
+import { decisionsMax, doubtMsMax } from "../config.ts";
 import { type GateInit, NodeGate } from "./gate.ts";
 import { decodeRevocation, Revocations, signRevocation, ticketId } from "./revocations.ts";
 import type { TicketRule } from "./rules.ts";
@@ -56,6 +56,20 @@ describe("grants", () => {
     expect(gate.allows(other, readPrices)).toBe(true);
     expect(gate.allows(other, { grant: "keep:data" })).toBe(false);
     expect(gate.allows(ada, { grant: "keep:data" })).toBe(true);
+  });
+
+  it("an authority's operator may read and change the data until its ticket expires, but runs no jobs", async () => {
+    const operators = { network, authorities: [authority.peer], ed25519 };
+    const { world, clock, gate } = setUp({ grants: {}, operators });
+    const exp = Math.ceil(clock.now() / 1_000) + 60;
+    const claims = { iss: authority.peer, sub: ada.peer, network: "test", grants: ["*"], exp };
+    gate.show(ada.peer, [signedTicket(authority, claims)]);
+    expect(gate.allows(ada, { grant: "write:collection:prices" })).toBe(true);
+    expect(gate.allows(ada, { grant: "work:queue:emails" })).toBe(false);
+    expect(gate.allows(ada, { grant: "keep:data" })).toBe(false);
+    await world.run(62_000);
+    expect(gate.allows(ada, readPrices)).toBe(false);
+    gate.close();
   });
 
   it("a grant ends with its own ticket, while those of other tickets go on without a pause", async () => {

@@ -73,7 +73,7 @@ export async function printCollections(
   await printListing(environment, options, {
     name: "collections",
     columns,
-    rowOf: (report) => ({ ...report }),
+    rowOf: ({ name, kind, codec, size, ...rest }) => ({ name, kind, codec, size, ...rest }),
   });
 }
 

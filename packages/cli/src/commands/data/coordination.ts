@@ -19,11 +19,14 @@ export async function printLocks(environment: Environment, options: ListFlags): 
   await showListing(environment, options, async (session, printer) => {
     const data = await connectToData(environment, options, session, "read");
     const { locks, total } = await listLocks(data, { signal: session.deadline });
-    printer.list(
-      "locks",
-      locks.map((lock) => ({ ...lock })),
-      lockColumns,
-    );
+    const rows = locks.map(({ name, kind, holder, waiting, waiters }) => ({
+      name,
+      kind,
+      ...(holder && { holder }),
+      waiting,
+      waiters,
+    }));
+    printer.list("locks", rows, lockColumns);
     if (total > locks.length) notice(environment, options, `${locks.length} of ${total} are shown`);
   });
 }

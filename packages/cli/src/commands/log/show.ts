@@ -37,7 +37,11 @@ export async function listLogs(environment: Environment, options: ListFlags): Pr
   await printListing<LogRow>(environment, options, {
     name: "logs",
     columns: logColumns,
-    rowOf: ({ name, size, bytes, log }) => log && { name, events: size, bytes, ...log },
+    rowOf: ({ name, size, bytes, log }) => {
+      if (log === undefined) return undefined;
+      const { firstOffset, nextOffset, groups, retain } = log;
+      return { name, events: size, bytes, firstOffset, nextOffset, groups, retain };
+    },
   });
 }
 
