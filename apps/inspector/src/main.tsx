@@ -1,6 +1,6 @@
 import { render } from "preact";
 import { Frame } from "./chrome/frame.tsx";
-import { connect, startClock } from "./shell/app.ts";
+import { connect } from "./shell/app.ts";
 import { showTheme } from "./shell/preferences.ts";
 import { followHistory } from "./shell/route.ts";
 import { startTrends } from "./shell/trends.ts";
@@ -11,7 +11,6 @@ if (root === null) throw new Error("the document has no element #app");
 
 showTheme();
 followHistory();
-startClock();
 startTrends();
 connect();
 render(<Frame />, root);

@@ -8,7 +8,7 @@ import { createNode, defineFunction } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
 import { authorities } from "./authority.ts";
 import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
-import { openPage } from "./page.ts";
+import { pageAt } from "./page.ts";
 
 const network = "admission";
 const issuerKey = systemRandom.bytes(32);
@@ -112,10 +112,11 @@ test("the inspector's page acts with the ticket of the command, and never sees i
   const { headers } = await fetch(JSON.parse(line).url, { redirect: "manual" });
   expect(headers.get("location")).toMatch(/^\/[\w-]{22}\/$/);
 
-  using page = await openPage(new URL(headers.get("location") ?? "", JSON.parse(line).url).href);
-  const opened = await page.ask({ kind: "open", id: 1, peer: seed.peer });
-  expect(opened).toMatchObject({ kind: "value", value: { mayAct: true } });
-  expect(JSON.stringify(page.heard)).not.toContain("eyJ"); // how every JWT begins
+  const page = pageAt(new URL(headers.get("location") ?? "", JSON.parse(line).url).href);
+  using feed = await page.feed();
+  const opened = await feed.until((told) => told.kind === "access" && told.peer === seed.peer);
+  expect(opened).toMatchObject({ access: { actions: expect.any(Array) } });
+  expect(JSON.stringify(feed.heard)).not.toContain("eyJ"); // how every JWT begins
   stop.abort();
   await serving;
 });

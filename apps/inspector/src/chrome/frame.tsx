@@ -1,16 +1,15 @@
 import { useEffect, useLayoutEffect } from "preact/hooks";
-import { Skeleton } from "../parts/states.tsx";
-import { connectScreen, overviewScreen, type Screen, screens } from "../screens/index.ts";
-import { serverTrouble, source } from "../shell/app.ts";
+import { Empty, Skeleton } from "../parts/states.tsx";
+import { overviewScreen, screens } from "../screens/index.ts";
+import { hasBegun, serverTrouble } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
 import { Help, onKey } from "./help.tsx";
 import { Navigation } from "./navigation.tsx";
-import { TimeBar } from "./time-bar.tsx";
 import { TopBar } from "./top-bar.tsx";
 
-/** The page: navigation, the screen of the route, time. */
+/** The page: the navigation and the screen of the route. */
 export function Frame() {
-  const screen = screenOf(route.value.screen);
+  const screen = screens.find(({ id }) => id === route.value.screen) ?? overviewScreen;
   // Runs before the first paint, so that early key presses count.
   useLayoutEffect(() => {
     addEventListener("keydown", onKey);
@@ -26,10 +25,8 @@ export function Frame() {
     showChosen();
     addEventListener("resize", showChosen);
     return () => removeEventListener("resize", showChosen);
-  }, [screen.id]);
-  // The first attempt to connect takes a moment, in which the connect screen would only flash.
-  const isStarting = source.value.kind === "none" && serverTrouble.value === "";
-  const Shown = isStarting && screen.id === "connect" ? Skeleton : screen.component;
+  }, [screen.id, hasBegun.value]);
+  const Shown = hasBegun.value ? screen.component : Connecting;
   return (
     <>
       <a class="skip" href="#main">
@@ -40,16 +37,17 @@ export function Frame() {
       <main id="main" tabIndex={-1}>
         <Shown key={screen.id} />
       </main>
-      <TimeBar />
       <Help />
     </>
   );
 }
 
-/**
- * Finds a screen by its id. Without data, only screens that work without a network are available.
- */
-function screenOf(id: string): Screen {
-  const wanted = screens.find((screen) => screen.id === id) ?? overviewScreen;
-  return source.value.kind === "none" && !wanted.standsAlone ? connectScreen : wanted;
+/** Stands in for every screen until the page has heard from its server. */
+function Connecting() {
+  if (serverTrouble.value === "") return <Skeleton />;
+  return (
+    <section class="screen" role="alert">
+      <Empty title="This page cannot reach its server">{serverTrouble.value}</Empty>
+    </section>
+  );
 }

@@ -1,26 +1,19 @@
 import { Link } from "../parts/peer.tsx";
 import { screens } from "../screens/index.ts";
-import { source, view } from "../shell/app.ts";
+import { hasBegun, view } from "../shell/app.ts";
 
 /**
- * The screens whose feature has been seen in use. They stay until the page shows another network or recording, so that
- * the links do not move while a node restarts or a leader is elected.
+ * The screens whose feature has been seen in use. They stay until the page is reloaded, so that the links do not move
+ * while a node restarts or a leader is elected.
  */
-const seen = { source: source.value, screens: new Set<string>() };
+const seen = new Set<string>();
 
 /** The links to the screens of the features that are in use, and to the current screen. */
 export function Navigation({ current }: { readonly current: string }) {
-  if (seen.source !== source.value) {
-    seen.source = source.value;
-    seen.screens.clear();
-  }
   for (const { id, isInUse } of screens) {
-    if (!seen.screens.has(id) && (isInUse?.(view.value) ?? true)) seen.screens.add(id);
+    if (!seen.has(id) && (isInUse?.(view.value) ?? true)) seen.add(id);
   }
-  const isEmpty = source.value.kind === "none";
-  const shown = screens.filter(({ id, standsAlone }) =>
-    isEmpty ? standsAlone : seen.screens.has(id) || id === current,
-  );
+  const shown = hasBegun.value ? screens.filter(({ id }) => seen.has(id) || id === current) : [];
   const { problems } = view.value;
   return (
     <nav aria-label="Screens">

@@ -1,5 +1,5 @@
 import { SafeText } from "../parts/text.tsx";
-import { connect, paused, source, view } from "../shell/app.ts";
+import { hasBegun, view } from "../shell/app.ts";
 import { setTheme, type Theme, theme } from "../shell/preferences.ts";
 import { route, updateRoute } from "../shell/route.ts";
 import { helpOpen } from "./help.tsx";
@@ -12,7 +12,6 @@ const themes: readonly (readonly [Theme, string])[] = [
 
 /** The top bar: the network and its connection state, search, theme and help. */
 export function TopBar() {
-  const kind = source.value.kind;
   return (
     <header class="top">
       <span class="brand">
@@ -24,24 +23,9 @@ export function TopBar() {
         </svg>
         mosaik
       </span>
-      {kind !== "none" && <Where />}
-      {kind !== "none" && <Search />}
+      {hasBegun.value && <Where />}
+      {hasBegun.value && <Search />}
       <span class="gap" />
-      {kind === "network" && (
-        <button
-          type="button"
-          aria-pressed={paused.value}
-          title="Pause the display while data is still being collected"
-          onClick={togglePause}
-        >
-          {paused.value ? "Resume" : "Pause"}
-        </button>
-      )}
-      {kind === "recording" && (
-        <button type="button" onClick={closeRecording}>
-          Close recording
-        </button>
-      )}
       <label class="unseen" for="theme">
         Theme
       </label>
@@ -63,31 +47,18 @@ export function TopBar() {
   );
 }
 
-function closeRecording(): void {
-  updateRoute({ at: undefined });
-  connect();
-}
-
-function togglePause(): void {
-  paused.value = !paused.value;
-}
-
 function openHelp(): void {
   helpOpen.value = true;
 }
 
 const stateWords = {
-  recorded: "recording",
   connected: "connected",
   "no-nodes": "no node reachable",
   "no-server": "server lost",
 } as const;
 
 function Where() {
-  const { snapshot } = view.value;
-  const isLive = source.value.kind === "network";
-  const state = isLive ? snapshot.reach : "recorded";
-  const name = source.value.kind === "recording" ? source.value.name : snapshot.network;
+  const { network: name, reach: state } = view.value.snapshot;
   return (
     <span class="where">
       <SafeText text={name} max={40} />

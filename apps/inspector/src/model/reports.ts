@@ -31,7 +31,7 @@ function observe(peer: Peer): ObservedNode {
   };
 }
 
-/** The report of a peer, put together from the sections that were recorded. */
+/** The report of a peer, put together from the sections that have arrived. */
 export function reportOf(peer: Peer): ComparedReport {
   const now = reportSections.map(({ field, section }) => [field, sectionOf(peer, section)]);
   const earlier = reportSections.map(({ field, section }) => [field, earlierOf(peer, section)]);

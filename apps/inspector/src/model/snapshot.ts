@@ -1,5 +1,5 @@
 import { type Infer, validate } from "@mosaik/primitives";
-import { applyDelta, type Plain, type Section } from "@mosaik/transport/advanced";
+import { applyDelta, difference, type Plain, type Section } from "@mosaik/transport/advanced";
 import type { Access, Entry, Fact, Reach } from "./fact.ts";
 
 /** The value of a section, with an earlier one for computing rates. */
@@ -93,7 +93,11 @@ function updatePeer(draft: Draft, id: string, to: Partial<Peer>): void {
   const known = draft.peers.get(id);
   const { heardAt = draft.at, ...rest } = to;
   const fresh = { id, entry: undefined, access: undefined, sections: new Map(), heardAt };
-  draft.peers.set(id, { ...(known ?? fresh), ...rest, heardAt });
+  draft.peers.set(id, {
+    ...(known ?? fresh),
+    ...rest,
+    heardAt: Math.max(heardAt, known?.heardAt ?? 0),
+  });
 }
 
 function removePeer(draft: Draft, { peer: id, at, reason }: Fact & { kind: "left" }): void {
@@ -110,7 +114,9 @@ function applySection(
   const known = draft.peers.get(id);
   const held = known?.sections.get(name);
   const applied = applyDelta(held?.value, delta);
-  if (applied === undefined) return; // the recording is truncated
+  if (applied === undefined) return; // The page could not decode the message before this one. The next feed starts anew.
+  // Every feed begins with the whole state, most of which the page already has.
+  if (held !== undefined && "to" in delta && difference(held.value, delta.to) === undefined) return;
   const { before } = held ?? {};
   const isOld = held !== undefined && (before === undefined || at - before.at >= 2 * rateMs);
   const next = { at, value: applied.value, before: isOld ? held : before };

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Fact } from "./fact.ts";
-import { Recording } from "./recording.ts";
+import { History } from "./history.ts";
 import { View } from "./view.ts";
 
 const [a, b] = ["a".repeat(64), "b".repeat(64)];
@@ -38,7 +38,7 @@ function membership(me: string, of: object): object {
 }
 
 function viewOf(first: object, second: object | undefined): View {
-  const recording = new Recording();
+  const history = new History();
   const group = (peer: string, of: object): Fact => {
     return {
       at: 2,
@@ -48,14 +48,14 @@ function viewOf(first: object, second: object | undefined): View {
       delta: { to: { g: membership(peer, of) } },
     } as Fact;
   };
-  recording.add([
+  history.add([
     { at: 1, kind: "began", network: "n", me: "me" },
     { at: 1, kind: "entry", peer: a, entry: entry("one") },
     { at: 1, kind: "entry", peer: b, entry: entry("two") },
     group(a, first),
     ...(second === undefined ? [] : [group(b, second)]),
   ]);
-  return new View(recording.now, recording.events);
+  return new View(history.now, history.events);
 }
 
 it("a group with a leader and online voters is not a problem", () => {
@@ -91,7 +91,7 @@ it("states agree if at least one member reported its state and no other differs"
 it("a page that was busy reads reports late, which does not mean that clocks differ", () => {
   const title = "The clock of one is wrong";
   const titlesAfter = (...reports: readonly { at: number; now: number }[]): string[] => {
-    const recording = new Recording();
+    const history = new History();
     const others = [a, b, "c".repeat(64)];
     const told = (peer: string, at: number, now: number): Fact => {
       const own = {
@@ -107,11 +107,11 @@ it("a page that was busy reads reports late, which does not mean that clocks dif
       const delta = { to: node };
       return { at, kind: "section", peer, name: "node", delta } as Fact;
     };
-    recording.add(others.map((peer) => ({ at: 1, kind: "entry", peer, entry: entry("one") })));
+    history.add(others.map((peer) => ({ at: 1, kind: "entry", peer, entry: entry("one") })));
     for (const { at, now } of reports) {
-      recording.add(others.map((peer) => told(peer, at, peer === a ? now : at)));
+      history.add(others.map((peer) => told(peer, at, peer === a ? now : at)));
     }
-    return new View(recording.now, recording.events).problems.map((problem) => problem.title);
+    return new View(history.now, history.events).problems.map((problem) => problem.title);
   };
   expect(titlesAfter({ at: 30_000, now: 30_000 }, { at: 47_000, now: 32_000 })).toEqual([]);
   expect(titlesAfter({ at: 30_000, now: 15_000 }, { at: 32_000, now: 17_000 })).toEqual([title]);
@@ -121,12 +121,12 @@ it("a copy of a node's key is reported with the address of the copy, as in mosai
   const me = { ...entry("one"), tickets: 0, version: { epoch: 0, sequence: 0 }, ageMs: 0 };
   const duplicate = ["/ip4/10.0.0.2/tcp/4180"];
   const catalog = { me, peers: {}, size: 0, neighbours: [], refused: {}, duplicate };
-  const recording = new Recording();
-  recording.add([
+  const history = new History();
+  history.add([
     { at: 1, kind: "entry", peer: a, entry: entry("one") },
     { at: 2, kind: "section", peer: a, name: "catalog", delta: { to: catalog } },
   ]);
-  expect(new View(recording.now, recording.events).problems).toMatchObject([
+  expect(new View(history.now, history.events).problems).toMatchObject([
     {
       title: "Two nodes run with the key of one",
       evidence: expect.stringContaining("the other at /ip4/10.0.0.2/tcp/4180"),

@@ -83,7 +83,7 @@ export class View {
 
   #assess(): Assessment {
     const { at, reach } = this.snapshot;
-    const before = (this.#before?.at ?? at) <= at ? this.#before : undefined; // not after a step back
+    const before = this.#before;
     // Stale data would let problems begin and end that never did.
     const isStale = reach !== "connected";
     if (before !== undefined && (isStale || at - before.at < assessEveryMs)) return before;

@@ -1,5 +1,6 @@
 import type { Action } from "@mosaik/transport/advanced";
-import { inspectionOf } from "../shell/app.ts";
+import { actOn, mayActOn } from "../shell/nodes.ts";
+import { whyReadOnly } from "../shell/server.ts";
 import { ActionButton, type ActionProps } from "./action-button.tsx";
 
 /** A button that runs a diagnostic action on a node. It is disabled unless the inspector is an operator of that node. */
@@ -13,20 +14,12 @@ export function NodeActionButton<Input, Output>(
   },
 ) {
   const { peer, action, input, describe, ...button } = props;
-  const inspection = inspectionOf(peer);
-  const mayAct = inspection?.mayAct === true && inspection.actions.has(action.name);
+  const whyNot = whyReadOnly.value ?? "The inspector's node is not an operator of this node.";
   return (
     <ActionButton
       {...button}
-      disabledBecause={
-        mayAct
-          ? undefined
-          : "This needs the operate:node grant. Start mosaik inspect with --authority-key."
-      }
-      run={async () => {
-        const output = await inspection?.act(action, input());
-        return output === undefined ? "" : describe(output);
-      }}
+      disabledBecause={mayActOn(peer, action) ? undefined : whyNot}
+      run={async () => describe(await actOn(peer, action, input()))}
     />
   );
 }

@@ -3,8 +3,7 @@ import { formatSpan } from "mosaik/internal";
 import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { peersOf } from "../model/identity.ts";
-import { asOf, serverTrouble, source, view } from "../shell/app.ts";
-import { route } from "../shell/route.ts";
+import { clock, serverTrouble, view } from "../shell/app.ts";
 import type { SectionState } from "./use-section.ts";
 
 /** Data that is older than this counts as stale, ms. */
@@ -103,21 +102,17 @@ function OnlyNode() {
 
 function Notices() {
   const { snapshot } = view.value;
-  const { at } = route.value;
-  const isLive = source.value.kind === "network" && at === undefined;
   const peers = peersOf(snapshot);
   const failed = peers.filter(({ access }) => access?.state === "failed").length;
-  const opening = peers.filter(
-    ({ access }) => access === undefined || access.state === "opening",
-  ).length;
+  const opening = peers.filter(({ access }) => access === undefined).length;
   const heard = Math.max(0, ...peers.map(({ heardAt }) => heardAt));
-  const ageMs = asOf.value - heard;
+  const ageMs = clock.value - heard;
   if (snapshot.reach !== "connected") {
     return (
       <div class="notices">
         <p class="notice warning">
           {snapshot.reach === "no-server"
-            ? `This page has lost its server. The network may be fine. ${isLive ? serverTrouble.value : ""}`
+            ? `This page has lost its server. The network may be fine. ${serverTrouble.value}`
             : "The inspector reaches no node. Either its machine is cut off, or every node is down."}{" "}
           {peers.length > 0 && "Showing the last known state."}
         </p>
@@ -126,7 +121,7 @@ function Notices() {
   }
   return (
     <div class="notices">
-      {isLive && heard > 0 && ageMs > staleMs && (
+      {heard > 0 && ageMs > staleMs && (
         <p class="notice warning">No data for {formatSpan(ageMs)}: the display may be stale.</p>
       )}
       {failed > 0 && (
@@ -135,7 +130,7 @@ function Notices() {
           {failed === 1 ? "it" : "them"}.
         </p>
       )}
-      {failed === 0 && opening > 0 && isLive && (
+      {failed === 0 && opening > 0 && (
         <p class="notice">
           Still connecting to {opening} of {peers.length} nodes.
         </p>

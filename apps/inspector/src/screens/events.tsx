@@ -5,8 +5,8 @@ import type { Snapshot } from "../model/snapshot.ts";
 import { EventList } from "../parts/event-list.tsx";
 import { formatClock, formatCount } from "../parts/format.ts";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
-import { exportRecording, failure, openRecording, view } from "../shell/app.ts";
-import { route, setScreenState, updateRoute } from "../shell/route.ts";
+import { view } from "../shell/app.ts";
+import { route, setScreenState } from "../shell/route.ts";
 
 const shownMax = 200;
 
@@ -58,15 +58,8 @@ function areaOf({ name }: NodeEvent): string {
 }
 
 function Tools({ areas }: { readonly areas: readonly string[] }) {
-  const load = async (input: HTMLInputElement): Promise<void> => {
-    const file = input.files?.[0];
-    if (file !== undefined) openRecording(file.name, await file.text());
-  };
   return (
     <>
-      <span role="alert" class="error">
-        {failure.value}
-      </span>
       <label class="unseen" for="area">
         Area
       </label>
@@ -82,25 +75,8 @@ function Tools({ areas }: { readonly areas: readonly string[] }) {
           </option>
         ))}
       </select>
-      <button type="button" onClick={save}>
-        Save recording
-      </button>
-      <label class="file">
-        <input type="file" accept=".ndjson" onChange={(event) => void load(event.currentTarget)} />
-        <span>Open recording</span>
-      </label>
     </>
   );
-}
-
-/** Downloads the recording as a file. */
-function save(): void {
-  const blob = new Blob([exportRecording()], { type: "application/x-ndjson" });
-  const link = document.createElement("a");
-  link.href = URL.createObjectURL(blob);
-  link.download = `${new Date().toISOString().replaceAll(":", "-")}.mosaik.ndjson`;
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(link.href), 10_000);
 }
 
 const lanesMax = 24;
@@ -108,7 +84,7 @@ const marksMax = 1_500;
 const laneHeight = 18;
 const width = 1_000;
 
-/** A timeline with a lane for each node and a mark for each event. A click goes to that time. */
+/** A timeline with a lane for each node and a mark for each event. */
 function Lanes({
   events,
   snapshot,
@@ -124,10 +100,6 @@ function Lanes({
   const lanes = [...new Set([...known, ...tellers])]
     .filter((id) => tellers.has(id))
     .slice(0, lanesMax);
-  const pick = (event: MouseEvent & { readonly currentTarget: SVGSVGElement }): void => {
-    const { left, width: seen } = event.currentTarget.getBoundingClientRect();
-    updateRoute({ at: Math.round(from + ((event.clientX - left) / seen) * (to - from)) });
-  };
   return (
     <figure class="lanes">
       <ul aria-hidden="true">
@@ -141,7 +113,6 @@ function Lanes({
         preserveAspectRatio="none"
         role="img"
         aria-label={`Events of ${lanes.length} nodes from ${formatClock(from)} to ${formatClock(to)}; the list below has the same events`}
-        onClick={pick}
       >
         {lanes.map((id, lane) => (
           <path key={id} class="lane" d={`M0,${(lane + 0.5) * laneHeight}H${width}`} />

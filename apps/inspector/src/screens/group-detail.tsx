@@ -20,7 +20,7 @@ import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
 import { Id, SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
-import { asOf, view } from "../shell/app.ts";
+import { clock, view } from "../shell/app.ts";
 
 const dash = "–";
 const columns: readonly Column<ObservedMember>[] = [
@@ -213,7 +213,7 @@ function Elections({ group }: { readonly group: ObservedGroup }) {
   const all = leaderTermsOf(events, group.id);
   const terms = all.slice(0, shownMax);
   const oldest = terms.at(-1)?.from ?? 0;
-  const end = Math.max(asOf.value, snapshot.at, oldest + 1);
+  const end = Math.max(clock.value, snapshot.at, oldest + 1);
   const place = (at: number): number => (100 * (at - oldest)) / (end - oldest);
   // by their first election, so that no colour changes when another member leads
   const leaders = [...new Set(all.map(({ leader }) => leader).reverse())];
@@ -222,7 +222,7 @@ function Elections({ group }: { readonly group: ObservedGroup }) {
     <section aria-labelledby="elections">
       <h2 id="elections">Leaders by term</h2>
       {terms.length === 0 ? (
-        <p class="hint">There was no election during the recording.</p>
+        <p class="hint">There was no election lately.</p>
       ) : (
         <>
           <svg class="terms" viewBox="0 0 100 6" preserveAspectRatio="none" aria-hidden="true">

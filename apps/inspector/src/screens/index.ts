@@ -2,7 +2,6 @@ import { keyspaceMachineName } from "@mosaik/store";
 import type { ComponentType } from "preact";
 import { sharedDataOf } from "../model/data.ts";
 import type { View } from "../model/view.ts";
-import { Connect } from "./connect.tsx";
 import { Events } from "./events.tsx";
 import { Functions } from "./functions.tsx";
 import { Groups } from "./groups.tsx";
@@ -21,8 +20,6 @@ export interface Screen {
   readonly key?: string;
   /** The SVG path of its icon, 16 by 16. */
   readonly icon: string;
-  /** True if it works without a network or a recording. */
-  readonly standsAlone?: boolean;
   /**
    * True if the network uses the screen's feature. The navigation lists the screen from then on, and its address and
    * its key always work. It may read signals. Default: the screen is always listed.
@@ -31,16 +28,6 @@ export interface Screen {
   /** Renders the screen. */
   readonly component: ComponentType;
 }
-
-/** The way from this page to the network, and recordings. */
-export const connectScreen: Screen = {
-  id: "connect",
-  title: "Connection",
-  key: "c",
-  icon: "M6 3v4M10 3v4M4 7h8v2a4 4 0 0 1-8 0zM8 13v2",
-  standsAlone: true,
-  component: Connect,
-};
 
 /** The state of the network, its problems and last events. */
 export const overviewScreen: Screen = {
@@ -120,7 +107,7 @@ const queuesScreen: Screen = {
   component: lazy(async () => (await import("./queues.tsx")).Queues),
 };
 
-/** All events on a timeline; recordings can be saved and opened. */
+/** All events on a timeline. */
 const eventsScreen: Screen = {
   id: "events",
   title: "Events",
@@ -150,5 +137,4 @@ export const screens: readonly Screen[] = [
   nodeScreen,
   eventsScreen,
   metricsScreen,
-  connectScreen,
 ];

@@ -12,8 +12,8 @@ import { Link, PeerLink, RoleMark } from "../parts/peer.tsx";
 import { Sparkline } from "../parts/sparkline.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
-import { asOf, inspectionOf, span, view } from "../shell/app.ts";
-import { updateRoute } from "../shell/route.ts";
+import { clock, view } from "../shell/app.ts";
+import { mayActOn } from "../shell/nodes.ts";
 import { trends } from "../shell/trends.ts";
 
 const eventsShown = 20;
@@ -30,7 +30,7 @@ export function Overview() {
       <p class={`verdict ${worst}`} data-testid="verdict">
         <span class="dot" aria-hidden="true" />
         {reach === "connected" ? health.summary : "The state of the network is unknown"}
-        {since !== undefined && <small>for {formatSpan(asOf.value - since)}</small>}
+        {since !== undefined && <small>for {formatSpan(clock.value - since)}</small>}
       </p>
       <Problems problems={problems} />
       <Figures />
@@ -81,23 +81,12 @@ function Problems({ problems }: { readonly problems: readonly Problem[] }) {
               <span class="remedy">→ {withCode(remedy)}</span>
             </Link>
             <div class="deeds">
-              <Moment at={since} />
               <Dismissals of={problem} />
             </div>
           </li>
         );
       })}
     </ul>
-  );
-}
-
-/** A button that shows the network as it was when something began, if that was recorded. */
-function Moment({ at }: { readonly at: number | undefined }) {
-  if (at === undefined || at < span.value.from || at > span.value.to) return null;
-  return (
-    <button type="button" onClick={() => updateRoute({ at: Math.round(at) })}>
-      Show that moment
-    </button>
   );
 }
 
@@ -110,7 +99,7 @@ function Dismissals({ of }: { readonly of: Problem }) {
       {gone.map(({ id }) => {
         const remembering = [...snapshot.peers.values()].find(
           (peer) =>
-            inspectionOf(peer.id)?.mayAct === true &&
+            mayActOn(peer.id, DismissAction) &&
             sectionOf(peer, DisappearedSection)?.[id] !== undefined,
         );
         if (remembering === undefined) return null;
@@ -229,7 +218,6 @@ function LastHour() {
               {since !== undefined && `${formatSecond(since)} – `}
               {formatSecond(endedAt)}
             </small>
-            <Moment at={since ?? endedAt} />
           </li>
         ))}
       </ul>

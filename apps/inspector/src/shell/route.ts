@@ -7,13 +7,11 @@ export interface Route {
   readonly selected: string;
   /** The search text. */
   readonly query: string;
-  /** The displayed time, ms; live if `undefined`. */
-  readonly at: number | undefined;
   /** Additional state of a screen, such as layers or the order of a table. */
   readonly screenState: Readonly<Record<string, string>>;
 }
 
-const own = new Set(["s", "sel", "q", "at"]);
+const own = new Set(["s", "sel", "q"]);
 
 /** The current route. */
 export const route = signal<Route>(readRoute(location.search));
@@ -21,34 +19,30 @@ export const route = signal<Route>(readRoute(location.search));
 /** Parses a route from the query of a URL. */
 function readRoute(search: string): Route {
   const params = new URLSearchParams(search);
-  const at = Number(params.get("at") ?? "");
   const more = [...params].filter(([name]) => !own.has(name));
   return {
     screen: params.get("s") ?? "",
     selected: params.get("sel") ?? "",
     query: params.get("q") ?? "",
-    at: Number.isSafeInteger(at) && at > 0 ? at : undefined,
     screenState: Object.fromEntries(more),
   };
 }
 
 /** Formats a route as the query of a URL. */
-function formatRoute({ screen, selected, query, at, screenState }: Route): string {
+function formatRoute({ screen, selected, query, screenState }: Route): string {
   const params = new URLSearchParams();
   if (screen !== "") params.set("s", screen);
   if (selected !== "") params.set("sel", selected);
   if (query !== "") params.set("q", query);
-  if (at !== undefined) params.set("at", String(at));
   for (const [name, value] of Object.entries(screenState))
     if (value !== "") params.set(name, value);
   const text = params.toString();
   return text === "" ? "" : `?${text}`;
 }
 
-/** Goes to another screen. The selection and search are cleared, the time is kept. */
+/** Goes to another screen. The selection and search are cleared. */
 export function go(screen: string, to: Partial<Route> = {}): void {
-  const { at } = route.value;
-  move({ screen, selected: "", query: "", screenState: {}, at, ...to }, "push");
+  move({ screen, selected: "", query: "", screenState: {}, ...to }, "push");
 }
 
 /**
@@ -56,11 +50,6 @@ export function go(screen: string, to: Partial<Route> = {}): void {
  */
 export function updateRoute(to: Partial<Route>, how: "push" | "replace" = "push"): void {
   move({ ...route.value, ...to }, how);
-}
-
-/** Changes the time without updating the URL, since browsers limit how often it can change. */
-export function setTime(at: number): void {
-  route.value = { ...route.value, at };
 }
 
 /** Sets a value of the screen's additional state. */
@@ -74,8 +63,7 @@ export function setScreenState(
 
 /** The URL of a route, for links. */
 export function hrefOf(screen: string, to: Partial<Route> = {}): string {
-  const { at } = route.value;
-  return `${location.pathname}${formatRoute({ screen, selected: "", query: "", screenState: {}, at, ...to })}`;
+  return `${location.pathname}${formatRoute({ screen, selected: "", query: "", screenState: {}, ...to })}`;
 }
 
 function move(to: Route, how: "push" | "replace"): void {

@@ -1,4 +1,4 @@
-import { type ErrorCode, MosaikError, superjsonCodec } from "@mosaik/primitives";
+import { MosaikError, superjsonCodec, superjsonText } from "@mosaik/primitives";
 import { signal } from "@preact/signals";
 import type {
   ChangeName,
@@ -6,11 +6,12 @@ import type {
   OutputOf,
   ReadName,
 } from "../../../../packages/cli/src/inspector/procedures/index.ts";
+import type { Answer } from "../../../../packages/cli/src/inspector/wire.ts";
 
 export type { ChangeName, InputOf, OutputOf, ReadName };
 
 /** Why this page may not change anything, as a sentence for the user. It is `undefined` if the page may act. */
-export const whyReadOnly = signal<string | undefined>(undefined);
+export const whyReadOnly = signal<string | undefined>("The page is still connecting.");
 
 /** The number of changes that this page has finished. Whatever is being shown is read again when it grows. */
 export const changesMade = signal(0);
@@ -44,21 +45,58 @@ export async function change<Name extends ChangeName>(
   }
 }
 
+/** What it means for a read and for a change that no answer has arrived. */
+const lost = {
+  UNAVAILABLE: "the inspector's server did not answer",
+  UNKNOWN_OUTCOME:
+    "the inspector's server did not answer, so the change may or may not have been made",
+} as const;
+type Lost = keyof typeof lost;
+
 async function call(
   name: string,
   input: unknown,
-  codeIfLost: ErrorCode,
+  codeIfLost: Lost,
   signal?: AbortSignal,
 ): Promise<unknown> {
-  const body = Uint8Array.from(superjsonCodec.encode(input));
-  const bytes = await fetch(`api/${name}`, { method: "POST", body, signal: signal ?? null })
-    .then((response) => response.arrayBuffer())
-    .catch(() => new ArrayBuffer(0));
+  const response = await post(name, input, signal).catch((cause: unknown) => {
+    throw new MosaikError(codeIfLost, lost[codeIfLost], { cause });
+  });
+  const answer = await answerOf(response);
+  if (answer?.ok === true) return answer.value;
+  throw errorOf(answer, response, codeIfLost);
+}
+
+/** Sends a request to the server. Its address is relative to the page, which may be mounted anywhere. */
+export function post(name: string, input: unknown, signal?: AbortSignal): Promise<Response> {
+  return fetch(`${location.origin}${location.pathname.replace(/\/$/, "")}/api/${name}`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: superjsonText(input),
+    redirect: "manual", // A redirect leads to the application's login page.
+    signal: signal ?? null,
+  });
+}
+
+/** Returns the error that a response reports. */
+export async function failureOf(response: Response, codeIfLost: Lost): Promise<MosaikError> {
+  return errorOf(await answerOf(response), response, codeIfLost);
+}
+
+/** Returns `undefined` if the response is not from the inspector, but from a proxy or the application. */
+async function answerOf(response: Response): Promise<Answer | undefined> {
+  const bytes = await response.arrayBuffer().catch(() => new ArrayBuffer(0));
   const decoded = superjsonCodec.decode(new Uint8Array(bytes));
-  if (!decoded.ok) throw new MosaikError(codeIfLost, "the inspector's server did not answer");
-  const answer = decoded.value as
-    | { ok: true; value: unknown }
-    | { ok: false; code: ErrorCode; message: string };
-  if (answer.ok) return answer.value;
-  throw new MosaikError(answer.code, answer.message);
+  const isAnswer = decoded.ok && "ok" in Object(decoded.value);
+  return isAnswer ? (decoded.value as Answer) : undefined; // The server and the page are one release.
+}
+
+function errorOf(answer: Answer | undefined, { type, status }: Response, code: Lost): MosaikError {
+  if (answer?.ok === false) return new MosaikError(answer.code, answer.message);
+  if (type === "opaqueredirect" || status === 401 || status === 403) {
+    const message =
+      "The server has refused this page. Reload it and sign in again, or open the new URL of mosaik inspect.";
+    return new MosaikError("NOT_ALLOWED", message);
+  }
+  return new MosaikError(code, `${lost[code]} (HTTP status ${status})`);
 }

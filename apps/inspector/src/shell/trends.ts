@@ -1,7 +1,7 @@
 import { signal } from "@preact/signals";
 import { sumOf } from "mosaik/internal";
 import { peersOf } from "../model/identity.ts";
-import { live, source } from "./app.ts";
+import { hasBegun, view } from "./app.ts";
 
 /** Sampling interval, ms, and number of samples that are kept: five minutes. */
 const sampleMs = 1_000;
@@ -17,12 +17,9 @@ export const trends = signal<Trends>(none);
 
 /** Starts sampling the live network. */
 export function startTrends(): void {
-  source.subscribe(() => {
-    trends.value = none;
-  });
   setInterval(() => {
-    if (source.value.kind !== "network") return;
-    const { snapshot, streams, health } = live.value;
+    if (!hasBegun.value) return;
+    const { snapshot, streams, health } = view.value;
     const subscriptions = streams.flatMap((stream) => stream.subscriptions);
     const sample = {
       nodes: peersOf(snapshot).length,

@@ -136,9 +136,20 @@ describe("mosaik inspect where a secret and tickets are required", () => {
       ...Object.keys(files).flatMap((name) => [`--${name}-file`, name]),
     ]);
     const received: Buffer[] = [];
-    page.on("websocket", (socket) =>
-      socket.on("framereceived", ({ payload }) => received.push(Buffer.from(payload))),
-    );
+    // A feed does not end in time for its body to be asked for, so the page passes on whatever it reads.
+    await page.exposeFunction("keep", (bytes: number[]) => received.push(Buffer.from(bytes)));
+    await page.addInitScript(() => {
+      const original = fetch;
+      globalThis.fetch = async (...args) => {
+        const response = await original(...args);
+        const write = (chunk: Uint8Array) => Reflect.get(globalThis, "keep")([...chunk]);
+        response
+          .clone()
+          .body?.pipeTo(new WritableStream({ write }))
+          .catch(() => {});
+        return response;
+      };
+    });
     await page.reload();
     await verdict(page, "2 nodes, 1 group healthy");
 

@@ -1,17 +1,12 @@
 import { expect, it } from "vitest";
-import { hostileTexts, recordingOf } from "./hostile.ts";
+import { hostileFacts, hostileTexts } from "./hostile.ts";
 import { useRig } from "./rig.ts";
 
 const rig = useRig();
 
 it("whatever peers say, in every field, is only ever text and stays in its place", async () => {
-  const { page, faults } = await rig.open();
+  const { page, faults } = await rig.show(hostileFacts(hostileTexts));
   page.on("dialog", (dialog) => void dialog.dismiss());
-  const buffer = Buffer.from(recordingOf(hostileTexts));
-  await page
-    .locator("input[type=file]")
-    .setInputFiles({ name: "hostile.mosaik.ndjson", mimeType: "text/plain", buffer });
-  await page.getByText("recording", { exact: true }).waitFor();
   for (const key of ["o", "t", "n", "g", "s", "f", "k", "q", "e", "l", "m"]) {
     await page.keyboard.press("g");
     await page.keyboard.press(key);

@@ -1,6 +1,4 @@
 import type { Fact } from "../../src/model/fact.ts";
-import { Recording } from "../../src/model/recording.ts";
-import { formatRecording } from "../../src/model/recording-file.ts";
 
 const big = 1024 * 1024;
 
@@ -24,13 +22,11 @@ export const hostileTexts: readonly string[] = [
   "line\nbreak\r\n\ttab",
 ];
 
-/** A recording in which peers say such texts wherever a text of theirs is shown. */
-export function recordingOf(texts: readonly string[]): string {
-  const recording = new Recording();
+/** Facts in which peers say such texts wherever a text of theirs is shown. */
+export function hostileFacts(texts: readonly string[]): Fact[] {
   const facts: Fact[] = [{ at: 1_000, kind: "began", network: texts[0] ?? "", me: "0".repeat(64) }];
   for (const [number, text] of texts.entries()) facts.push(...factsOf(number, text, texts.length));
-  recording.add(facts);
-  return formatRecording(recording);
+  return facts;
 }
 
 function factsOf(number: number, text: string, count: number): Fact[] {

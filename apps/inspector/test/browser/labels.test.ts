@@ -42,7 +42,9 @@ it.each([
   await page.locator(".graph .edge.group[d]").first().waitFor({ state: "attached" });
   await page.getByText("Still connecting").waitFor({ state: "detached" });
   await page.locator(".graph .label").nth(8).waitFor();
-  await page.getByRole("button", { name: "Pause" }).click();
+  // The page keeps its last state once it has no feed, so nothing moves while the labels are measured.
+  await page.route("**/api/feed", (route) => route.abort());
+  await page.locator(".where .state.no-server").waitFor();
   await expect.poll(() => overlapped(page), { timeout: 60_000 }).toEqual([]);
 
   // Edges keep clear of a label that is dragged across them, too.

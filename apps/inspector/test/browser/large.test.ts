@@ -1,11 +1,13 @@
 import type { Page } from "playwright";
 import { describe, expect, it } from "vitest";
-import { beginsAt, largeRecording } from "./large.ts";
+import { beginsAt, largeNetwork } from "./large.ts";
 import { nodeShape, useRig } from "./rig.ts";
 
 const rig = useRig();
 
-const size = { nodes: 500, edges: 2_000, seconds: 15, updatesPerSecond: 10 };
+const size = { nodes: 500, edges: 2_000, seconds: 2, updatesPerSecond: 10 };
+const facts = largeNetwork(size);
+const factsAt = (ms: number) => facts.filter(({ at }) => at === beginsAt + ms);
 
 /** Runs in the page. It resolves when the page has stopped asking for frames, so that everything has been drawn. */
 async function untilAtRest(): Promise<void> {
@@ -29,16 +31,12 @@ function countChanges(graph: Element): { edgePaths: number; others: number } {
   return counts;
 }
 
-/** Opens the recording at its beginning, with every layer of the topology shown. */
+/** Opens the topology with every layer shown. */
 async function openTopology(page: Page): Promise<void> {
-  const buffer = Buffer.from(largeRecording(size));
-  const file = { name: "large.mosaik.ndjson", mimeType: "application/x-ndjson", buffer };
-  await page.locator("input[type=file]").setInputFiles(file);
   await page
     .getByTestId("verdict")
     .filter({ hasText: `${size.nodes} nodes` })
     .waitFor();
-  await page.getByRole("slider", { name: "Moment" }).fill(String(beginsAt));
   await page.keyboard.press("g");
   await page.keyboard.press("t");
   for (const layer of ["Gossip", "Connections"]) await page.getByLabel(layer).check();
@@ -51,7 +49,7 @@ describe("a network of 500 nodes and 2,000 edges, with ten updates a second", ()
   ] as const)(
     "comes to rest, and then redraws only the edges that change, %s",
     async (_, reducedMotion) => {
-      const { page, faults } = await rig.open();
+      const { page, faults, tell } = await rig.show(factsAt(0));
       await page.emulateMedia({ reducedMotion });
       await openTopology(page);
       await page.getByLabel("By role").uncheck();
@@ -60,29 +58,24 @@ describe("a network of 500 nodes and 2,000 edges, with ten updates a second", ()
         .nth(size.nodes - 1)
         .waitFor();
       await page.evaluate(untilAtRest);
-      // The page ignores a section that does not fit its schema, so an outdated recording would have fewer edges.
+      // The page ignores a section that does not fit its schema, so outdated facts would have fewer edges.
       for (const kind of ["stream", "gossip"])
         expect(await page.locator(`svg.graph path.${kind}`).count(), kind).toBeGreaterThan(0);
       const changes = await page.locator("svg.graph").evaluateHandle(countChanges);
       for (let ms = 100; ms <= 2_000; ms += 100) {
-        await page.getByRole("slider", { name: "Moment" }).fill(String(beginsAt + ms));
+        await tell(factsAt(ms));
         await page.evaluate(untilAtRest);
       }
       // Two subscriptions have moved in these twenty updates. The edges share a few paths, which keeps a frame cheap.
       expect(await changes.jsonValue()).toEqual({ edgePaths: 2, others: 0 });
       expect(await page.locator("path.edge").count()).toBeLessThan(size.edges / 10);
-
-      await page.getByRole("button", { name: "Play" }).click();
-      await page.waitForURL(
-        ({ searchParams }) => Number(searchParams.get("at")) > beginsAt + 2_000,
-      );
       expect(faults).toEqual([]);
       await page.context().close();
     },
   );
 
   it("is drawn by role at first; one role is then drawn by its nodes", async () => {
-    const { page, faults } = await rig.open();
+    const { page, faults } = await rig.show(factsAt(0));
     await openTopology(page);
     const nodes = page.locator("g.node");
     await nodeShape(page, "sensor × 100").click();

@@ -1,6 +1,4 @@
 import type { Fact } from "../../src/model/fact.ts";
-import { Recording } from "../../src/model/recording.ts";
-import { formatRecording } from "../../src/model/recording-file.ts";
 
 /** How large the network is, and how much goes on in it. */
 export interface Size {
@@ -11,7 +9,7 @@ export interface Size {
   readonly updatesPerSecond: number;
 }
 
-/** When the recording begins, and nodes that tell something anew with each update. */
+/** When the facts begin, and nodes that tell something anew with each update. */
 export const beginsAt = 1_000_000;
 const tellersAtOnce = 20;
 const roles = ["sensor", "aggregator", "recorder", "gateway", "reader"];
@@ -25,9 +23,8 @@ const figures = {
 };
 const traffic = { links: 1, bytesSent: 1, bytesReceived: 1, backlogBytes: 0 };
 
-/** A recording of a large network at work: rates change all the time, and each second a subscription moves. */
-export function largeRecording({ nodes, edges, seconds, updatesPerSecond }: Size): string {
-  const recording = new Recording();
+/** The facts of a large network at work: rates change all the time, and each second a subscription moves. */
+export function largeNetwork({ nodes, edges, seconds, updatesPerSecond }: Size): Fact[] {
   const links = linksOf(nodes, edges);
   const facts: Fact[] = [{ at: beginsAt, kind: "began", network: "large", me: "" }];
   facts.push({ at: beginsAt, kind: "reach", reach: "connected" });
@@ -43,8 +40,7 @@ export function largeRecording({ nodes, edges, seconds, updatesPerSecond }: Size
       facts.push(streams(at, (update * tellersAtOnce + teller * 7) % nodes, links, update));
     }
   }
-  recording.add(facts);
-  return formatRecording(recording);
+  return facts;
 }
 
 interface Links {

@@ -4,20 +4,12 @@ import { nodeShape, useNetwork } from "./rig.ts";
 const network = useNetwork();
 
 describe("what happens in the network", () => {
-  it("is seen in the page, and an earlier moment shows what was before", async () => {
+  it("is seen in the page", async () => {
     const { page, faults } = await network.join("?s=overview");
     const verdict = page.getByTestId("verdict");
     await verdict.filter({ hasText: "9 nodes" }).waitFor();
-    // The slider has steps of 100 ms. At the one before now, the ninth node may not have been known.
-    const before = 100 * Math.ceil((await page.evaluate(() => Date.now())) / 100);
-    await page.waitForFunction((moment) => Date.now() > moment, before);
     await page.locator("main").getByText("aggregator").first().waitFor();
     await network.tell("close sensor-2");
-    await verdict.filter({ hasText: "8 nodes" }).waitFor();
-    await page.getByRole("slider", { name: "Moment" }).fill(String(before));
-    await verdict.filter({ hasText: "9 nodes" }).waitFor();
-    await page.getByText("Past state").waitFor();
-    await page.getByRole("button", { name: "Back to live" }).click();
     await verdict.filter({ hasText: "8 nodes" }).waitFor();
     expect(faults).toEqual([]);
     await page.context().close();

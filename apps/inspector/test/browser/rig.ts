@@ -1,14 +1,18 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
-import { encodeHex } from "@mosaik/primitives";
+import { encodeHex, superjsonText } from "@mosaik/primitives";
 import { chromium, type Locator, type Page } from "playwright";
-import { beforeAll, onTestFailed } from "vitest";
+import { beforeAll, onTestFailed, onTestFinished } from "vitest";
+import { readPageFile } from "../../../../packages/cli/src/inspector/page-files.ts";
 import { chromiumFlags, findChromium } from "../../../../tooling/scripts/browser/chromium.ts";
 import { builtPage } from "../../server/build.ts";
+import type { Fact } from "../../src/model/fact.ts";
 
 /** The working directory of the commands, and their folder for settings. */
 export const home: string = mkdtempSync(join(tmpdir(), "mosaik-inspector-"));
@@ -92,6 +96,14 @@ async function nextLine(lines: Interface, child: ChildProcess): Promise<string> 
 interface Rig {
   /** Opens a URL, or a query of the page as static files without a server. Whatever breaks in it is in `faults`. */
   open(address?: string): Promise<OpenPage>;
+  /** Opens the page at a query, with a server that tells it these facts and fails every call. */
+  show(facts: readonly Fact[], query?: string): Promise<ShownPage>;
+}
+
+/** A page that shows made-up facts. */
+export interface ShownPage extends OpenPage {
+  /** Tells the page more facts, as one update, and waits until it has taken them in. */
+  tell(facts: readonly Fact[]): Promise<void>;
 }
 
 /** A page, and what went wrong in it: errors, breaches of its policy, requests to elsewhere. */
@@ -104,7 +116,7 @@ export interface OpenPage {
 const staticUrl = "http://127.0.0.1:4179/";
 
 /** Builds the page and starts a browser. */
-async function createRig(): Promise<Rig> {
+async function createRig(): Promise<Pick<Rig, "open">> {
   const folder = await builtPage();
   const executablePath = findChromium();
   const browser = await chromium.launch({
@@ -122,6 +134,7 @@ async function createRig(): Promise<Rig> {
       if (url.href.startsWith(staticUrl)) {
         await context.route("**", (route) => {
           const file = new URL(route.request().url()).pathname.slice(1) || "index.html";
+          if (file.startsWith("api/")) return route.abort();
           return route.fulfill({ path: join(folder, file) });
         });
       }
@@ -149,21 +162,62 @@ const theCluster = keep(() => startCluster("weather"));
 /** Shows pages to the tests of a file. */
 export function useRig(): Rig {
   beforeAll(async () => void (await theRig()));
-  return { open: async (address) => (await theRig()).open(address) };
+  return { open: async (address) => (await theRig()).open(address), show };
+}
+
+async function show(facts: readonly Fact[], query = ""): Promise<ShownPage> {
+  const folder = await builtPage();
+  let feed: ServerResponse | undefined;
+  let at = 0;
+  const tell = (told: readonly Fact[]): void => {
+    at = told.reduce((latest, fact) => Math.max(latest, fact.at), at);
+    for (const fact of [...told, { at, kind: "reach", reach: "connected" }])
+      feed?.write(`data: ${superjsonText(fact)}\n\n`);
+  };
+  const server = createServer(async ({ url = "", method }, response) => {
+    if (url === "/api/feed") {
+      feed = response.writeHead(200, { "content-type": "text/event-stream" });
+      return tell(facts);
+    }
+    const file = method === "GET" && (await readPageFile(folder, url.replace(/\?.*/, "")));
+    if (file) response.writeHead(200, { "content-type": file.type }).end(file.body);
+    else response.writeHead(503).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const heartbeat = setInterval(() => tell([]), 500);
+  onTestFinished(() => {
+    clearInterval(heartbeat);
+    server.close().closeAllConnections();
+  });
+  const { port } = server.address() as AddressInfo;
+  const opened = await (await theRig()).open(`http://127.0.0.1:${port}/${query}`);
+  await opened.page.locator(".where .state.connected").waitFor({ state: "attached" });
+  let updates = 0;
+  return {
+    ...opened,
+    async tell(told) {
+      // The name of the network shows which update the page has reached.
+      const network = `update ${++updates}`;
+      const { me = "" } = facts.find((fact) => fact.kind === "began") ?? {};
+      tell([...told, { at, kind: "began", network, me }]);
+      await opened.page.locator(".where").getByText(network, { exact: true }).waitFor();
+    },
+  };
 }
 
 /** Has a network of nine nodes, and shows pages, to the tests of a file. */
 export function useNetwork(): UsedNetwork {
-  const { open } = useRig();
+  const { open, show } = useRig();
   const tell = async (line: string): Promise<void> => (await theCluster()).tell(line);
   beforeAll(() => tell("start all")); // an earlier file may have closed some
   return {
     tell,
     open,
+    show,
     async join(query = "", role = "operator") {
       const { url } = await (await theCluster()).server(role);
       const opened = await open(url + query);
-      onTestFailed(() => opened.page.context().close()); // a server takes only a few pages
+      onTestFailed(() => opened.page.context().close());
       return opened;
     },
   };

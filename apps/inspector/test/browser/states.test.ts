@@ -1,8 +1,6 @@
 import type { Page } from "playwright";
 import { describe, expect, it } from "vitest";
 import type { Fact } from "../../src/model/fact.ts";
-import { Recording } from "../../src/model/recording.ts";
-import { formatRecording } from "../../src/model/recording-file.ts";
 import { useRig } from "./rig.ts";
 
 const rig = useRig();
@@ -27,17 +25,7 @@ const entry = (peer: string): Fact => {
   return { at: 2_000, kind: "entry", peer, entry: said };
 };
 
-/** Shows a recording of these facts. */
-async function show(...facts: Fact[]): Promise<{ page: Page; faults: readonly string[] }> {
-  const recording = new Recording();
-  recording.add(facts);
-  const opened = await rig.open();
-  const buffer = Buffer.from(formatRecording(recording));
-  const file = { name: "quiet.mosaik.ndjson", mimeType: "text/plain", buffer };
-  await opened.page.locator("input[type=file]").setInputFiles(file);
-  await opened.page.getByText("recording", { exact: true }).waitFor();
-  return opened;
-}
+const show = (...facts: Fact[]) => rig.show(facts);
 
 async function goTo(page: Page, letter: string): Promise<void> {
   await page.keyboard.press("g");

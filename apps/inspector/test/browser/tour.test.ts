@@ -41,9 +41,8 @@ const stops: readonly Stop[] = [
   one("latest", "collection", "aggregator-2", "Changes seen", "TTL in seconds"),
   at("q", "queues", "repairs", "Longest wait", "Schedules"),
   one("repairs", "queue", "the paint is empty", "Retry failed jobs"),
-  at("e", "events", "joined the network", "Save recording"),
+  at("e", "events", "joined the network"),
   at("m", "metrics", "Copy PromQL", "by node"),
-  at("c", "connect", "to its server: connected", "weather"),
 ];
 
 const network = useNetwork();

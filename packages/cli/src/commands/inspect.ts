@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
-import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
+import { pageFolder } from "../inspector/page-files.ts";
 import { serveInspector } from "../inspector/serve.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { startCliNode, withCustomNode } from "../network/join.ts";
@@ -60,21 +60,4 @@ function open(environment: Environment, options: InspectorOptions, url: string):
     notice(environment, options, "cannot open a browser: open the URL yourself"),
   );
   child.unref();
-}
-
-/** Folders of the page, relative to the built code and to the sources. */
-const places = ["inspector", "../../dist/inspector"];
-
-/**
- * Finds the folder of the built inspector.
- *
- * @throws `NOT_FOUND` if this package was built without it.
- */
-function pageFolder(): string {
-  const folders = places.map((place) => join(import.meta.dirname, place));
-  const found = folders.find((folder) => existsSync(join(folder, "index.html")));
-  if (found !== undefined) return found;
-  throw new CliError("NOT_FOUND", "this build of @mosaik/cli does not include the inspector", {
-    hint: "build the repository first: npx -y pnpm@12.21.0 build",
-  });
 }

@@ -1,8 +1,8 @@
 import type { PeerEntry } from "@mosaik/discovery";
 import { every, type PeerId } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
-import type { CliNode } from "../network/join.ts";
-import type { NodeNews } from "./wire.ts";
+import type { InspectorNode } from "./procedure.ts";
+import type { CatalogNews } from "./wire.ts";
 
 /**
  * How long an unreachable peer stays visible, in milliseconds. This node itself may be the one that is cut off, and its
@@ -20,8 +20,8 @@ const checkEveryMs = 500;
  * everybody unreachable.
  */
 export async function followCatalog(
-  node: CliNode,
-  tell: (news: NodeNews) => void,
+  node: InspectorNode,
+  tell: (news: CatalogNews) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const known = new Set<PeerId>();
@@ -48,7 +48,9 @@ export async function followCatalog(
   const check = (): void => {
     const now = systemClock.monotonic();
     const connections = [...node.connections.value.values()];
-    const isAlone = !connections.some(({ silentMs }) => silentMs < silentMaxMs);
+    // An application that is its own data node may be the whole network.
+    const isAlone =
+      node.dataNode === undefined && !connections.some(({ silentMs }) => silentMs < silentMaxMs);
     if (isAlone) aloneAt = now;
     tell({ kind: "reach", reach: isAlone ? "no-nodes" : "connected" });
     for (const [peer, { reason, since }] of missing) {
@@ -59,7 +61,6 @@ export async function followCatalog(
   };
 
   const events = node.discovery.events({ signal });
-  tell({ kind: "began", network: node.name, me: node.peer });
   readAll();
   check();
   const stopChecking = every(systemClock, checkEveryMs, check);

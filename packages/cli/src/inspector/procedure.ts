@@ -1,9 +1,12 @@
-import type { KeyspaceServices } from "@mosaik/store";
+import type { PeerId } from "@mosaik/primitives";
+import type { DataNode, KeyspaceServices } from "@mosaik/store";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type * as v from "valibot";
 import type { CliNode } from "../network/join.ts";
 
 /** What the inspector needs of a node. Every node from `createNode` has it. */
-export type InspectorNode = CliNode & KeyspaceServices;
+export type InspectorNode = CliNode &
+  KeyspaceServices & { readonly dataNode?: DataNode | undefined };
 
 /** What a procedure works with. */
 export interface ProcedureContext {
@@ -13,7 +16,16 @@ export interface ProcedureContext {
   readonly key: string | undefined;
   /** Aborts after a time limit or when the inspector closes, and for a read also when the page stops waiting. */
   readonly signal: AbortSignal;
+  /** Returns the connection to the diagnostics of a peer, if the server has one open. */
+  readonly inspectionOf?: (peer: PeerId) => DiagnosticsClient | undefined;
 }
+
+/**
+ * The right to stored data that the server's node needs for a procedure: to list names and counts,
+ * to read contents, or to act. A procedure that only passes a request on to the diagnostics of a
+ * node needs `"none"`, because that node checks the request itself.
+ */
+export type DataRight = "none" | "list" | "read" | "act";
 
 /**
  * A function that the page can call by its name in the table of procedures. Its input and its
@@ -25,6 +37,7 @@ export interface Procedure<
   Output = unknown,
 > {
   readonly kind: Kind;
+  readonly needs: DataRight;
   readonly input: Input;
   run(input: v.InferOutput<Input>, context: ProcedureContext): Promise<Output>;
 }
@@ -33,8 +46,9 @@ export interface Procedure<
 export function defineRead<Input extends v.GenericSchema, Output>(
   input: Input,
   run: (input: v.InferOutput<Input>, context: ProcedureContext) => Promise<Output>,
+  needs: Exclude<DataRight, "act"> = "read",
 ): Procedure<"read", Input, Output> {
-  return { kind: "read", input, run };
+  return { kind: "read", needs, input, run };
 }
 
 /**
@@ -44,6 +58,7 @@ export function defineRead<Input extends v.GenericSchema, Output>(
 export function defineChange<Input extends v.GenericSchema, Output>(
   input: Input,
   run: (input: v.InferOutput<Input>, context: ProcedureContext) => Promise<Output>,
+  needs: "none" | "act" = "act",
 ): Procedure<"change", Input, Output> {
-  return { kind: "change", input, run };
+  return { kind: "change", needs, input, run };
 }

@@ -1,17 +1,12 @@
-import { once } from "node:events";
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
-import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DismissAction } from "@mosaik/discovery";
-import { encodeUtf8 } from "@mosaik/primitives";
 import { createNode } from "mosaik";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
-import { WebSocket } from "ws";
-import { openPage } from "../../test/page.ts";
-import { pageLimits } from "./forward.ts";
-import { pagesMax, serveInspector } from "./serve.ts";
+import { afterAll, expect, test } from "vitest";
+import { pageAt } from "../../test/page.ts";
+import { serveInspector } from "./serve.ts";
 
 const home = mkdtempSync(join(tmpdir(), "mosaik-page-"));
 const folder = join(home, "page");
@@ -82,99 +77,48 @@ test("other origins, other names and other methods are refused", async () => {
   expect(await ask(path, { origin: "https://evil.example" })).toMatchObject({ status: 403 });
   expect(await ask(path, { origin: "null" })).toMatchObject({ status: 403 });
   expect(await ask(path, { "sec-fetch-site": "cross-site" })).toMatchObject({ status: 403 });
-  expect(await ask(path, {}, "POST")).toMatchObject({ status: 405 });
+  expect(await ask(path, {}, "PUT")).toMatchObject({ status: 405 });
   expect(await ask(path, { origin: `http://127.0.0.1:${port}` })).toMatchObject({ status: 200 });
 });
 
 test("nothing outside of the folder is served", async () => {
   for (const way of ["../outside.html", "..%2foutside.html", "%2e%2e/outside.html"]) {
     const { status, body } = await ask(path + way);
-    expect([403, 404]).toContain(status);
+    expect([400, 404]).toContain(status);
     expect(body).toBe("");
   }
 });
 
-const open = { kind: "open", id: 1, peer: station.peer } as const;
-const readNode = { kind: "read", id: 2, inspection: 1, name: "node", version: 1 } as const;
+const readNode = { peer: station.peer, name: "node", version: 1 };
 
 test("a page learns the catalog, and reads a node that listens only on TCP", async () => {
-  using page = await openPage(server.url);
-  expect(await page.ask(open)).toMatchObject({ kind: "value", value: { mayAct: false } });
+  const page = pageAt(server.url);
   const tags = ["station", expect.stringMatching(/^process=/)];
-  expect(await page.ask(readNode)).toMatchObject({ value: { tags } });
-  expect(page.heard.slice(0, 4)).toMatchObject([
+  expect(await page.call("node.read", readNode)).toMatchObject({ value: { tags } });
+  using feed = await page.feed();
+  expect(await feed.until(({ kind }) => kind === "reach")).toMatchObject({ reach: "connected" });
+  expect(feed.heard.filter(({ kind }) => kind === "began" || kind === "entry")).toMatchObject([
     { kind: "began", network: "served", me: node.peer },
     { kind: "entry", peer: node.peer },
     { kind: "entry", peer: station.peer },
-    { kind: "reach" },
   ]);
 });
 
-test("a page may do no more than the node of its server, and a failed request harms no other", async () => {
-  using page = await openPage(server.url);
-  expect(await page.ask(readNode)).toMatchObject({ kind: "failed", code: "UNAVAILABLE" });
-  await page.ask(open);
+test("a page may do no more than the node of its server", async () => {
   const { name, version } = DismissAction;
-  const input = { peer: node.peer };
-  const acted = await page.ask({ kind: "act", id: 3, inspection: 1, name, version, input });
-  expect(acted).toMatchObject({ kind: "failed", code: "NOT_ALLOWED" });
-  const unknown = await page.ask({ ...readNode, id: 4, name: "nothing" });
-  expect(unknown).toMatchObject({ kind: "failed", code: "UNSUPPORTED" });
-  expect(await page.ask({ ...readNode, id: 5 })).toMatchObject({ kind: "value" });
+  const dismiss = { peer: station.peer, name, version, input: { peer: node.peer } };
+  expect(await pageAt(server.url).call("node.act", dismiss)).toMatchObject({ code: "NOT_ALLOWED" });
 });
 
-test("a socket is refused without the token, without an origin, and for another origin or host", async () => {
-  const refused = (url: string, headers: Record<string, string> | undefined, status: number) =>
-    expect(openPage(url, headers)).rejects.toThrow(`Unexpected server response: ${status}`);
-  await refused(`${link.origin}/${"0".repeat(22)}/`, undefined, 403);
-  await refused(server.url, {}, 403);
-  await refused(server.url, { origin: "https://evil.example" }, 403);
-  await refused(server.url, { origin: "http://127.0.0.1:1" }, 403);
-  await refused(server.url, { origin: "http://evil.example", host: "evil.example" }, 421);
-});
-
-test("malformed and oversized messages close only the socket that sent them", async () => {
-  using bystander = await openPage(server.url);
-  const messages = [
-    [encodeUtf8("rubbish"), 1_008],
-    [new Uint8Array(2 * 1_024 * 1_024), 1_009],
-  ] as const;
-  for (const [message, expected] of messages) {
-    using page = await openPage(server.url);
-    page.socket.send(message);
-    expect(await page.closed).toBe(expected);
-  }
-  const raw = connect(Number(link.port), "127.0.0.1");
-  await once(raw, "connect");
-  raw.write(
-    "GET // HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
-  );
-  raw.resetAndDestroy();
-  expect(await bystander.ask(open)).toMatchObject({ kind: "value" });
-});
-
-test("a page that is gone frees its place, here and on the nodes that it inspected", async () => {
-  await using own = await serveInspector(node, { folder: () => folder });
-  const pages = await Promise.all(Array.from({ length: pagesMax }, () => openPage(own.url)));
-  using refused = await openPage(own.url);
-  expect(await refused.closed).toBe(1_013);
-  for (const page of pages) page.socket.close();
-  await Promise.all(pages.map(({ closed }) => closed));
-  // A node accepts only eight clients from one peer.
-  for (let visit = 0; visit < 10; visit++) {
-    using page = await openPage(own.url);
-    expect(await page.ask(open)).toMatchObject({ kind: "value" });
-    page.socket.close();
-    await page.closed;
-  }
-});
-
-test("a page that does not read its answers is disconnected", async () => {
-  const unread = vi.spyOn(WebSocket.prototype, "bufferedAmount", "get");
-  onTestFinished(() => unread.mockRestore());
-  using page = await openPage(server.url);
-  unread.mockReturnValue(pageLimits.unreadBytesMax);
-  expect(await page.closed).toBe(1_006);
+test("a call is refused without the token, and for another origin or host", async () => {
+  const json = { "content-type": "application/json" };
+  const post = async (base: string, headers = {}) =>
+    (await ask(`${base}api/feed`, { ...json, ...headers }, "POST")).status;
+  expect(await post(path)).toBe(400); // It is let in, but has no body.
+  expect(await post(`/${"0".repeat(22)}/`)).toBe(403);
+  expect(await post(path, { origin: "https://evil.example" })).toBe(403);
+  expect(await post(path, { origin: "http://127.0.0.1:1" })).toBe(403);
+  expect(await post(path, { origin: "http://evil.example", host: "evil.example" })).toBe(421);
 });
 
 test("a port that is in use is reported", async () => {

@@ -1,72 +1,71 @@
-// The messages between the inspector's page and its server: one CBOR value in each WebSocket message. The page is
-// built before this package and ships inside it, so it imports only the types of this file.
+// What the inspector's page and its server say to each other. Every request is a POST to `api/NAME`, and every message
+// is superjson text. The page is built before this package and ships inside it, so it imports only the types of this file.
 import type { CatalogEntry } from "@mosaik/discovery";
-import { defineMessage, type ErrorCode, isId, type PeerId } from "@mosaik/primitives";
-import * as v from "valibot";
+import type { ErrorCode } from "@mosaik/primitives";
+import type { Delta } from "@mosaik/transport/advanced";
 
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+/** The answer to the call of a procedure, and to any request that is refused. */
+export type Answer =
+  | { readonly ok: true; readonly value: unknown }
+  | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
 
-/** A section or an action, on the inspection that the request with the id `inspection` has opened. */
-const target = { id: count, inspection: count, name: v.string(), version: count };
-
-const schema = v.variant("kind", [
-  v.object({
-    kind: v.literal("open"),
-    id: count,
-    peer: v.custom<PeerId>((peer) => typeof peer === "string" && isId(peer)),
-  }),
-  v.object({ kind: v.literal("read"), ...target, query: v.optional(v.unknown()) }),
-  v.object({
-    kind: v.literal("follow"),
-    ...target,
-    query: v.optional(v.unknown()),
-    everyMs: count,
-  }),
-  v.object({ kind: v.literal("act"), ...target, input: v.optional(v.unknown()) }),
-  v.object({ kind: v.literal("events"), id: count, inspection: count, after: count }),
-  v.object({ kind: v.literal("stop"), id: count }),
-]);
-
-/**
- * A request from the page. Every kind except `stop` mirrors a method of the diagnostics client, and
- * is answered with any number of values followed by `end` or `failed`. An inspection stays open
- * until its `open` request is stopped.
- */
-export type InspectorRequest = v.InferOutput<typeof schema>;
-
-/** Decodes and validates a request. Nodes accept no larger message either. */
-export const InspectorRequestMessage = defineMessage<InspectorRequest>(
-  "a request of the inspector",
-  {
-    bytesMax: 1_024 * 1_024,
-    schema,
-  },
-);
-
-/** The value with which `open` is answered. */
-export interface OpenedInspection {
-  readonly mayAct: boolean;
-  /** The names of the node's sections and actions. */
-  readonly sections: readonly string[];
-  readonly actions: readonly string[];
-}
-
-/** What the server tells the page about its node without being asked. */
-export type NodeNews =
-  /** Always the first message. The entries of the catalog follow it, and then the first `reach`. */
-  | { readonly kind: "began"; readonly network: string; readonly me: string }
-  /** Whether the node hears any other node. It is repeated twice a second, so it is also a heartbeat. */
-  | { readonly kind: "reach"; readonly reach: "connected" | "no-nodes" }
+/** The state of the inspection of a peer. A peer has none until the first attempt has ended. */
+export type Access =
   | {
-      readonly kind: "entry";
-      readonly peer: string;
-      readonly entry: Pick<CatalogEntry, "tags" | "addresses" | "offers" | "signedAt">;
+      readonly state: "open";
+      readonly sections: readonly string[];
+      /** The actions that the page may run on the peer. It is absent if the page may run none. */
+      readonly actions?: readonly string[];
     }
+  | { readonly state: "failed"; readonly code: string; readonly why: string };
+
+/** The part of a catalog entry that the page shows. */
+export type Entry = Pick<CatalogEntry, "tags" | "addresses" | "offers" | "signedAt">;
+
+/** What the server knows about its node's catalog. */
+export type CatalogNews =
+  | { readonly kind: "reach"; readonly reach: "connected" | "no-nodes" }
+  | { readonly kind: "entry"; readonly peer: string; readonly entry: Entry }
   | { readonly kind: "left"; readonly peer: string; readonly reason: string };
 
-/** An answer to the request with the same id. */
-export type InspectorAnswer = { readonly id: number } & (
-  | { readonly kind: "value"; readonly value?: unknown }
-  | { readonly kind: "end" }
-  | { readonly kind: "failed"; readonly code: ErrorCode; readonly message: string }
+/** An event that a node reported. `happenedAt` is the node's wall clock, in milliseconds. */
+export interface NodeEvent {
+  readonly at: number;
+  readonly kind: "event";
+  readonly peer: string;
+  readonly sequence: number;
+  readonly happenedAt: number;
+  readonly name: string;
+  readonly facts: Readonly<Record<string, string | number | boolean>>;
+}
+
+/**
+ * A message of the feed. `at` is the server's wall clock when it learned of the change, in
+ * milliseconds. A feed starts with `began` and the whole state. Each update ends with `reach`, even
+ * if nothing has changed, so that message is also the heartbeat.
+ */
+export type FeedMessage = { readonly at: number } & (
+  | { readonly kind: "began"; readonly network: string; readonly me: string }
+  /** Why the page may not change stored data, if it may not. */
+  | { readonly kind: "rights"; readonly whyReadOnly: string | undefined }
+  | CatalogNews
+  | { readonly kind: "access"; readonly peer: string; readonly access: Access }
+  | {
+      readonly kind: "section";
+      readonly peer: string;
+      readonly name: string;
+      readonly delta: Delta;
+    }
+  | NodeEvent
 );
+
+/**
+ * What the page already knows when it asks for a feed. With this, any instance of the application
+ * can continue where another has stopped.
+ */
+export interface FeedRequest {
+  /** The peers that the page shows. It is told which of them have left. */
+  readonly peers: readonly string[];
+  /** The last event that the page has of each peer. */
+  readonly lastEvents: readonly Pick<NodeEvent, "peer" | "happenedAt" | "sequence">[];
+}

@@ -1,23 +1,21 @@
 import { MetricsSection } from "@mosaik/transport/advanced";
-import { useMemo } from "preact/hooks";
 import { nameOf, peersOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
 import { formatZone } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
-import { clock, pastViews, view } from "../../shell/app.ts";
+import { pastViews, view } from "../../shell/app.ts";
 import { route, setScreenState } from "../../shell/route.ts";
 import { Chart } from "./chart.tsx";
 import { ratesOf, type Sample } from "./rates.ts";
 
 /** Most lines in one chart. */
 const linesMax = 12;
-const pointsMax = 120;
 
 /** A chart of a metric for all nodes. Counters are shown as rates. */
 export function Metrics() {
   const { snapshot } = view.value;
-  const views = useMemo(() => pastViews(pointsMax), [clock.value, route.value.at]);
+  const views = pastViews();
   const described = new Map(
     peersOf(snapshot).flatMap((peer) => Object.entries(sectionOf(peer, MetricsSection) ?? {})),
   );

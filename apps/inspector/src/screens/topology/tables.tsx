@@ -11,8 +11,6 @@ import { PeerLink, peerColumn } from "../../parts/peer.tsx";
 import { Id, SafeText } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";
 
-const accessWords = { opening: "opening", open: "open", failed: "failed" } as const;
-
 function countOf(record: object | undefined): number {
   return record === undefined ? 0 : Object.keys(record).length;
 }
@@ -33,7 +31,7 @@ const peerColumns: readonly Column<Peer>[] = [
     cell: ({ access, heardAt }) => {
       if (access?.state === "failed" && access.code === goneCode)
         return <strong class="bad">missing since {formatDateTime(heardAt)}</strong>;
-      return access === undefined ? "–" : accessWords[access.state];
+      return access?.state ?? "–";
     },
   },
   {

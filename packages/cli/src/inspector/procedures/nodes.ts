@@ -8,34 +8,47 @@ const anything = v.unknown();
 
 /** A section or an action of one node. */
 const target = {
-  peer: v.custom<PeerId>((peer) => typeof peer === "string" && isId(peer), "expected a peer id"),
-  name: v.string(),
+  peer: v.pipe(
+    v.string(),
+    v.check(isId, "expected a peer id"),
+    v.transform((id) => id as PeerId),
+  ),
   version: v.pipe(v.number(), v.safeInteger(), v.minValue(0)),
 };
 
-function inspect(
-  { node, key, signal }: ProcedureContext,
+/** Uses the server's open connection to a peer if there is one, because a node accepts only a few from each peer. */
+async function withInspection(
+  { node, key, signal, inspectionOf }: ProcedureContext,
   peer: PeerId,
-): Promise<DiagnosticsClient> {
-  return node.diagnostics.inspect(peer, { signal, ...(key !== undefined && { key }) });
+  use: (client: DiagnosticsClient) => Promise<unknown>,
+): Promise<unknown> {
+  const open = inspectionOf?.(peer);
+  if (open !== undefined) return use(open);
+  await using client = await node.diagnostics.inspect(peer, {
+    signal,
+    ...(key !== undefined && { key }),
+  });
+  return await use(client);
 }
 
 /** The diagnostics of single nodes. Each node decides what to allow by the identity and tickets of the server's node. */
 export const nodeProcedures = {
   "node.read": defineRead(
-    v.object({ ...target, query: v.optional(anything) }),
-    async ({ peer, name, version, query }, context) => {
-      await using client = await inspect(context, peer);
+    v.object({ ...target, name: v.string(), query: v.optional(anything) }),
+    ({ peer, name, version, query }, context) => {
       const section = { name, version, value: anything, query: anything, isContent: false };
-      return await client.read(section, { query, signal: context.signal });
+      const { signal } = context;
+      return withInspection(context, peer, (client) => client.read(section, { query, signal }));
     },
+    "none",
   ),
   "node.act": defineChange(
-    v.object({ ...target, input: v.optional(anything) }),
-    async ({ peer, name, version, input }, context) => {
-      await using client = await inspect(context, peer);
+    v.object({ ...target, name: v.string(), input: v.optional(anything) }),
+    ({ peer, name, version, input }, context) => {
       const action = { name, version, input: anything, output: anything };
-      return await client.act(action, input, { signal: context.signal });
+      const { signal } = context;
+      return withInspection(context, peer, (client) => client.act(action, input, { signal }));
     },
+    "none",
   ),
 };

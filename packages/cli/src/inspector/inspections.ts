@@ -1,9 +1,22 @@
 import { backoffMs, Deadline, isMosaikError, type PeerId, sleep } from "@mosaik/primitives";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
-import { difference, NodeSection, type Plain } from "@mosaik/transport/advanced";
+import { type DiagnosticsClient, NodeSection, type Plain } from "@mosaik/transport/advanced";
+import * as v from "valibot";
 import { followed, inspectorLimits } from "./config.ts";
-import type { FactQueue, NewFact } from "./fact-queue.ts";
-import type { Inspection, ServerLink } from "./server-link.ts";
+import type { Access, NodeEvent } from "./wire.ts";
+
+/** What an inspection has found out about its peer. */
+export type Finding =
+  | { readonly kind: "access"; readonly peer: string; readonly access: Access }
+  | {
+      readonly kind: "section";
+      readonly peer: string;
+      readonly name: string;
+      readonly value: Plain;
+    }
+  | Omit<NodeEvent, "at">;
+
+type Inspect = (peer: PeerId, signal: AbortSignal) => Promise<DiagnosticsClient>;
 
 /** The sequence number of a node's last event, and the start of the process that numbered it. */
 interface EventCursor {
@@ -14,16 +27,14 @@ interface EventCursor {
 interface Watched {
   readonly stop: AbortController;
   /** The client, once the inspection is open. */
-  inspection: Inspection | undefined;
+  inspection: DiagnosticsClient | undefined;
   readonly cursor: EventCursor;
-  /** The last values of its sections. */
-  readonly values: Map<string, Plain>;
 }
 
 /** Keeps an inspection open for every peer, and opens only a few concurrently. */
 export class Inspections {
-  readonly #server: Pick<ServerLink, "inspect">;
-  readonly #facts: Pick<FactQueue, "push">;
+  readonly #inspect: Inspect;
+  readonly #found: (finding: Finding) => void;
   readonly #watched = new Map<PeerId, Watched>();
   /** These outlast a pause, so that no event is recorded twice. */
   readonly #cursors = new Map<PeerId, EventCursor>();
@@ -31,14 +42,14 @@ export class Inspections {
   #opening = 0;
   #open = 0;
 
-  constructor(server: Pick<ServerLink, "inspect">, facts: Pick<FactQueue, "push">) {
-    this.#server = server;
-    this.#facts = facts;
+  constructor(inspect: Inspect, found: (finding: Finding) => void) {
+    this.#inspect = inspect;
+    this.#found = found;
   }
 
   /** The inspection of a peer, if it is open. */
-  of(peer: string): Inspection | undefined {
-    return this.#watched.get(peer as PeerId)?.inspection; // unknown texts are not in the map
+  of(peer: PeerId): DiagnosticsClient | undefined {
+    return this.#watched.get(peer)?.inspection;
   }
 
   /** Sets the current peers: starts inspecting new ones and stops for those that left. */
@@ -51,7 +62,7 @@ export class Inspections {
       const cursor = this.#cursors.get(peer) ?? { lastEvent: 0, startedAt: 0 };
       this.#cursors.set(peer, cursor);
       const stop = new AbortController();
-      const watched: Watched = { stop, inspection: undefined, cursor, values: new Map() };
+      const watched: Watched = { stop, inspection: undefined, cursor };
       this.#watched.set(peer, watched);
       void this.#watch(peer, watched);
     }
@@ -77,8 +88,11 @@ export class Inspections {
         attempt = 0;
         watched.inspection = inspection;
         this.#open += 1;
-        const { sections } = inspection;
-        const access = { state: "open", sections: [...sections] } as const;
+        const access: Access = {
+          state: "open",
+          sections: [...inspection.sections.keys()],
+          ...(inspection.mayAct && { actions: [...inspection.actions.keys()] }),
+        };
         this.#record(watched, { kind: "access", peer, access });
         await this.#followSections(inspection, watched).finally(() => {
           this.#open -= 1;
@@ -99,7 +113,7 @@ export class Inspections {
   }
 
   /** Opens an inspection within the limit of concurrent ones. */
-  async #openInspection(peer: PeerId, watched: Watched): Promise<Inspection> {
+  async #openInspection(peer: PeerId, watched: Watched): Promise<DiagnosticsClient> {
     const { signal } = watched.stop;
     if (this.#open >= inspectorLimits.openMax) {
       throw new Error(`the inspector has reached its limit of ${inspectorLimits.openMax} nodes`);
@@ -109,9 +123,8 @@ export class Inspections {
     }
     this.#opening += 1;
     try {
-      this.#record(watched, { kind: "access", peer, access: { state: "opening" } });
       using deadline = new Deadline(systemClock, inspectorLimits.openTimeoutMs, { signal });
-      return await this.#server.inspect(peer, { signal: deadline.signal });
+      return await this.#inspect(peer, deadline.signal);
     } finally {
       this.#opening -= 1;
       this.#queue.shift()?.();
@@ -119,7 +132,7 @@ export class Inspections {
   }
 
   /** Follows sections and events until the inspection ends. */
-  async #followSections(inspection: Inspection, watched: Watched): Promise<void> {
+  async #followSections(inspection: DiagnosticsClient, watched: Watched): Promise<void> {
     const { signal } = watched.stop;
     const sections = followed.filter(({ section }) => inspection.sections.has(section.name));
     const pace = Math.max(1, this.#watched.size / inspectorLimits.inspectionsAtFullRate);
@@ -127,30 +140,25 @@ export class Inspections {
       this.#followEvents(inspection, watched),
       ...sections.map(async ({ section, query, everyMs }) => {
         const options = { query, signal, everyMs: Math.round(everyMs * pace) };
-        for await (const value of inspection.follow(section, options)) {
-          this.#pushSection(inspection.peer, section.name, value as Plain, watched); // sections have plain values
+        // The page validates the values. Unparsed, they share their unchanged parts, which makes comparing them cheap.
+        const unparsed = { ...section, value: v.custom<Plain>(() => true) };
+        const { peer } = inspection;
+        for await (const value of inspection.follow(unparsed, options)) {
+          this.#record(watched, { kind: "section", peer, name: section.name, value });
         }
       }),
     ]);
   }
 
-  #pushSection(peer: PeerId, name: string, value: Plain, watched: Watched): void {
-    const { values } = watched;
-    const known = values.has(name);
-    const delta = known ? difference(values.get(name), value) : { to: value };
-    values.set(name, value);
-    if (delta !== undefined) this.#record(watched, { kind: "section", peer, name, delta });
-  }
-
   /**
    * Records the state of a peer, unless it has left the catalog meanwhile, for example while it waited for its turn
-   * to be inspected. A fact after its departure would add it to the snapshot again, and nothing would remove it.
+   * to be inspected. A finding after its departure would add it to the page again, and nothing would remove it.
    */
-  #record({ stop }: Watched, fact: NewFact): void {
-    if (!stop.signal.aborted) this.#facts.push(fact);
+  #record({ stop }: Watched, finding: Finding): void {
+    if (!stop.signal.aborted) this.#found(finding);
   }
 
-  async #followEvents(inspection: Inspection, watched: Watched): Promise<void> {
+  async #followEvents(inspection: DiagnosticsClient, watched: Watched): Promise<void> {
     const { peer } = inspection;
     const { signal } = watched.stop;
     const { startedAt } = await inspection.read(NodeSection, { signal });
@@ -160,8 +168,7 @@ export class Inspections {
       if (event.kind === "missed") continue; // the gap is visible in the sequence numbers
       const { sequence, at: happenedAt, name, facts } = event;
       watched.cursor.lastEvent = sequence;
-      const at = Math.min(Date.now(), happenedAt);
-      this.#facts.push({ kind: "event", peer, sequence, happenedAt, name, facts }, at);
+      this.#found({ kind: "event", peer, sequence, happenedAt, name, facts });
     }
   }
 }

@@ -1,8 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { inspectorLimits } from "./config.ts";
-import type { NewFact } from "./fact-queue.ts";
-import { Inspections } from "./inspections.ts";
+import { type Finding, Inspections } from "./inspections.ts";
 
 it("records nothing about a peer that left while it waited for its turn to be inspected", async () => {
   vi.useFakeTimers(); // a failed inspection is retried after a pause
@@ -14,20 +13,19 @@ it("records nothing about a peer that left while it waited for its turn to be in
   const [leaving, last] = ["leaving" as PeerId, "last" as PeerId];
   const answer = Promise.withResolvers<never>();
   const lastIsAsked = Promise.withResolvers<void>();
-  const facts: NewFact[] = [];
+  const facts: Finding[] = [];
   const inspections = new Inspections(
-    {
-      inspect(peer) {
-        if (peer === last) lastIsAsked.resolve();
-        return answer.promise;
-      },
+    (peer) => {
+      if (peer === last) lastIsAsked.resolve();
+      return answer.promise;
     },
-    { push: (fact) => facts.push(fact) },
+    (finding) => facts.push(finding),
   );
   inspections.follow([...slow, leaving, last]);
   inspections.follow([...slow, last]);
   answer.reject(new Error("the node is unreachable"));
   await lastIsAsked.promise;
+  await vi.advanceTimersByTimeAsync(0);
   inspections.pause();
   const peers = facts.flatMap((fact) => (fact.kind === "access" ? [fact.peer] : []));
   expect(new Set(peers)).toEqual(new Set([...slow, last]));

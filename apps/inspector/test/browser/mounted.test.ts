@@ -1,0 +1,77 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { createServer, request } from "node:http";
+import type { AddressInfo } from "node:net";
+import express from "express";
+import { createNode } from "mosaik";
+import { expect, it, onTestFinished } from "vitest";
+import { createInspectorFrom } from "../../../../packages/cli/src/inspector/inspector.ts";
+import { builtPage } from "../../server/build.ts";
+import { useRig } from "./rig.ts";
+
+const rig = useRig();
+
+async function listen(server: ReturnType<typeof createServer>): Promise<number> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => server.close().closeAllConnections());
+  return (server.address() as AddressInfo).port;
+}
+
+it("works at /admin/jobs behind a login, and behind a proxy that adds a prefix and takes turns between instances", async () => {
+  const shop = { network: "mounted", secret: randomBytes(32).toString("hex"), mdns: false };
+  const listening = { ...shop, listen: ["127.0.0.1:0"] };
+  await using data = await createNode({ ...listening, data: "memory", founders: 1 });
+  await using one = await createNode({ ...listening, seeds: [data.invite()] });
+  await using two = await createNode({ ...listening, seeds: [data.invite()] });
+
+  const ports: number[] = [];
+  for (const node of [one, two]) {
+    const inspector = createInspectorFrom(builtPage, node, {
+      authorize(request: express.Request) {
+        const access = request.get("cookie")?.replace("access=", "");
+        return (access === "read" || access === "change") && { user: "ann", access };
+      },
+    });
+    const app = express().use(express.json()).use("/admin/jobs", inspector.handle);
+    ports.push(await listen(createServer(app)));
+  }
+  let turn = 0;
+  const proxy = createServer((incoming, outgoing) => {
+    const { method, headers, url = "" } = incoming;
+    if (!url.startsWith("/shop/")) return void outgoing.writeHead(404).end();
+    const port = ports[turn++ % ports.length];
+    const sent = request({ port, method, headers, path: url.slice("/shop".length) }, (answer) =>
+      answer.pipe(outgoing.writeHead(answer.statusCode ?? 502, answer.headers)),
+    );
+    incoming.pipe(sent.on("error", () => outgoing.destroy()));
+  });
+  const url = `http://127.0.0.1:${await listen(proxy)}/shop/admin/jobs`;
+
+  const { page, faults } = await rig.open(url);
+  const signIn = (value: string) => page.context().addCookies([{ name: "access", value, url }]);
+  await page.getByText("You may not use the inspector").waitFor();
+
+  await signIn("read");
+  await page.goto(url);
+  await page.getByTestId("verdict").filter({ hasText: "3 nodes" }).waitFor();
+  await page.getByRole("navigation").getByRole("link", { name: "Nodes" }).click();
+  await page
+    .locator("main")
+    .getByRole("link", { name: data.nameOf(data.peer) })
+    .first()
+    .click();
+  await page.reload();
+  await page.getByText("Signed entry").waitFor();
+  const button = page.getByRole("button", { name: "Change log level", exact: true });
+  expect(await button.isDisabled()).toBe(true);
+
+  // The next feed brings the new rights, and the same goes for a logout.
+  await signIn("change");
+  await button.click();
+  await page.getByRole("button", { name: /^Yes, / }).click();
+  await page.getByText("logs nothing").waitFor();
+  await page.context().clearCookies();
+  await page.locator(".notices").getByText("Are you signed in?").waitFor();
+  expect(faults).toEqual([]);
+  await page.context().close();
+});

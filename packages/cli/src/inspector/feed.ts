@@ -1,0 +1,151 @@
+import { encodeUtf8, onAbort, sleep, superjsonText } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import { difference, type Plain } from "@mosaik/transport/advanced";
+import * as v from "valibot";
+import { inspectorLimits } from "./config.ts";
+import type { NetworkState, PeerState } from "./network-state.ts";
+import type { Access, Entry, FeedMessage, FeedRequest, NodeEvent } from "./wire.ts";
+
+/** The schema of the request for a feed. */
+export const FeedRequestSchema: v.GenericSchema<FeedRequest> = v.object({
+  peers: v.array(v.string()),
+  lastEvents: v.array(v.object({ peer: v.string(), happenedAt: v.number(), sequence: v.number() })),
+});
+
+/** The headers that make proxies and compression middleware pass each update on at once. */
+export const feedHeaders = {
+  "content-type": "text/event-stream",
+  "cache-control": "no-store, no-transform",
+  "x-accel-buffering": "no",
+  // The page would send its next request over the same connection, and `server.close()` would wait for ever.
+  connection: "close",
+};
+
+/** What a feed is made from. */
+export interface FeedInit {
+  readonly state: NetworkState;
+  readonly request: FeedRequest;
+  readonly node: { readonly name: string; readonly peer: string };
+  /** False if the user may only read. */
+  readonly mayChange: boolean;
+  /** Resolves with the reason why the page may not change stored data, if there is one. It never rejects. */
+  readonly whyReadOnly: Promise<string | undefined>;
+}
+
+/** What a page has been told about a peer. */
+interface Told {
+  entry?: Entry;
+  access?: Access | undefined;
+  readonly sections: Map<string, Plain>;
+}
+
+/**
+ * Returns the server-sent events for one page, until `signal` aborts. Each update is the difference
+ * between the newest state and what the page has been told. It is computed only when the update
+ * before it has been taken, so a slow page skips states and nothing piles up.
+ *
+ * @param onCancel - Called if the page hangs up.
+ */
+export function createFeed(
+  init: FeedInit,
+  signal: AbortSignal,
+  onCancel: () => void,
+): ReadableStream<Uint8Array> {
+  const updates = new Updates(init);
+  let ending: Disposable;
+  return new ReadableStream(
+    {
+      start(controller) {
+        ending = onAbort(signal, () => controller.close());
+      },
+      async pull(controller) {
+        if (signal.aborted) return;
+        // A comment is a sign of life while there is nothing to say yet.
+        controller.enqueue(encodeUtf8(init.state.isWarm ? updates.next() : ":\n\n"));
+        await sleep(systemClock, inspectorLimits.updateMs, signal).catch(() => {}); // An abort has closed the stream.
+      },
+      cancel() {
+        ending[Symbol.dispose]();
+        onCancel();
+      },
+    },
+    { highWaterMark: 0 },
+  );
+}
+
+class Updates {
+  readonly #init: FeedInit;
+  readonly #told = new Map<string, Told>();
+  readonly #lastEvents: ReadonlyMap<string, FeedRequest["lastEvents"][number]>;
+  #eventCount = 0;
+  #hasBegun = false;
+  #text = "";
+
+  constructor(init: FeedInit) {
+    this.#init = init;
+    for (const peer of init.request.peers) this.#told.set(peer, { sections: new Map() });
+    this.#lastEvents = new Map(init.request.lastEvents.map((last) => [last.peer, last]));
+    void init.whyReadOnly.then((whyReadOnly) =>
+      this.#add({ at: systemClock.now(), kind: "rights", whyReadOnly }),
+    );
+  }
+
+  /** Returns everything that the page has not been told yet. */
+  next(): string {
+    const { state, node } = this.#init;
+    const at = systemClock.now();
+    if (!this.#hasBegun) this.#add({ at, kind: "began", network: node.name, me: node.peer });
+    this.#hasBegun = true;
+    for (const [peer, now] of state.peers) this.#addPeer(peer, now, at);
+    for (const peer of this.#told.keys()) {
+      if (state.peers.has(peer)) continue;
+      const reason = state.departed.get(peer);
+      // While the server reaches no node, it cannot tell whether a peer that only the page knows has left.
+      if (reason === undefined && state.reach !== "connected") continue;
+      this.#told.delete(peer);
+      this.#add({ at, kind: "left", peer, reason: reason ?? "unnoticed" });
+    }
+    for (const event of state.eventsSince(this.#eventCount))
+      if (this.#isNew(event)) this.#add(event);
+    this.#eventCount = state.eventCount;
+    this.#add({ at, kind: "reach", reach: state.reach });
+    const text = this.#text;
+    this.#text = "";
+    return text;
+  }
+
+  #addPeer(peer: string, { entry, access, sections }: PeerState, at: number): void {
+    const told: Told = this.#told.get(peer) ?? { sections: new Map() };
+    this.#told.set(peer, told);
+    if (entry !== told.entry) this.#add({ at, kind: "entry", peer, entry });
+    told.entry = entry;
+    if (access !== told.access && access !== undefined) {
+      const hidesActions = access.state === "open" && !this.#init.mayChange;
+      const shown = hidesActions ? { state: access.state, sections: access.sections } : access;
+      this.#add({ at, kind: "access", peer, access: shown });
+    }
+    told.access = access;
+    for (const [name, { at, value }] of sections) {
+      const delta = difference(told.sections.get(name), value);
+      if (delta === undefined || this.#add({ at, kind: "section", peer, name, delta }))
+        told.sections.set(name, value);
+    }
+  }
+
+  #isNew({ peer, happenedAt, sequence }: NodeEvent): boolean {
+    const last = this.#lastEvents.get(peer);
+    if (last === undefined) return true;
+    // The sequence alone would not do, because a node that restarts counts anew.
+    return happenedAt === last.happenedAt ? sequence > last.sequence : happenedAt > last.happenedAt;
+  }
+
+  /** Returns false if the message cannot be encoded. */
+  #add(message: FeedMessage): boolean {
+    try {
+      this.#text += `data: ${superjsonText(message)}\n\n`;
+      return true;
+    } catch {
+      return false; // A peer has sent a value that is nested too deeply, say. That must not hide the other peers.
+    }
+  }
+}

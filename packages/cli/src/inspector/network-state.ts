@@ -1,0 +1,126 @@
+import type { Logger, PeerId } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
+import type { DiagnosticsClient, Plain } from "@mosaik/transport/advanced";
+import { isInspectable } from "mosaik/internal";
+import { inspectorLimits } from "./config.ts";
+import { followCatalog } from "./follow-catalog.ts";
+import { type Finding, Inspections } from "./inspections.ts";
+import type { InspectorNode } from "./procedure.ts";
+import type { Access, CatalogNews, Entry, NodeEvent } from "./wire.ts";
+
+/** The newest state of a peer. Each part is replaced as a whole, so a feed can tell by identity what has changed. */
+export interface PeerState {
+  entry: Entry;
+  access: Access | undefined;
+  /** `at` is the time at which the value arrived, in milliseconds since 1970. */
+  readonly sections: Map<string, { readonly at: number; readonly value: Plain }>;
+}
+
+/**
+ * Follows the catalog and the diagnostics of all nodes until it is closed, and holds their newest
+ * state. All open pages share it, so the nodes do the same work for any number of pages.
+ */
+export class NetworkState {
+  readonly peers = new Map<string, PeerState>();
+  /** The reasons why peers have left. */
+  readonly departed = new Map<string, string>();
+  reach: "connected" | "no-nodes" = "no-nodes";
+  /** The number of events that have ever arrived. */
+  eventCount = 0;
+  readonly #node: InspectorNode;
+  readonly #inspections: Inspections;
+  readonly #closed = new AbortController();
+  readonly #startedAt = systemClock.monotonic();
+  /** `index` counts the events in the order of their arrival. */
+  #events: { readonly index: number; readonly event: NodeEvent }[] = [];
+
+  constructor(node: InspectorNode, key: string | undefined, log: Logger) {
+    this.#node = node;
+    this.#inspections = new Inspections(
+      (peer, signal) =>
+        node.diagnostics.inspect(peer, { signal, ...(key !== undefined && { key }) }),
+      (finding) => this.#record(finding),
+    );
+    const { signal } = this.#closed;
+    followCatalog(node, (news) => this.#hear(news), signal).catch((error: unknown) => {
+      if (!signal.aborted && !node.closing.aborted) log.error("cannot follow the nodes", { error });
+    });
+  }
+
+  /**
+   * False until the first reports have arrived. A page that continues from another instance would
+   * otherwise hold the age of its data against the nodes.
+   */
+  get isWarm(): boolean {
+    if (systemClock.monotonic() - this.#startedAt >= inspectorLimits.warmUpMs) return true;
+    return this.#inspectable().every(
+      ([, { access, sections }]) => access?.state === "failed" || sections.size > 0,
+    );
+  }
+
+  /** The connection to the diagnostics of a peer, if it is open. */
+  inspectionOf(peer: PeerId): DiagnosticsClient | undefined {
+    return this.#inspections.of(peer);
+  }
+
+  /** The events that have arrived since `eventCount` had this value, as far as they are kept. */
+  eventsSince(count: number): NodeEvent[] {
+    if (count === this.eventCount) return [];
+    return this.#events.filter(({ index }) => index >= count).map(({ event }) => event);
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.#inspections.pause();
+  }
+
+  #hear(news: CatalogNews): void {
+    if (this.#closed.signal.aborted) return;
+    switch (news.kind) {
+      case "reach":
+        if (news.reach === this.reach) return;
+        this.reach = news.reach;
+        break;
+      case "entry": {
+        const known = this.peers.get(news.peer) ?? { access: undefined, sections: new Map() };
+        this.peers.set(news.peer, { ...known, entry: news.entry });
+        this.departed.delete(news.peer);
+        break;
+      }
+      case "left": {
+        this.peers.delete(news.peer);
+        this.departed.set(news.peer, news.reason);
+        const [oldest = ""] = this.departed.keys();
+        if (this.departed.size > inspectorLimits.departedMax) this.departed.delete(oldest);
+        break;
+      }
+    }
+    // Without a way to the network every inspection would fail, and that would be held against the nodes.
+    if (this.reach !== "connected") this.#inspections.pause();
+    else this.#inspections.follow(this.#inspectable().map(([peer]) => peer as PeerId)); // They come from the catalog.
+  }
+
+  #inspectable(): [string, PeerState][] {
+    return [...this.peers].filter(
+      ([peer, { entry }]) => peer === this.#node.peer || isInspectable(entry),
+    );
+  }
+
+  #record(finding: Finding): void {
+    const at = systemClock.now();
+    const peer = this.peers.get(finding.peer);
+    if (finding.kind === "event") this.#keep({ ...finding, at: Math.min(at, finding.happenedAt) });
+    else if (finding.kind === "section")
+      peer?.sections.set(finding.name, { at, value: finding.value });
+    else if (peer !== undefined) peer.access = finding.access;
+  }
+
+  #keep(event: NodeEvent): void {
+    const { eventsMax, eventAgeMaxMs } = inspectorLimits;
+    if (event.at < systemClock.now() - eventAgeMaxMs) return;
+    this.#events.push({ index: this.eventCount++, event });
+    if (this.#events.length < eventsMax) return;
+    // The past of a newly inspected node arrives after newer events of other nodes, so the order of arrival will not do.
+    this.#events = this.#events.sort((a, b) => a.event.at - b.event.at).slice(eventsMax / 10);
+  }
+}
