@@ -4,6 +4,8 @@
  *
  * @module
  */
+
+export { type JobSignal, signalsOf } from "@mosaik/store/jobs";
 export type { ConnectivityCauseKind, ExplainDisconnectOptions } from "./operations/connectivity.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {

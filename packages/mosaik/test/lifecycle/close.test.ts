@@ -157,7 +157,7 @@ test.each([
     const attempt = Promise.withResolvers<number>();
     jobs.work((_, run) => attempt.resolve(run.attempt));
     expect(await world.within(200, attempt.promise)).toBe(1);
-    expect(await jobs.errors(job.id)).toEqual([]);
+    expect((await jobs.attempts(job.id)).map(({ error }) => error)).toEqual([undefined]);
   };
   await world.settle(story(), { withinMs: 300_000 });
 });

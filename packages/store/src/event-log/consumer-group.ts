@@ -5,8 +5,9 @@ import { type CollectionRef, call, type Operation } from "../engine/operation.ts
 import type { Key } from "../engine/table.ts";
 import { oneWrite } from "../jobs/queue/batches.ts";
 import { decodeJobId } from "../jobs/queue/job-format.ts";
+import { readJobPage } from "../jobs/queue/operations/listing.ts";
 import { type JobSelection, removeJobs, retryJobs } from "../jobs/queue/operations/managing.ts";
-import { type JobPage, readJobPage, type StoredJob } from "../jobs/queue/operations/reading.ts";
+import type { StoredJob } from "../jobs/queue/operations/reading.ts";
 import type { ConsumerGroupStatus, DeadLetter, EventStart } from "./event-api.ts";
 import { decodeName, type EventFormat, readStart } from "./event-format.ts";
 import { checkNoSeparator, groupRef } from "./group-names.ts";
@@ -84,13 +85,15 @@ export class ConsumerGroup<Value> {
     checkOptions("deadLetters()", options, waitOptions);
     // A loop that retries each of them would otherwise meet those again that fail again, and never end.
     let left = (await this.status(options))?.deadLetters ?? 0;
-    for (let start: Key | undefined = ""; left > 0 && start !== undefined; ) {
+    const source = { kind: "state", state: "failed" } as const;
+    for (let after: Key | undefined; left > 0; ) {
       const limit = Math.min(left, logLimits.batchEvents);
-      const reading = call(this.#queue, readJobPage, { state: "failed", start, limit });
-      const page: JobPage = await this.#client.run(reading, options);
-      for (const job of page.jobs) yield this.#deadLetter(job);
-      left -= page.jobs.length;
-      start = page.next;
+      const reading = call(this.#queue, readJobPage, { source, after, limit });
+      const { items, next } = await this.#client.run(reading, options);
+      for (const job of items) yield this.#deadLetter(job);
+      if (next === undefined) return;
+      left -= items.length;
+      after = next;
     }
   }
 

@@ -91,6 +91,12 @@ export const threadBackoff = { firstMs: 100, longestMs: 30_000 } as const;
 /** The smallest `heapBytesMax`, in bytes. Node.js needs most of that to start a thread. */
 export const threadHeapBytesMin: number = 16 * 1_024 * 1_024;
 
+/** The jobs on a page of `queue.page`, unless the caller asks for another number. They fill a screen. */
+export const pageJobsDefault = 50;
+
+/** The minutes that `queue.history` returns, unless the caller asks for another number. */
+export const historyMinutesDefault = 60;
+
 /** A batch of jobs or reports is full at this size, in bytes. A larger item is sent alone. */
 export const jobBatchBytes: number = 64 * 1_024;
 /**

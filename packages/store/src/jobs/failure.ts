@@ -133,7 +133,10 @@ export function requestedPostponement(thrown: unknown, wallMs: number): Postpone
 const errorsMax = 8;
 
 /** Describes whatever a handler has thrown, as text that can be stored. It never throws. */
-export function describeFailure(thrown: unknown): string {
+export function describeFailure(
+  thrown: unknown,
+  lengthMax: number = queueLimits.errorLength,
+): string {
   const pending = [{ label: "", value: thrown }];
   const parts: string[] = [];
   for (const { label, value } of pending) {
@@ -141,7 +144,7 @@ export function describeFailure(thrown: unknown): string {
     try {
       if (!isError(value)) {
         const text = typeof value === "string" ? value : undefined;
-        parts.push(label + (text || summarizeValue(value, queueLimits.errorLength)));
+        parts.push(label + (text || summarizeValue(value, lengthMax)));
         continue;
       }
       // The stack was written when the error was created, and lacks later changes to its name or message.
@@ -156,7 +159,7 @@ export function describeFailure(thrown: unknown): string {
     }
   }
   // Each error gets its share, so that a long stack does not push out the cause.
-  const share = Math.floor(queueLimits.errorLength / parts.length) - 1;
+  const share = Math.floor(lengthMax / parts.length) - 1;
   return parts
     .map((part) => shorten(part, share))
     .join("\n")

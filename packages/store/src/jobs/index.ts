@@ -18,12 +18,36 @@ export {
   type QueueDefinition,
   type QueueOptions,
 } from "./queue/define-queue.ts";
-export type { AddedJob, AddResult, Job, JobOptions, JobRetry, JobStatus } from "./queue/job.ts";
-export type { JobError } from "./queue/operations/job-errors.ts";
+export type {
+  AddedJob,
+  AddResult,
+  Job,
+  JobOptions,
+  JobRetry,
+  JobStatus,
+  JobsPage,
+} from "./queue/job.ts";
+export type { JobFilter } from "./queue/job-filter.ts";
+export type { JobAttempt } from "./queue/operations/attempts.ts";
+export type { FailureGroup } from "./queue/operations/failure-groups.ts";
+export type { QueueMinute } from "./queue/operations/history.ts";
+export type { JobLog, JobLogLine } from "./queue/operations/job-log.ts";
 export { type JobState, jobStates } from "./queue/operations/job-record.ts";
 export { queueLimits } from "./queue/operations/limits.ts";
-export type { JobCounts, QueueMode, QueueStatus } from "./queue/operations/queue-head.ts";
-export type { JobScheduleOptions, ListJobsOptions, Queue } from "./queue/queue.ts";
+export type {
+  JobCounts,
+  QueueMode,
+  QueueStatus,
+  QueueTotals,
+} from "./queue/operations/queue-head.ts";
+export type { WorkerInfo } from "./queue/operations/workers.ts";
+export type {
+  JobScheduleOptions,
+  JobsPageOptions,
+  ListJobsOptions,
+  Queue,
+  QueueHistoryOptions,
+} from "./queue/queue.ts";
 export type { TransactionQueue } from "./queue/transaction-queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
 export type { ThreadRun, ThreadWorkOptions } from "./thread/thread-api.ts";
@@ -40,6 +64,7 @@ export {
   type SignalDefinition,
   type SignalOptions,
 } from "./workflow/define-signal.ts";
+export { type JobSignal, signalsOf } from "./workflow/job-signals.ts";
 export type {
   ChildJob,
   ChildOptions,

@@ -204,6 +204,7 @@ export class GroupFeed {
       isRateLimited: false,
       journal: token,
       hasRecords: false,
+      loggedLines: 0,
       continues: 0,
       value,
       trace: event.trace ?? null,
@@ -218,6 +219,7 @@ export class GroupFeed {
     const at = loans.findIndex((loan) => loan.token === token && loan.worker === worker);
     if (at < 0) return false;
     for (const loan of loans.splice(at, 1)) this.#count(loan, -1);
+    this.#queue.head.totals.completed++;
     return true;
   }
 

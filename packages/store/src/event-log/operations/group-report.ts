@@ -1,10 +1,9 @@
 import { decodeKey } from "../../encoding/key-format.ts";
 import type { CollectionRef, ReadContext } from "../../engine/operation.ts";
 import type { ReadonlyTable } from "../../engine/table.ts";
-import { idInIndex, indexPrefixes } from "../../jobs/queue/operations/job-index.ts";
 import { readJobRecord } from "../../jobs/queue/operations/job-record.ts";
+import { listIds } from "../../jobs/queue/operations/listing.ts";
 import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
-import { listIndex } from "../../jobs/queue/operations/reading.ts";
 import type { ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
 import { jobIdOf } from "./feed.ts";

@@ -13,15 +13,16 @@ import { valueBytes, valueText } from "../../diagnostics/values.ts";
 import { decodeKey, encodeKey, encodeKeyPrefix } from "../../encoding/key-format.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
-import { type Key, prefixRange, type ReadonlyTable, take } from "../../engine/table.ts";
+import { type Key, prefixRange, type ReadonlyTable } from "../../engine/table.ts";
 import { duplicateWindowMsDefault } from "../config.ts";
 import { isCompensating, mustRestart } from "../workflow/operations/compensation.ts";
 import { readParent } from "../workflow/operations/family-layout.ts";
 import { type RestartPage, restartJob } from "../workflow/operations/restarting.ts";
 import { signalJob } from "../workflow/operations/step-operations.ts";
 import { addJobs } from "./operations/adding.ts";
-import { readErrors } from "./operations/job-errors.ts";
+import { readAttempts } from "./operations/attempts.ts";
 import { idInIndex, indexPrefixes, readIndex } from "./operations/job-index.ts";
+import { readJobPage } from "./operations/listing.ts";
 import {
   cancelJobs,
   promoteJobs,
@@ -29,8 +30,8 @@ import {
   retryJobs,
   setQueueMode,
 } from "./operations/managing.ts";
-import { isOutputKey, noValue, queueKeys } from "./operations/queue-keys.ts";
-import { type JobPage, readJob, readJobPage, type StoredJob } from "./operations/reading.ts";
+import { noValue } from "./operations/queue-keys.ts";
+import { readJob, type StoredJob } from "./operations/reading.ts";
 
 /** A job has a shortened value and an error of up to 4,096 characters each, so this many always fit into a message. */
 const jobsPerPage = 32;
@@ -58,28 +59,13 @@ export function describeJobs(
     table: (ref: CollectionRef) => machine.view(ref),
   };
   const limit = Math.min(query.limit ?? jobsPerPage, jobsPerPage);
-  const page =
+  const source =
     prefix === undefined
-      ? readJobPage.run(table, { state, start, limit }, context, queue)
-      : searchJobs(table, prefix, start ?? "", limit);
-  const jobs = page.jobs.map((job) => reportOf(queue, job));
+      ? ({ kind: "state", state } as const)
+      : ({ kind: "id", prefix: encodeKeyPrefix(prefix) } as const);
+  const page = readJobPage.run(table, { source, after: start || undefined, limit }, context, queue);
+  const jobs = page.items.map((job) => reportOf(queue, job));
   return { jobs, ...(page.next !== undefined && { next: page.next }) };
-}
-
-function searchJobs(table: ReadonlyTable, prefix: string, start: string, limit: number): JobPage {
-  const first = encodeKeyPrefix(prefix);
-  const range = {
-    ...prefixRange(queueKeys.job + first),
-    start: queueKeys.job + (start > first ? start : first),
-  };
-  // Each record may be followed by a large output.
-  const ids = take(table, range, 2 * (limit + 1))
-    .filter(([key]) => !isOutputKey(key))
-    .slice(0, limit + 1)
-    .map(([key]) => key.slice(queueKeys.job.length));
-  const jobs = ids.slice(0, limit).flatMap((id) => readJob(table, id) ?? []);
-  const next = ids[limit];
-  return { jobs, ...(next !== undefined && { next }) };
 }
 
 function reportOf(queue: CollectionRef, { id, record: job, value }: StoredJob): JobReport {
@@ -106,7 +92,9 @@ function detailOf(queue: CollectionRef, table: ReadonlyTable, stored: StoredJob)
   return {
     ...reportOf(queue, stored),
     ...(parent && { parent: { queue: parent.queue.name, id: String(decodeKey(parent.id)) } }),
-    errors: readErrors(table, job),
+    errors: readAttempts(table, job).flatMap(({ attempt, endedAtMs: atMs = 0, error }) =>
+      error === undefined ? [] : [{ attempt, atMs, error }],
+    ),
     ...(output !== undefined && { output }),
   };
 }

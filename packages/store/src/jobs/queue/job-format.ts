@@ -142,6 +142,8 @@ export class JobFormat<Value, Result> {
       id,
       state,
       compensating: isCompensating(job),
+      ...(isCompensating(job) && flow?.ending && { endingAs: flow.ending }),
+      ...(flow !== null && flow.generation > 0 && { restarts: flow.generation }),
       ...(key !== null && { key: String(decodeKey(key)) }),
       ...(flow !== null && flow.signals > 0 && { unreceivedSignals: flow.signals }),
       ...(mustRestart(job) && { mustRestart: true as const }),
@@ -171,7 +173,7 @@ export class JobFormat<Value, Result> {
   /** @throws `UNREADABLE_VALUE` if the value of the job cannot be read. */
   job(stored: StoredJob): Job<Value, Result> {
     const status = this.status(stored);
-    return { ...status, value: this.decodeValue(stored.value, status.id) };
+    return { ...status, ...parentOf(stored), value: this.decodeValue(stored.value, status.id) };
   }
 
   /** The snapshot of a job that has just been added. */
@@ -204,7 +206,12 @@ export class JobFormat<Value, Result> {
     try {
       return this.job(stored);
     } catch (cause) {
-      return { ...this.status(stored), value: undefined, unreadable: messageOf(cause) };
+      return {
+        ...this.status(stored),
+        ...parentOf(stored),
+        value: undefined,
+        unreadable: messageOf(cause),
+      };
     }
   }
 
@@ -216,6 +223,10 @@ export class JobFormat<Value, Result> {
     const data = { collection: this.#queue, field, bytes: bytes.byteLength };
     throw new MosaikError("TOO_LARGE", message, { data });
   }
+}
+
+function parentOf({ parent }: StoredJob): Pick<Job<unknown>, "parent"> | undefined {
+  return parent && { parent: { queue: parent.queue, id: decodeJobId(parent.id) } };
 }
 
 /** @throws `RangeError` if a number cannot be a priority. */

@@ -23,6 +23,10 @@ export interface JobStatus<Result = unknown> {
    * cancelled.
    */
   readonly compensating: boolean;
+  /** While the job is `compensating`, the state that it gets once its steps are undone. */
+  readonly endingAs?: "failed" | "cancelled";
+  /** How often the job was restarted. It is absent if it never was. */
+  readonly restarts?: number;
   /** Jobs with a higher priority start first. */
   readonly priority: number;
   /** The number of its latest attempt. It is 0 until the job is given to a worker. */
@@ -45,7 +49,7 @@ export interface JobStatus<Result = unknown> {
    */
   readonly unreceivedSignals?: number;
   /**
-   * The last error, with its stack and its causes, cut to 4,096 characters. {@link Queue.errors}
+   * The last error, with its stack and its causes, cut to 4,096 characters. {@link Queue.attempts}
    * returns earlier errors.
    */
   readonly error: string | undefined;
@@ -79,6 +83,16 @@ export interface JobStatus<Result = unknown> {
 export interface Job<Value, Result = unknown> extends JobStatus<Result> {
   /** The value that the job was added with. */
   readonly value: Value;
+  /** The job that has started this one with `run.startChild`, if any. */
+  readonly parent?: { readonly queue: string; readonly id: string };
+}
+
+/** Some jobs, as {@link Queue.page} returns them. */
+export interface JobsPage<Value, Result = unknown> {
+  /** If this node cannot read the value of a job, its `value` is `undefined`, and `unreadable` says why. */
+  readonly jobs: readonly Job<Value | undefined, Result>[];
+  /** Leads to the next page, and is safe in a URL. It is `undefined` on the last page. */
+  readonly cursor: string | undefined;
 }
 
 /** Says whether a call has added a job. */

@@ -12,6 +12,8 @@ import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import {
+  historyMinutesDefault,
+  pageJobsDefault,
   threadHeapBytesMin,
   workerLeaseMsDefault,
   workerLeaseMsMax,
@@ -47,7 +49,8 @@ import type {
 } from "../workflow/step-api.ts";
 import { readTimeline } from "../workflow/timeline.ts";
 import { oneWrite } from "./batches.ts";
-import type { AddedJob, AddResult, Job, JobOptions } from "./job.ts";
+import type { AddedJob, AddResult, Job, JobOptions, JobsPage } from "./job.ts";
+import { formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
 import {
   checkPriority,
   decodeJobId,
@@ -56,9 +59,19 @@ import {
   jobOptions,
 } from "./job-format.ts";
 import { addJob, addJobs, type NewJob } from "./operations/adding.ts";
-import type { JobError } from "./operations/job-errors.ts";
-import { type JobState, jobStates } from "./operations/job-record.ts";
+import type { JobAttempt } from "./operations/attempts.ts";
+import type { FailureGroup } from "./operations/failure-groups.ts";
+import type { QueueMinute } from "./operations/history.ts";
+import type { JobLog } from "./operations/job-log.ts";
+import type { JobState } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
+import {
+  type JobQuery,
+  type JobSource,
+  type Listed,
+  readJobIds,
+  readJobPage,
+} from "./operations/listing.ts";
 import {
   cancelJobs,
   type JobSelection,
@@ -69,13 +82,16 @@ import {
 } from "./operations/managing.ts";
 import type { JobCounts, QueueMode, QueueStatus } from "./operations/queue-head.ts";
 import {
+  getFailureGroups,
   getJob,
-  getJobErrors,
+  getJobAttempts,
+  getJobLog,
+  getQueueHistory,
   getQueueStatus,
-  type JobPage,
-  readJobPage,
+  getQueueWorkers,
 } from "./operations/reading.ts";
 import { signalOrAddJob } from "./operations/signal-or-add.ts";
+import type { WorkerInfo } from "./operations/workers.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 
@@ -86,6 +102,22 @@ export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
 export interface ListJobsOptions extends WaitOptions {
   /** The maximum number of jobs to yield. Default: all jobs. */
   readonly limit?: number | undefined;
+}
+
+/** Options of {@link Queue.page}. */
+export interface JobsPageOptions extends WaitOptions {
+  /** The most jobs on the page, from 1 to 256. A page of large jobs has fewer. Default: 50. */
+  readonly limit?: number | undefined;
+  /** The `cursor` of the page before, which had the same filter. Default: the first page. */
+  readonly cursor?: string | undefined;
+  /** If true, the jobs come in the opposite order, so that ended jobs come newest first. Default: false. */
+  readonly reverse?: boolean | undefined;
+}
+
+/** Options of {@link Queue.history}. */
+export interface QueueHistoryOptions extends WaitOptions {
+  /** How many minutes to return, from 1 to 1,440. Default: 60. */
+  readonly minutes?: number | undefined;
 }
 
 /** Options of {@link Queue.schedule}. */
@@ -354,19 +386,35 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
-   * Returns the errors of a job's failed and lost runs, oldest first. A job keeps its last 20
-   * errors, even after it is completed or retried. The list is empty if the job does not exist.
+   * Returns the attempts of a job, oldest first, each with its worker, its times and its error. A
+   * job keeps its latest attempt and the 20 before it, even after it is completed or retried. The
+   * list is empty if the job does not exist.
    *
    * @example
    * ```ts
-   * for (const { attempt, atMs, error } of await mails.errors("welcome:ann")) {
-   *   console.log(`attempt ${attempt} at ${new Date(atMs).toISOString()}: ${error}`);
+   * for (const { attempt, worker, outcome, error } of await mails.attempts("welcome:ann")) {
+   *   console.log(`attempt ${attempt} on ${worker}: ${error ?? outcome}`);
    * }
    * ```
    */
-  async errors(id: string, options?: WaitOptions): Promise<JobError[]> {
-    checkOptions("errors()", options, waitOptions);
-    return [...(await this.#run(getJobErrors, encodeJobId(id), options))];
+  async attempts(id: string, options?: WaitOptions): Promise<JobAttempt[]> {
+    checkOptions("attempts()", options, waitOptions);
+    return [...(await this.#run(getJobAttempts, encodeJobId(id), options))];
+  }
+
+  /**
+   * Returns the lines that the handlers of a job have passed to {@link JobRun.log}, also while the
+   * job is running. There are none if the job does not exist.
+   *
+   * @example
+   * ```ts
+   * const { lines } = await mails.logs("welcome:ann");
+   * for (const { attempt, text } of lines) console.log(`attempt ${attempt}: ${text}`);
+   * ```
+   */
+  async logs(id: string, options?: WaitOptions): Promise<JobLog> {
+    checkOptions("logs()", options, waitOptions);
+    return this.#run(getJobLog, encodeJobId(id), options);
   }
 
   /**
@@ -481,6 +529,90 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   /**
+   * Returns what has happened in each of the latest minutes, oldest first. The last minute is the
+   * present one. The data nodes keep a day of history for every queue.
+   *
+   * @throws `RangeError` for a bad `minutes`.
+   * @example
+   * ```ts
+   * for (const { atMs, completed, failed, waiting } of await mails.history({ minutes: 5 })) {
+   *   console.log(new Date(atMs), { completed, failed, waiting });
+   * }
+   * ```
+   */
+  async history(options?: QueueHistoryOptions): Promise<QueueMinute[]> {
+    checkOptions("history()", options, { minutes: true, ...waitOptions });
+    const minutes = options?.minutes ?? historyMinutesDefault;
+    checkInteger("minutes", minutes, 1, queueLimits.historyMinutes);
+    return [...(await this.#run(getQueueHistory, minutes, options))];
+  }
+
+  /**
+   * Lists the workers that hold a lease, on all nodes, up to the first 1,000.
+   *
+   * @example
+   * ```ts
+   * for (const { name, running, concurrency } of await mails.workers()) {
+   *   console.log(`${name} runs ${running} of ${concurrency} jobs`);
+   * }
+   * ```
+   */
+  async workers(options?: WaitOptions): Promise<WorkerInfo[]> {
+    checkOptions("workers()", options, waitOptions);
+    return [...(await this.#run(getQueueWorkers, null, options))];
+  }
+
+  /**
+   * Groups the dead letters by their error and its root cause, the largest group first. Stacks are
+   * ignored, and so is every word with a digit or an `@`, so that ids, numbers and addresses do not
+   * split a group. The groups are stored, so this is cheap for any number of dead letters.
+   *
+   * @example
+   * ```ts
+   * for (const { id, cause } of await mails.failures()) {
+   *   if (cause?.includes("ECONNREFUSED")) await mails.retryMany({ failure: id });
+   * }
+   * ```
+   */
+  async failures(options?: WaitOptions): Promise<FailureGroup[]> {
+    checkOptions("failures()", options, waitOptions);
+    return [...(await this.#run(getFailureGroups, null, options))];
+  }
+
+  /**
+   * Returns one page of jobs, and a cursor that leads to the next. The cursor is plain text, which
+   * any node can use at any later time.
+   *
+   * The jobs of a state come in the order of {@link jobs}, those of a group of failures in the order
+   * in which they were added, and those with an `idPrefix` by their ids.
+   *
+   * @throws `TypeError` or `RangeError` for a bad filter, `limit` or `cursor`.
+   * @example
+   * ```ts
+   * const newest = await mails.page({ state: "failed" }, { reverse: true });
+   * const older = await mails.page({ state: "failed" }, { reverse: true, cursor: newest.cursor });
+   * const { jobs } = await mails.page({ idPrefix: "welcome:" });
+   * ```
+   */
+  async page(filter: JobFilter, options?: JobsPageOptions): Promise<JobsPage<Value, Result>> {
+    checkOptions("page()", options, {
+      limit: true,
+      cursor: true,
+      reverse: "boolean",
+      ...waitOptions,
+    });
+    const { limit = pageJobsDefault, cursor, reverse } = options ?? {};
+    checkInteger("limit", limit, 1, queueLimits.batchJobs);
+    const after = cursor === undefined ? undefined : parseCursor(cursor);
+    const query = { source: sourceOf("page()", filter), after, reverse, limit };
+    const { items, next } = await this.#run(readJobPage, query, options);
+    return {
+      jobs: items.map((stored) => this.#format.listedJob(stored)),
+      cursor: next === undefined ? undefined : formatCursor(next),
+    };
+  }
+
+  /**
    * Lists the jobs in a state. `jobs("failed")` is the dead-letter queue.
    *
    * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
@@ -504,14 +636,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     options?: ListJobsOptions,
   ): AsyncIterableIterator<Job<Value | undefined, Result>> {
     checkOptions("jobs()", options, { limit: true, ...waitOptions });
-    if (!jobStates.includes(state)) {
-      throw new RangeError(
-        `the state must be one of ${jobStates.join(", ")}, got ${String(state)}`,
-      );
-    }
+    const source = sourceOf("jobs()", { state });
     const limit = options?.limit ?? Number.MAX_SAFE_INTEGER;
     checkInteger("limit", limit, 0);
-    return this.#list(state, limit, options);
+    return this.#list(source, limit, options);
   }
 
   /**
@@ -602,18 +730,17 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
    *
+   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were put back. Jobs whose steps were undone are left out.
    * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
    * undone.
    * @example
    * ```ts
-   * const ids: string[] = [];
-   * for await (const job of mails.jobs("failed")) ids.push(job.id);
-   * await mails.retryMany(ids);
+   * await mails.retryMany({ state: "failed" });
    * ```
    */
-  retryMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("retryMany()", retryJobs, ids, options);
+  retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("retryMany()", retryJobs, jobs, options);
   }
 
   /**
@@ -659,14 +786,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * Calls {@link cancel} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are cancelled last, so that none of the others starts in their place.
    *
+   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were cancelled.
    * @example
    * ```ts
    * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
    * ```
    */
-  cancelMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("cancelMany()", cancelJobs, ids, options);
+  cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("cancelMany()", cancelJobs, jobs, options);
   }
 
   /**
@@ -688,16 +816,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * Calls {@link remove} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are removed last, so that none of the others starts in their place.
    *
+   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were deleted.
    * @example
    * ```ts
-   * const ids: string[] = [];
-   * for await (const job of mails.jobs("waiting")) ids.push(job.id);
-   * await mails.removeMany(ids);
+   * await mails.removeMany({ state: "waiting" });
    * ```
    */
-  removeMany(ids: Iterable<string>, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("removeMany()", removeJobs, ids, options);
+  removeMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+    return this.#changeJobs("removeMany()", removeJobs, jobs, options);
   }
 
   /**
@@ -834,42 +961,64 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   }
 
   async *#list(
-    state: JobState,
+    source: JobSource,
     limit: number,
     options: WaitOptions | undefined,
   ): AsyncGenerator<Job<Value | undefined, Result>> {
-    let start: Key | undefined = "";
-    for (let left = limit; left > 0 && start !== undefined; ) {
-      const page: JobPage = await this.#run(readJobPage, { state, start, limit: left }, options);
-      for (const stored of page.jobs) yield this.#format.listedJob(stored);
-      left -= page.jobs.length;
-      start = page.next;
+    for await (const page of this.#pages(readJobPage, source, limit, options))
+      for (const stored of page) yield this.#format.listedJob(stored);
+  }
+
+  async *#pages<Item>(
+    operation: Operation<JobQuery, Listed<Item>>,
+    source: JobSource,
+    limit: number,
+    options: WaitOptions | undefined,
+  ): AsyncGenerator<readonly Item[]> {
+    let after: Key | undefined;
+    for (let left = limit; left > 0; ) {
+      const { items, next } = await this.#run(operation, { source, after, limit: left }, options);
+      yield items;
+      if (next === undefined) return;
+      left -= items.length;
+      after = next;
     }
   }
 
   async #changeJobs(
     owner: string,
     operation: Operation<JobSelection, number>,
-    ids: Iterable<string>,
+    jobs: Iterable<string> | JobFilter,
     options: WaitOptions | undefined,
   ): Promise<number> {
     checkOptions(owner, options, waitOptions);
     // A string is iterable too, and each of its characters would be taken for an id.
-    checkType(`the ids of ${owner}`, "a list", ids, typeof ids === "object");
+    const isObject = typeof jobs === "object" && jobs !== null;
+    checkType(`the ids of ${owner}`, "a list or a filter", jobs, isObject);
+    let ids: Key[] = [];
+    let state: JobState | undefined;
+    if (Symbol.iterator in jobs) ids = [...jobs].map(encodeJobId);
+    else {
+      const source = sourceOf(owner, jobs);
+      if (source.kind !== "id") state = source.kind === "state" ? source.state : "failed";
+      // All ids are read first, so that a job which fails again at once is not retried again and again.
+      for await (const page of this.#pages(readJobIds, source, Number.MAX_SAFE_INTEGER, options))
+        ids.push(...page);
+    }
     const { capacity } = this.#format;
     const batches = [
       ...inBatches(
-        [...ids].map(encodeJobId),
+        ids,
         oneWrite((id) => id.length),
       ),
     ];
-    const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, capacity }));
+    const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, state, capacity }));
     // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
     // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.
     const needsTwoPasses =
       batches.length > 1 && (operation === cancelJobs || operation === removeJobs);
     const firstPass = needsTwoPasses
-      ? batches.toReversed().map((batch) => ({ ids: batch, sparesBlocking: true }))
+      ? batches.toReversed().map((batch) => ({ ids: batch, state, sparesBlocking: true }))
       : [];
     let changed = 0;
     await this.#client.runSeries(

@@ -7,7 +7,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
-import { callAs, RunScope } from "../../client/run-scope.ts";
+import { callAs, currentCaller, RunScope } from "../../client/run-scope.ts";
 import { queueMetrics } from "../../diagnostics/metrics.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
@@ -39,6 +39,7 @@ import { Journal, type Pause } from "../workflow/journal.ts";
 import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { handlerEnded, Steps } from "../workflow/steps.ts";
 import { Waits } from "../workflow/waits.ts";
+import { formatLine, RunLog } from "./run-log.ts";
 import type { JobHandler, JobRun, WorkerEvent } from "./worker-api.ts";
 
 const handedOver = new MosaikError(
@@ -92,6 +93,8 @@ export interface JobRunListener<Value> {
   report(report: Report): void;
   /** Sends a report about a step with the next write. */
   step(report: StepReport, confirmed: (receipt: StepReceipt) => void): void;
+  /** The log has lines, which have to be sent no later than the next report of the run. */
+  logged(log: RunLog): void;
   emit(event: WorkerEvent): void;
   /** The run has ended, although its handler has not returned. */
   outlived(token: number): void;
@@ -131,6 +134,11 @@ export class Run<Value> {
   #workflow: Workflow | undefined;
   /** When the handler took its slot; `undefined` once the slot is free again. */
   #startedMs: number | undefined;
+  /** It is created with the first line. */
+  #log: RunLog | undefined;
+  /** The number of lines that the handler has logged outside its steps, and how many of them a replay can leave out. */
+  #plainLines = 0;
+  #settledLines: number;
 
   constructor(init: RunInit<Value>, listener: JobRunListener<Value>, assignment: JobAssignment) {
     this.#init = init;
@@ -138,6 +146,7 @@ export class Run<Value> {
     this.#key = assignment.id;
     this.#id = decodeJobId(assignment.id);
     this.#assignment = assignment;
+    this.#settledLines = assignment.loggedLines;
     this.#settings = mergeSettings(init.settings, assignment.settings);
   }
 
@@ -204,6 +213,8 @@ export class Run<Value> {
     this.#isSuspended = false;
     this.#isWoken = false;
     this.#timeout?.cancel();
+    if (this.#log !== undefined) this.#log.token = assignment.token;
+    if (this.#log?.bytes) this.#listener.logged(this.#log);
     this.#takeSlot();
     this.#workflow?.journal.resume();
   }
@@ -315,6 +326,7 @@ export class Run<Value> {
   #suspend(pause: Pause): void {
     const { clock } = this.#init.client.context;
     this.#isSuspended = true;
+    this.#settledLines = Math.max(this.#settledLines, this.#plainLines);
     this.#timeout?.cancel();
     this.#span?.end();
     this.#span = undefined;
@@ -345,7 +357,7 @@ export class Run<Value> {
     if (this.#isWoken) return;
     const isParked = (pause === "backoff" || pause === "lull") && this.#listener.mayPark(pause);
     const sequence = this.#workflow?.journal.sequence ?? 0;
-    const run = { id: this.#key, token: this.#token };
+    const run = { id: this.#key, token: this.#token, loggedLines: this.#settledLines };
     this.#timeout?.cancel();
     this.#listener.suspended(
       this,
@@ -410,6 +422,7 @@ export class Run<Value> {
         if (!this.#hasEnded && !this.#isSuspended)
           this.#listener.report({ kind: "progress", id, token: this.#token, output });
       },
+      log: (...values) => this.#addLine(values),
       step: (name, run, options) => this.#openWorkflow().steps.step(name, run, options),
       sleep: (name, ms) => this.#openWorkflow().waits.sleep(name, ms),
       waitForSignal: (awaited, options) =>
@@ -449,6 +462,28 @@ export class Run<Value> {
     };
     this.#jobRun = jobRun;
     return jobRun;
+  }
+
+  #addLine(values: readonly unknown[]): void {
+    if (this.#hasEnded || this.#isRepeatedLine()) return;
+    const { attempt } = this.#assignment;
+    this.#log ??= new RunLog(this.#key, this.#token);
+    this.#log.add({ atMs: this.#init.client.time().now, attempt, text: formatLine(values) });
+    // A suspended run may have lost its token already. Its lines wait until it resumes, or else a replay logs them.
+    if (!this.#isSuspended) this.#listener.logged(this.#log);
+  }
+
+  /**
+   * Counts a line that is being logged, and returns true if an earlier run has logged it. A replay takes the same course
+   * as that run, so it begins with the same lines, except for those of its steps, whose functions it does not call.
+   */
+  #isRepeatedLine(): boolean {
+    const caller = currentCaller();
+    const isOfStep =
+      caller?.scope === this.#scope ? caller.step !== undefined : this.#workflow?.steps.isInStep;
+    if (isOfStep) return false;
+    PLANTED: if (globalThis.plantedBug === "replay-logs-again") return false;
+    return ++this.#plainLines <= this.#settledLines || this.#isCompensating;
   }
 
   #complete(result: unknown): void {

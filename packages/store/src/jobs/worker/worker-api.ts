@@ -47,6 +47,25 @@ export interface JobRun extends JobSteps {
    */
   progress(value: unknown): void;
   /**
+   * Adds a line to the log of the job, which `queue.logs`, the inspector and the CLI show. It never
+   * throws or waits, and the lines are stored no later than the outcome of the run.
+   *
+   * A job keeps up to 1,024 lines or 64 KiB, and drops its oldest lines to make room. Lines are also
+   * dropped once `signal` has aborted, and while the key space is full. When a workflow resumes, the
+   * lines that its replay repeats are left out. A new attempt logs them again.
+   *
+   * @param values - They are joined by spaces, and cut to 1,000 characters. An object is written as
+   * JSON, and an error with its stack and its causes.
+   * @example
+   * ```ts
+   * mails.work(async ({ to }, run) => {
+   *   run.log("sending", { to });
+   *   await sendMail(to);
+   * });
+   * ```
+   */
+  log(...values: unknown[]): void;
+  /**
    * Runs a transaction like `node.transaction`, but commits it only if this run still holds its
    * job. A worker that was paused or partitioned therefore cannot overwrite what a later run has
    * written.

@@ -49,6 +49,7 @@ import { DeclineLog } from "./decline-log.ts";
 import { Prefetch } from "./prefetch.ts";
 import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
+import type { RunLog } from "./run-log.ts";
 import { StartDeadline } from "./start-deadline.ts";
 import type { CloseWorkerOptions, JobWorker, WorkerEvent } from "./worker-api.ts";
 import { WorkerLease } from "./worker-lease.ts";
@@ -113,6 +114,8 @@ export class Worker<Value> implements JobWorker {
   readonly #reports = new Map<number, PendingReport>();
   /** The reports about steps, in the order in which they have arisen. */
   readonly #steps = new Set<PendingStep>();
+  /** The logs with lines that the data nodes have not confirmed, and the numbers under which their runs were assigned. */
+  readonly #logs = new Map<RunLog, number>();
   /** The starts that have not been reported to the rate limiter yet. */
   readonly #started: StartedRun[] = [];
   readonly #prefetch: Prefetch | undefined;
@@ -245,7 +248,9 @@ export class Worker<Value> implements JobWorker {
       (!this.#isBusy && (this.#registration === undefined || !this.#hasNews()));
     await until(
       reportsMs,
-      () => this.#reports.size + this.#steps.size + this.#held.size === 0 && hasHeardAll(),
+      () =>
+        this.#reports.size + this.#steps.size + this.#logs.size + this.#held.size === 0 &&
+        hasHeardAll(),
     );
     if (this.#reports.size > 0) {
       const jobs = this.#reports.size;
@@ -277,6 +282,7 @@ export class Worker<Value> implements JobWorker {
       if (pending.report.kind === "completed") this.#emit(unconfirmedEvent(pending, cause));
     this.#reports.clear();
     this.#steps.clear();
+    this.#logs.clear();
   }
 
   #changed(): void {
@@ -343,8 +349,9 @@ export class Worker<Value> implements JobWorker {
     const registration = this.#registration;
     const [firstStep] = this.#steps;
     const [first = firstStep] = this.#reports.values();
+    const [reporter] = first === undefined ? this.#logs.values() : [first.worker];
     let request: Promise<void>;
-    if (first !== undefined) request = this.#report(first.worker);
+    if (reporter !== undefined) request = this.#report(reporter);
     else if (registration === undefined && this.#state === "working") {
       request = this.#join();
       this.#joining = request;
@@ -382,7 +389,10 @@ export class Worker<Value> implements JobWorker {
   }
 
   async #join(): Promise<void> {
-    const { client, queue, leaseMs, rules, start } = this.#init;
+    const { client, queue, leaseMs, rules, start, concurrency } = this.#init;
+    const { names, peer } = client.context;
+    const name = names.of(peer).slice(0, queueLimits.workerNameLength).toWellFormed();
+    const profile = { name, concurrency };
     const state = this.#ownState();
     let answered = (_now: number): void => {};
     const { lease: granted, output } = await client.leases.grant(
@@ -391,7 +401,7 @@ export class Worker<Value> implements JobWorker {
         // The request leaves only now, after the search for a data node.
         answered = this.#startDeadline.beginRequest();
         const isNew = !this.#hasJoined;
-        return call(queue, registerWorker, { lease: id, state, rules, isNew, start });
+        return call(queue, registerWorker, { lease: id, state, rules, isNew, start, profile });
       },
     );
     answered(output.now);
@@ -464,7 +474,17 @@ export class Worker<Value> implements JobWorker {
 
   async #report(worker: number): Promise<void> {
     const { client, queue } = this.#init;
-    const own = [...this.#reports.values()].filter((pending) => pending.worker === worker);
+    const ownLogs = [...this.#logs.keys()].filter((log) => this.#logs.get(log) === worker);
+    const [logBatch = []] = inBatches(
+      ownLogs,
+      oneWrite((log) => log.bytes + log.id.length),
+    );
+    const logs = new Map(logBatch.map((log) => [log, log.report()]));
+    // A run that has ended can store nothing, so its report must not overtake its lines.
+    const behindLines = new Set(ownLogs.slice(logBatch.length).map(({ token }) => token));
+    const own = [...this.#reports.values()].filter(
+      (pending) => pending.worker === worker && !behindLines.has(pending.report.token),
+    );
     const ownSteps = [...this.#steps].filter((pending) => pending.worker === worker);
     let [batch = []] = inBatches(
       own,
@@ -490,9 +510,14 @@ export class Worker<Value> implements JobWorker {
     this.#confirmed = undefined;
     for (const pending of batch) pending.sends++;
     const { isRegistered, now, receipts, refused } = await client.run(
-      call(queue, reportRuns, { worker, state, started, reports, steps }),
+      call(queue, reportRuns, { worker, state, started, reports, steps, logs: [...logs.values()] }),
     );
     answered(now);
+    for (const [log, report] of logs) {
+      log.confirm(report);
+      // A log that has grown meanwhile goes to the end of the line, so that it keeps no other log waiting.
+      if (this.#logs.delete(log) && log.bytes > 0) this.#logs.set(log, worker);
+    }
     for (const [at, receipt] of receipts.entries()) {
       const pending = stepBatch[at];
       if (receipt !== null && pending !== undefined && this.#steps.delete(pending))
@@ -622,6 +647,10 @@ export class Worker<Value> implements JobWorker {
       report: (report) => this.#addReport(report),
       step: (step, confirmed) => {
         this.#steps.add({ worker, step, confirmed });
+        this.#changed();
+      },
+      logged: (log) => {
+        this.#logs.set(log, worker);
         this.#changed();
       },
       emit: (event) => this.#emit(event),

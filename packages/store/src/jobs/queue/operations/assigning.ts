@@ -200,6 +200,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
   const { flow } = job;
   const atMs = queue.context.now;
   const holdsKey = job.key !== null;
+  const loggedLines = job.isResuming && flow !== null ? flow.loggedLines : 0;
   queue.move(id, job, {
     ...job,
     state: "running",
@@ -208,8 +209,10 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     isResuming: false,
     worker,
     token,
+    startedMs: (job.isResuming && job.startedMs) || atMs,
+    ranOn: worker,
     holdsKey,
-    flow: flow?.isParked ? { ...flow, isParked: false } : flow,
+    flow: flow && { ...flow, isParked: false, loggedLines },
   });
   const startBy = atMs + queue.workers.get(worker).startWithinMs;
   const hasKeyRate = queue.keys.takeTurn(job, token, startBy);
@@ -226,6 +229,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     isRateLimited: hasKeyRate || hasQueueRate,
     journal: flow?.journal ?? job.order,
     hasRecords: flow !== null && flow.nextNumber + flow.generation > 0,
+    loggedLines,
     continues: isParked(job) ? job.token : 0,
     value: readJobValue(queue.table, job),
     trace: job.trace,

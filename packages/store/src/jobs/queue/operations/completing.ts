@@ -14,6 +14,7 @@ import {
   type StepReport,
   stepReceiptLayout,
 } from "../../workflow/operations/step-report.ts";
+import { failAttempt } from "./attempts.ts";
 import { change } from "./change.ts";
 import { declineJob } from "./declining.ts";
 import {
@@ -25,7 +26,7 @@ import {
   reasonLayout,
   runFields,
 } from "./fields.ts";
-import { storeError } from "./job-errors.ts";
+import { appendLines, type LogReport, logBytesMax, logReportLayout } from "./job-log.ts";
 import { deleteOutput } from "./job-output.ts";
 import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
@@ -92,6 +93,7 @@ const reportLayout: Layout<Report> = layout.variant("kind", {
     isParked: layout.flag,
     holdsLock: layout.flag,
     wakeInMs: layout.nullable(durationLayout),
+    loggedLines: layout.optional(counterLayout),
   },
   returned: { ...runFields, startBy: counterLayout },
   declined: { ...runFields, reason: reasonLayout, startBy: layout.optional(counterLayout) },
@@ -109,6 +111,7 @@ export const reportRuns: WriteOperation<
     readonly started: readonly StartedRun[];
     readonly reports: readonly Report[];
     readonly steps: readonly StepReport[];
+    readonly logs?: readonly LogReport[] | undefined;
   },
   {
     readonly isRegistered: boolean;
@@ -126,6 +129,7 @@ export const reportRuns: WriteOperation<
     started: batchOf(layout.tuple(counterLayout, counterLayout)),
     reports: batchOf(reportLayout),
     steps: batchOf(layout.struct({ ...runFields, change: layout.optional(journalChangeLayout) })),
+    logs: layout.optional(batchOf(logReportLayout)),
   }),
   output: layout.struct({
     isRegistered: layout.flag,
@@ -133,11 +137,12 @@ export const reportRuns: WriteOperation<
     receipts: batchOf(layout.nullable(stepReceiptLayout)),
     refused: batchOf(counterLayout),
   }),
-  run: (table, { worker, state, started, reports, steps }, context) =>
+  run: (table, { worker, state, started, reports, steps, logs = [] }, context) =>
     change(table, context, (queue) => {
       checkWorker(table, worker, context.peer);
       if (storesData(reports, steps)) checkWorkerQuota(context);
       for (const run of started) confirmStart(queue, run);
+      for (const log of logs) storeLines(queue, worker, log);
       const receipts = queue.journals.report(worker, steps);
       const deferred = deferredRuns(steps, receipts);
       const freed: number[] = [];
@@ -167,6 +172,21 @@ export const reportRuns: WriteOperation<
       };
     }),
 });
+
+/** Appends lines to the log of a job, if their run still has it. */
+function storeLines(queue: QueueWrite, worker: number, report: LogReport): void {
+  const { context } = queue;
+  const job = queue.job(report.id);
+  if (job === undefined) return;
+  let isOwn = job.token === report.token && job.worker === worker;
+  PLANTED: if (globalThis.plantedBug === "log-unfenced") isOwn = true;
+  // The reserve above the quota is for results, and a report must never fail because of its lines.
+  const { payer } = context;
+  const hasRoom = context.hasRoom(logBytesMax) && !(payer && context.isOverdrawn(payer));
+  if (!isOwn || !hasRoom) return;
+  const logPages = appendLines(queue.table, job, report);
+  if (logPages !== job.logPages) queue.change(report.id, { ...job, logPages });
+}
 
 function storesData(reports: readonly Report[], steps: readonly StepReport[]): boolean {
   return (
@@ -272,8 +292,8 @@ function changeJob(queue: QueueWrite, job: JobRecord, report: Report): void {
       if (report.pauseMs !== undefined) queue.pauseUntil(atMs + report.pauseMs);
       const next =
         retryInMs === null ? ({ state: "failed", atMs } as const) : queue.dueIn(retryInMs);
-      const failed = { ...storeError(queue.table, job, error, atMs), failures: job.failures + 1 };
-      return queue.move(id, job, { ...failed, ...withoutRun, ...next });
+      const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: atMs });
+      return queue.move(id, job, { ...failed, failures: job.failures + 1, ...withoutRun, ...next });
     }
   }
 }

@@ -27,8 +27,8 @@ import {
   readCounter,
 } from "../../../engine/table.ts";
 import { isCompensating } from "../../workflow/operations/compensation.ts";
+import { failAttempt } from "./attempts.ts";
 import { isOverdue } from "./deadlines.ts";
-import { storeError } from "./job-errors.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks, readIndex } from "./job-index.ts";
 import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
@@ -42,7 +42,7 @@ export function declineJob(queue: QueueWrite, id: Key, job: JobRecord, reason: s
   const { now, version } = queue.context;
   const { workers: earlier = [], sinceMs = now } = job.decline ?? {};
   const workers = [...earlier, job.worker].sort((a, b) => a - b).slice(-queueLimits.decliners);
-  let { attempt, isResuming } = withoutAttempt(job);
+  let { attempt, isResuming, startedMs } = withoutAttempt(job);
   PLANTED: if (globalThis.plantedBug === "declining-counts") attempt = job.attempt;
   queue.head.declinedIn = version;
   queue.workers.noteDecline(job.worker);
@@ -53,6 +53,7 @@ export function declineJob(queue: QueueWrite, id: Key, job: JobRecord, reason: s
     atMs: now,
     attempt,
     isResuming,
+    startedMs,
     decline: { reason, sinceMs, version, workers },
   });
 }
@@ -67,7 +68,7 @@ export function expireDeclinedJobs(queue: QueueWrite): void {
       `${isCompensating(job) ? ", so not all of its steps were undone" : ""}. ` +
       `Retrying it continues where it has stopped. The last reason was: ${job.decline?.reason}`;
     queue.shelve(id, job, {
-      ...storeError(queue.table, job, error, now),
+      ...failAttempt(queue, job, { outcome: "failed", error, endedAtMs: now }),
       state: "failed",
       atMs: now,
     });

@@ -136,6 +136,26 @@ export function readIndex(table: ReadonlyTable, range: Range, limit: number): Ke
   return keys;
 }
 
+/** The last index keys in a range, highest first. The range may end within a page, but must not begin within one. */
+export function readIndexBackwards(
+  table: ReadonlyTable,
+  { start, end }: { readonly start: Key; readonly end: Key },
+  limit: number,
+): Key[] {
+  // The page in which the range ends is stored under a key beyond it.
+  const beyond = { start: end, end: prefixRange(start).end ?? afterAllKeys };
+  const last = beyond.start < beyond.end ? take(table, beyond, 1) : [];
+  // Further waiting jobs may follow in entries that are no pages. They never share the first number of a page.
+  const keys = last
+    .filter(([key]) => key.startsWith(end.slice(0, sharedBytes)) && end.length > sharedBytes)
+    .flatMap(decodePage)
+    .filter((key) => key < end)
+    .reverse();
+  for (const page of table.scan({ start, end, reverse: true }))
+    if (keys.push(...decodePage(page).reverse()) >= limit) break;
+  return keys.slice(0, limit);
+}
+
 /** The changes of one write to the indexes. They are collected, so that a page is not rewritten for each of its jobs. */
 export class JobIndex {
   readonly #table: Table;

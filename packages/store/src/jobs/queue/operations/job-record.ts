@@ -112,9 +112,16 @@ export interface JobRecord {
   /** The worker and the token of its latest run; 0 if there was none, or if that run has ended without being suspended. */
   readonly worker: number;
   readonly token: number;
-  /** The last error, and the number of errors so far. */
+  /** When its present attempt began, and the worker that has run it last. The time is 0 if that attempt is stored. */
+  readonly startedMs: number;
+  readonly ranOn: number;
+  /** The last error. */
   readonly error: string;
-  readonly errors: number;
+  /** The numbers of the attempts and of the pages of its log that were ever stored. */
+  readonly storedAttempts: number;
+  readonly logPages: number;
+  /** The number of its group among the dead letters; 0 if it is in none. */
+  readonly failureGroup: number;
   readonly settings: JobSettings | null;
   readonly deadline: JobDeadline | null;
   /** The result of a completed job, or the progress of a running one; `separate` if it has an entry of its own. */
@@ -187,6 +194,8 @@ export interface Flow {
   readonly generation: number;
   /** While a restart is under way, the number of the first record that it discards. */
   readonly restartFrom: number | null;
+  /** The number of lines that its handler had logged outside its steps when it was last suspended. */
+  readonly loggedLines: number;
 }
 
 /** Whether a job sleeps, or waits to continue, while its handler is in the memory of its last worker. */
@@ -198,9 +207,13 @@ export function isParked({ state, flow, token }: JobRecord): boolean {
  * The fields of a running job whose run is not to count as an attempt. The next run continues the attempt of a job with
  * steps, even if it is the run that undoes them. For any other job, the attempt has not begun.
  */
-export function withoutAttempt(job: JobRecord): Pick<JobRecord, "attempt" | "isResuming"> {
+export function withoutAttempt(
+  job: JobRecord,
+): Pick<JobRecord, "attempt" | "isResuming" | "startedMs"> {
   const isResuming = job.flow !== null && job.flow.records > 0;
-  return { attempt: isResuming ? job.attempt : job.attempt - 1, isResuming };
+  return isResuming
+    ? { attempt: job.attempt, isResuming, startedMs: job.startedMs }
+    : { attempt: job.attempt - 1, isResuming, startedMs: 0 };
 }
 
 /** The fields of a job that no run may report on. */
@@ -239,6 +252,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   retriedAfter: counterLayout,
   generation: counterLayout,
   restartFrom: layout.nullable(counterLayout),
+  loggedLines: counterLayout,
 });
 
 const declineLayout: Layout<Decline> = layout.struct({
@@ -265,8 +279,12 @@ const jobFields = {
   leaseMs: counterLayout,
   worker: counterLayout,
   token: counterLayout,
+  startedMs: counterLayout,
+  ranOn: counterLayout,
   error: errorTextLayout,
-  errors: counterLayout,
+  storedAttempts: counterLayout,
+  logPages: counterLayout,
+  failureGroup: counterLayout,
   settings: layout.nullable(jobSettingsLayout),
   deadline: layout.nullable(layout.struct({ ms: durationLayout, atMs: counterLayout })),
   output: layout.nullable(layout.bytes()),

@@ -18,8 +18,29 @@ export const queueLimits: {
   readonly inlineOutputBytes: number;
   /** The longest stored error, in characters. */
   readonly errorLength: number;
-  /** The number of failed or lost runs whose errors a job keeps. Older errors make room. */
-  readonly errorsKept: number;
+  /** The number of earlier attempts that a job keeps, with their errors. Older attempts make room. */
+  readonly attemptsKept: number;
+  /** The longest line of a job's log, in characters. It always fits into a page. */
+  readonly logLineLength: number;
+  /** The most lines, and the most bytes, in one page of a job's log. Each new line rewrites the last page. */
+  readonly logPageLines: number;
+  readonly logPageBytes: number;
+  /** The number of pages that a job keeps. The oldest page makes room. */
+  readonly logPages: number;
+  /** The most groups of dead letters, which one read returns together. Further errors share the group `other`. */
+  readonly failureGroups: number;
+  /** The characters of an error, and of its root cause, by which dead letters are grouped. */
+  readonly failureTextLength: number;
+  /** How far the history of a queue goes back, in minutes: a day. */
+  readonly historyMinutes: number;
+  /** The longest name of a worker, in characters. */
+  readonly workerNameLength: number;
+  /** The number of workers whose names are kept after they have left. An attempt that has failed keeps the name itself. */
+  readonly formerWorkers: number;
+  /** The most workers that are listed. */
+  readonly listedWorkers: number;
+  /** The most ids that one read returns. */
+  readonly listedIds: number;
   /** The highest priority. Its negative is the lowest. */
   readonly priority: number;
   /** The longest delay, retention or period of a rate limit, in milliseconds: a hundred years. */
@@ -83,7 +104,18 @@ export const queueLimits: {
   outputBytes: 256 * KiB,
   inlineOutputBytes: KiB,
   errorLength: 4_096,
-  errorsKept: 20,
+  attemptsKept: 20,
+  logLineLength: 1_000,
+  logPageLines: 64,
+  logPageBytes: 4 * KiB,
+  logPages: 16,
+  failureGroups: 256,
+  failureTextLength: 200,
+  historyMinutes: 1_440,
+  workerNameLength: 64,
+  formerWorkers: 1_000,
+  listedWorkers: 1_000,
+  listedIds: 4_096,
   priority: 1e15,
   durationMs: 100 * 365 * 86_400_000,
   concurrency: 1_000,

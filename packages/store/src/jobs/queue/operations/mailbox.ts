@@ -43,6 +43,8 @@ export interface JobAssignment {
   /** The number of the job's journal, and whether that has records, which the run must read first. */
   readonly journal: number;
   readonly hasRecords: boolean;
+  /** The number of lines that the job has from earlier runs of this attempt, and that the handler will log again. */
+  readonly loggedLines: number;
   /** The token of the parked run that this one continues; 0 if there is none. */
   readonly continues: number;
   readonly value: Uint8Array;
@@ -89,6 +91,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         isRateLimited: layout.flag,
         journal: counterLayout,
         hasRecords: layout.flag,
+        loggedLines: counterLayout,
         continues: counterLayout,
         value: jobValueLayout,
         trace: layout.nullable(layout.bytes()),

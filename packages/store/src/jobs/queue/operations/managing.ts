@@ -5,11 +5,12 @@ import type { Key } from "../../../engine/table.ts";
 import { feedOf } from "../../../event-log/operations/feed.ts";
 import { mustRestart, wasUndone } from "../../workflow/operations/compensation.ts";
 import { checkRoom } from "./adding.ts";
+import { storeAttempt } from "./attempts.ts";
 import { change } from "./change.ts";
 import { deadlineFrom } from "./deadlines.ts";
 import { closeWindow } from "./duplicates.ts";
 import { batchOf, counterLayout } from "./fields.ts";
-import { hasEnded, withoutRun } from "./job-record.ts";
+import { hasEnded, type JobState, jobStateLayout, withoutRun } from "./job-record.ts";
 import { type QueueMode, queueModeLayout } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -21,6 +22,8 @@ export interface JobSelection {
   readonly capacity?: number | undefined;
   /** Whether cancelling or removing leaves out the jobs whose end would let other jobs start. */
   readonly sparesBlocking?: boolean | undefined;
+  /** The state in which the jobs were listed. Cancelling or removing leaves out those that have left it since. */
+  readonly state?: JobState | undefined;
   /** Whether a retry fails, instead of leaving out a job that cannot continue. */
   readonly isStrict?: boolean | undefined;
   /** Whether a retry also runs the failed steps again that the handler has caught and moved on from. */
@@ -31,6 +34,7 @@ const selectionLayout: Layout<JobSelection> = layout.struct({
   ids: batchOf(keyLayout),
   capacity: layout.optional(counterLayout),
   sparesBlocking: layout.optional(layout.flag),
+  state: layout.optional(jobStateLayout),
   isStrict: layout.optional(layout.flag),
   includeCaught: layout.optional(layout.flag),
 });
@@ -142,10 +146,13 @@ export function retryJob(
   };
   if (job.key !== null) feedOf(queue)?.recallKey(job.key);
   if (flow?.ending === null) queue.family.keepChildren(job);
+  const wasInterrupted = job.state === "cancelled" && job.startedMs > 0;
+  const end = { outcome: "cancelled", endedAtMs: job.atMs } as const;
   queue.move(id, job, {
-    ...job,
+    ...(wasInterrupted ? storeAttempt(queue.table, job, end) : job),
     ...withoutRun,
     ...queue.dueIn(0),
+    startedMs: 0,
     isResuming: false,
     failures: 0,
     losses: 0,
@@ -196,8 +203,10 @@ function remove(queue: QueueWrite, id: Key): boolean {
   return true;
 }
 
-function idsToEnd(queue: QueueWrite, { ids, sparesBlocking }: JobSelection): readonly Key[] {
-  feedOf(queue)?.recallJobs(ids);
+function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {
+  const { state, sparesBlocking } = selection;
+  feedOf(queue)?.recallJobs(selection.ids);
+  const ids = selection.ids.filter((id) => state === undefined || queue.job(id)?.state === state);
   return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
 }
 

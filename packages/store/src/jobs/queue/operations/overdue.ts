@@ -1,4 +1,4 @@
-import { storeError } from "./job-errors.ts";
+import { failAttempt } from "./attempts.ts";
 import { isParked, withoutRun } from "./job-record.ts";
 import { postNotice } from "./mailbox.ts";
 import { queueKeys } from "./queue-keys.ts";
@@ -14,7 +14,7 @@ export function failOverdueJobs(queue: QueueWrite): void {
     if (job.state === "running") postNotice(table, job, "overdue");
     else if (isParked(job)) queue.dismiss(job);
     const error = `the job did not end within its deadlineMs of ${job.deadline?.ms} ms, and was ${job.state} at the deadline`;
-    const failed = storeError(table, job, error, context.now);
+    const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
     queue.move(id, job, { ...failed, ...withoutRun, state: "failed", atMs: context.now });
   }
 }

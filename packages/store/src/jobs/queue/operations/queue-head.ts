@@ -15,6 +15,16 @@ export type QueueMode = "running" | "paused" | "draining";
 /** The number of jobs in each state. */
 export type JobCounts = Readonly<Record<JobState, number>>;
 
+/** What has happened in a queue. Unlike its counts, these numbers do not fall when jobs are retried or removed. */
+export interface QueueTotals {
+  /** The number of jobs that have completed. */
+  readonly completed: number;
+  /** The number of attempts that have failed or were lost. The attempts of single steps do not count. */
+  readonly failedAttempts: number;
+  /** The number of times that a job has become a dead letter. */
+  readonly failed: number;
+}
+
 /** A queue at a glance. */
 export interface QueueStatus {
   readonly mode: QueueMode;
@@ -26,6 +36,8 @@ export interface QueueStatus {
   /** The number of workers that hold a lease. */
   readonly workers: number;
   readonly counts: JobCounts;
+  /** What has happened since the queue was created. The difference between two readings gives a rate. */
+  readonly totals: QueueTotals;
   /** The number of handlers that have not returned since their signal aborted. Each keeps a slot of its worker. */
   readonly stuck: number;
   /**
@@ -58,6 +70,11 @@ export interface QueueRules {
 /** The counters and rules of a queue. */
 export interface QueueHead {
   readonly counts: Record<JobState, number>;
+  readonly totals: Record<keyof QueueTotals, number>;
+  /** The minute of the latest write, counted from 1970. */
+  minute: number;
+  /** The number of groups of dead letters, without `other`. */
+  failureGroups: number;
   workers: number;
   /** The worker that was given a job last. Workers take turns. */
   lastWorker: number;
@@ -121,9 +138,19 @@ const countsLayout: Layout<JobCounts> = layout.struct({
   cancelled: counterLayout,
 });
 
+/** The fields of {@link QueueTotals}. */
+export const totalsFields: Readonly<Record<keyof QueueTotals, Layout<number>>> = {
+  completed: counterLayout,
+  failedAttempts: counterLayout,
+  failed: counterLayout,
+};
+
 /** The layout of a {@link QueueHead}. */
 export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   counts: countsLayout,
+  totals: layout.struct(totalsFields),
+  minute: counterLayout,
+  failureGroups: counterLayout,
   workers: counterLayout,
   lastWorker: counterLayout,
   stuck: counterLayout,
@@ -149,6 +176,7 @@ export const queueStatusLayout: Layout<QueueStatus> = layout.struct({
   pausedUntilMs: layout.optional(counterLayout),
   workers: counterLayout,
   counts: countsLayout,
+  totals: layout.struct(totalsFields),
   stuck: counterLayout,
   oldestWaitingMs: counterLayout,
 });
@@ -168,6 +196,9 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
       failed: 0,
       cancelled: 0,
     },
+    totals: { completed: 0, failedAttempts: 0, failed: 0 },
+    minute: 0,
+    failureGroups: 0,
     workers: 0,
     lastWorker: 0,
     stuck: 0,
@@ -190,8 +221,9 @@ export function decodeMode(bytes: Uint8Array | undefined): QueueMode {
 
 /** Reads the status of a queue at a time. Its cost does not depend on the size of the queue. */
 export function readQueueStatus(table: ReadonlyTable, now: number): QueueStatus {
-  const { counts, workers, stuck, pausedUntil } = readQueueHead(table);
+  const { counts, totals, workers, stuck, pausedUntil } = readQueueHead(table);
   const mode = decodeMode(table.get(queueKeys.mode)?.value);
   const pause = pausedUntil > now && { pausedUntilMs: pausedUntil };
-  return { mode, ...pause, workers, counts, stuck, oldestWaitingMs: readOldestAge(table, now) };
+  const oldestWaitingMs = readOldestAge(table, now);
+  return { mode, ...pause, workers, counts, totals, stuck, oldestWaitingMs };
 }

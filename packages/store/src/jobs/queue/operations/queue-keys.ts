@@ -14,7 +14,11 @@
  * | `n` id | the `JobRecord` of the job that takes over the id next; see successors.ts |
  * | `i` id | the `WindowRecord` of an id that a client has chosen; it expires when the duplicate window ends |
  * | `u` name, order | the id of an unfinished job with that `unique` name |
- * | `e` order, number | a `JobError` of the job with that order |
+ * | `e` order, number | an earlier `JobAttempt` of the job with that order |
+ * | `y` order, number | a page of the log of that job; see job-log.ts |
+ * | `H` group | a group of dead letters; see failure-groups.ts |
+ * | `F` group, … | a page of the index of that group's jobs |
+ * | `S` slot | a sample of the counters; see history.ts |
  * | `w`, `d`, `b`, `Z`, `W`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
  * | `w` line, order, id | the rank of a waiting job with a key; the lines sort after all pages |
  * | `E` time, … | a page of the index of deadlines; see deadlines.ts |
@@ -30,6 +34,8 @@
  * | `G` journal | nothing: a journal whose job is gone, and whose entries are still being deleted |
  * | `a` worker, … | what the queue has to tell a worker; see mailbox.ts |
  * | `k` worker | the `WorkerRecord` |
+ * | `m` worker | the `WorkerProfile` |
+ * | `M` | the workers that have left, and whose profiles are kept |
  * | `o` worker | nothing: the index of workers with a free slot |
  * | `l` lease id | the number of the worker that holds the lease |
  * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
@@ -50,7 +56,13 @@ export const queueKeys = {
   successor: "n",
   window: "i",
   unique: "u",
-  error: "e",
+  attempt: "e",
+  log: "y",
+  failureGroup: "H",
+  failureMembers: "F",
+  sample: "S",
+  profile: "m",
+  formerWorkers: "M",
   deadline: "E",
   age: "g",
   mailbox: "a",

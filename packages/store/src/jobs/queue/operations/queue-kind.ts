@@ -16,11 +16,20 @@ import { change } from "./change.ts";
 import { checkRun, reportRuns } from "./completing.ts";
 import { expireDeclinedJobs } from "./declining.ts";
 import { checkOriginals, findOriginal } from "./duplicates.ts";
+import { readJobIds, readJobPage } from "./listing.ts";
 import { cancelJobs, promoteJobs, removeJobs, retryJobs, setQueueMode } from "./managing.ts";
 import { failOverdueJobs } from "./overdue.ts";
 import { queueKeys } from "./queue-keys.ts";
 import type { QueueWrite } from "./queue-write.ts";
-import { getJob, getJobErrors, getQueueStatus, readJobPage } from "./reading.ts";
+import {
+  getFailureGroups,
+  getJob,
+  getJobAttempts,
+  getJobLog,
+  getQueueHistory,
+  getQueueStatus,
+  getQueueWorkers,
+} from "./reading.ts";
 import { changeWorkerLease, registerWorker } from "./registering.ts";
 import { rescueJobs } from "./rescuing.ts";
 import { expireEndedJobs } from "./retention.ts";
@@ -48,9 +57,14 @@ export const queueKind: Kind = {
     reportRuns,
     checkRun,
     getJob,
-    getJobErrors,
+    getJobAttempts,
+    getJobLog,
     getQueueStatus,
+    getQueueHistory,
+    getQueueWorkers,
+    getFailureGroups,
     readJobPage,
+    readJobIds,
     commitStep,
     signalJob,
     readSteps,

@@ -12,11 +12,14 @@ import {
 import { applyCompensations, isCompensating } from "../../workflow/operations/compensation.ts";
 import { Family, type FamilyRelay } from "../../workflow/operations/family.ts";
 import { Journals } from "../../workflow/operations/journals.ts";
+import { deleteAttempts } from "./attempts.ts";
 import { Backlog } from "./backlog.ts";
 import { deadlineFrom, indexDeadline } from "./deadlines.ts";
 import { releaseName, takeName } from "./duplicates.ts";
-import { deleteErrors } from "./job-errors.ts";
+import { joinGroup, leaveGroup } from "./failure-groups.ts";
+import { sampleQueue } from "./history.ts";
 import { idInIndex, indexKey, indexPrefixes, JobIndex, neverMs, offerKeys } from "./job-index.ts";
+import { deleteLog } from "./job-log.ts";
 import { deleteOutput, storeJob } from "./job-output.ts";
 import {
   type EndState,
@@ -74,6 +77,7 @@ export class QueueWrite {
     this.table = table;
     this.context = context;
     this.head = readQueueHead(table);
+    sampleQueue(table, this.head, context.now);
     this.mode = decodeMode(table.get(queueKeys.mode)?.value);
     this.index = new JobIndex(table);
     this.ages = new WaitingAges(table);
@@ -290,7 +294,8 @@ export class QueueWrite {
   #discard(job: JobRecord): void {
     this.#revoke(job);
     if (job.value === null) this.table.delete(valueKey(job));
-    deleteErrors(this.table, job);
+    deleteAttempts(this.table, job);
+    deleteLog(this.table, job);
     this.journals.discard(job);
   }
 
@@ -298,12 +303,15 @@ export class QueueWrite {
     storeJob(this.table, id, job, this.context);
   }
 
-  #enter(id: Key, job: JobRecord): void {
+  #enter(id: Key, entering: JobRecord): void {
+    const failureGroup = entering.state === "failed" ? joinGroup(this, id, entering) : 0;
+    const job = entering.failureGroup === failureGroup ? entering : { ...entering, failureGroup };
     const { state, key, atMs, decline } = job;
     // In any other state, the job begins anew with all workers.
     const keepsDecline = decline === null || state === "declined" || state === "running";
     this.#changedJobs.set(id, keepsDecline ? job : { ...job, decline: null });
     this.head.counts[state]++;
+    if (state === "completed" || state === "failed") this.head.totals[state]++;
     this.#countHeld(job, 1);
     if (state === "waiting" && isParked(job)) this.head.woken++;
     if (job.successorIn > 0) this.#predecessors.push(id);
@@ -323,6 +331,7 @@ export class QueueWrite {
   #leave(id: Key, job: JobRecord): void {
     const { state, key } = job;
     this.head.counts[state]--;
+    if (job.failureGroup !== 0) leaveGroup(this, id, job);
     this.#countHeld(job, -1);
     if (state === "waiting" && isParked(job)) this.head.woken--;
     // A progress or a result belongs to the state that the job is leaving.

@@ -1,31 +1,25 @@
-import { invariant } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
-import { pageBytesMax } from "../../../config.ts";
 import { defineRead, keyLayout, noInput, type ReadOperation } from "../../../engine/operation.ts";
-import {
-  type Key,
-  keyAfter,
-  prefixRange,
-  type ReadonlyTable,
-  take,
-} from "../../../engine/table.ts";
+import type { Key, ReadonlyTable } from "../../../engine/table.ts";
+import { readParent } from "../../workflow/operations/family-layout.ts";
+import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
+import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
 import { counterLayout, jobValueLayout } from "./fields.ts";
-import { type JobError, jobErrorLayout, readErrors } from "./job-errors.ts";
-import { idInIndex, indexPrefixes, readIndex } from "./job-index.ts";
+import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
+import { type JobLog, jobLogLayout, readLog } from "./job-log.ts";
 import { readOutput } from "./job-output.ts";
 import {
   decodeJob,
   findJob,
-  type JobState,
   type JobWithOutput,
-  jobStateLayout,
   jobWithOutputLayout,
   readJobRecord,
   readJobValue,
 } from "./job-record.ts";
-import { plainWaitingEnd } from "./key-record.ts";
 import { queueLimits } from "./limits.ts";
 import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
+import { profileFields } from "./worker-profiles.ts";
+import { readWorkers, type WorkerInfo } from "./workers.ts";
 
 /** A job as it travels to a client. */
 export interface StoredJob {
@@ -34,6 +28,7 @@ export interface StoredJob {
   readonly record: JobWithOutput;
   readonly version: number;
   readonly value: Uint8Array;
+  readonly parent?: { readonly queue: string; readonly id: Key } | undefined;
 }
 
 /** The layout of a {@link StoredJob}. */
@@ -42,6 +37,7 @@ export const storedJobLayout: Layout<StoredJob> = layout.struct({
   record: jobWithOutputLayout,
   version: counterLayout,
   value: jobValueLayout,
+  parent: layout.optional(layout.struct({ queue: layout.text(), id: keyLayout })),
 });
 
 /** Reads one job. */
@@ -53,15 +49,27 @@ export const getJob: ReadOperation<Key, StoredJob | undefined> = defineRead({
   run: readJob,
 });
 
-/** Reads the errors that a job keeps, oldest first. A job that does not exist has none. */
-export const getJobErrors: ReadOperation<Key, readonly JobError[]> = defineRead({
-  name: "queue.errors",
+/** Reads the attempts of a job, oldest first. A job that does not exist has none. */
+export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineRead({
+  name: "queue.attempts",
   needs: "read",
   input: keyLayout,
-  output: layout.list(jobErrorLayout),
+  output: layout.list(jobAttemptLayout),
   run: (table, id) => {
     const job = readJobRecord(table, id);
-    return job === undefined ? [] : readErrors(table, job);
+    return job === undefined ? [] : readAttempts(table, job);
+  },
+});
+
+/** Reads the log of a job. That of a job that does not exist is empty. */
+export const getJobLog: ReadOperation<Key, JobLog> = defineRead({
+  name: "queue.log",
+  needs: "read",
+  input: keyLayout,
+  output: jobLogLayout,
+  run: (table, id) => {
+    const job = readJobRecord(table, id);
+    return job === undefined ? { lines: [], dropped: 0 } : readLog(table, job);
   },
 });
 
@@ -74,54 +82,34 @@ export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
   run: (table, _input, { now }) => readQueueStatus(table, now),
 });
 
-/** Some of the jobs in a state. If more may follow, `next` is the `start` of the next page. */
-export interface JobPage {
-  readonly jobs: readonly StoredJob[];
-  readonly next?: Key | undefined;
-}
-
-/** Reads a page of the jobs in a state, in the order of its index. */
-export const readJobPage: ReadOperation<
-  { readonly state: JobState; readonly start?: Key | undefined; readonly limit: number },
-  JobPage
-> = defineRead({
-  name: "queue.list",
+/** Reads the latest minutes of the history. */
+export const getQueueHistory: ReadOperation<number, readonly QueueMinute[]> = defineRead({
+  name: "queue.history",
   needs: "read",
-  input: layout.struct({
-    state: jobStateLayout,
-    start: layout.optional(keyLayout),
-    limit: counterLayout,
-  }),
-  output: layout.struct({ jobs: layout.list(storedJobLayout), next: layout.optional(keyLayout) }),
-  run: (table, { state, start = "", limit }): JobPage => {
-    const prefix = indexPrefixes[state];
-    const jobsMax = Math.min(limit, queueLimits.batchJobs);
-    const jobs: StoredJob[] = [];
-    let bytes = 0;
-    for (const key of listIndex(table, state, prefix + start, jobsMax)) {
-      const job = readJob(table, idInIndex(key));
-      invariant(job !== undefined, "the indexes of a queue list only jobs that it has");
-      jobs.push(job);
-      bytes +=
-        key.length + layout.encode(jobWithOutputLayout, job.record).length + job.value.length;
-      if (jobs.length === jobsMax || bytes >= pageBytesMax) {
-        return { jobs, next: keyAfter(key.slice(prefix.length)) };
-      }
-    }
-    return { jobs };
-  },
+  input: layout.uint(1, queueLimits.historyMinutes),
+  output: layout.list(queueMinuteLayout),
+  run: (table, minutes, { now }) => readHistory(table, minutes, now),
 });
 
-/** The first keys in the index of a state, from `start` on. */
-export function listIndex(table: ReadonlyTable, state: JobState, start: Key, limit: number): Key[] {
-  const { end } = prefixRange(indexPrefixes[state]);
-  if (state !== "waiting") return readIndex(table, { start, end }, limit);
-  // The waiting jobs with keys follow the others, and each has an entry of its own.
-  const isInLines = start >= plainWaitingEnd;
-  const plain = isInLines ? [] : readIndex(table, { start, end: plainWaitingEnd }, limit);
-  const lines = { start: isInLines ? start : plainWaitingEnd, end };
-  return [...plain, ...take(table, lines, limit - plain.length).map(([key]) => key)];
-}
+/** Reads the groups of dead letters. */
+export const getFailureGroups: ReadOperation<null, readonly FailureGroup[]> = defineRead({
+  name: "queue.failures",
+  needs: "read",
+  input: noInput,
+  output: layout.list(failureGroupLayout),
+  run: readFailureGroups,
+});
+
+/** Reads the registered workers. */
+export const getQueueWorkers: ReadOperation<null, readonly WorkerInfo[]> = defineRead({
+  name: "queue.workers",
+  needs: "read",
+  input: noInput,
+  output: layout.list(
+    layout.struct({ ...profileFields, running: counterLayout, stuck: counterLayout }),
+  ),
+  run: readWorkers,
+});
 
 /** Reads a job with its value and its output. */
 export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
@@ -130,5 +118,7 @@ export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   const job = decodeJob(entry.value);
   const value = readJobValue(table, job);
   const record = { ...job, output: readOutput(table, id, job), value: null };
-  return { id, record, version: entry.version, value };
+  const link = job.flow?.hasParent ? readParent(table, job) : undefined;
+  const parent = link && { queue: link.queue.name, id: link.id };
+  return { id, record, version: entry.version, value, parent };
 }

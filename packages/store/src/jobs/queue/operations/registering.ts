@@ -14,6 +14,7 @@ import { counterLayout } from "./fields.ts";
 import { type QueueRules, queueRulesLayout } from "./queue-head.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { expireEndedJobs } from "./retention.ts";
+import { profileFields, storeProfile, type WorkerProfile } from "./worker-profiles.ts";
 import { type WorkerState, workerStateLayout } from "./workers.ts";
 
 /**
@@ -28,6 +29,8 @@ export const registerWorker: WriteOperation<
     readonly isNew: boolean;
     /** Where the consumer group begins, if the queue is a group that does not exist yet. */
     readonly start?: Start | undefined;
+    /** A worker without a profile is not listed. */
+    readonly profile?: Pick<WorkerProfile, "name" | "concurrency"> | undefined;
   },
   { readonly worker: number; readonly now: number }
 > = defineWrite({
@@ -40,15 +43,19 @@ export const registerWorker: WriteOperation<
     rules: queueRulesLayout,
     isNew: layout.flag,
     start: layout.optional(startLayout),
+    profile: layout.optional(
+      layout.struct({ name: profileFields.name, concurrency: profileFields.concurrency }),
+    ),
   }),
   output: layout.struct({ worker: counterLayout, now: counterLayout }),
-  run: (table, { lease, state, rules, isNew, start }, context, collection) => {
+  run: (table, { lease, state, rules, isNew, start, profile }, context, collection) => {
     checkWorkerLease(lease, collection, context);
     return change(table, context, (queue) => {
       const { version: worker, now } = context;
       attachGroup(queue, collection, start ?? { kind: "first" });
       setRules(queue, rules, isNew);
       queue.workers.add(worker, lease);
+      if (profile) storeProfile(table, worker, { ...profile, peer: context.peer, sinceMs: now });
       queue.workers.update(worker, state, context.payer);
       return { worker, now };
     });

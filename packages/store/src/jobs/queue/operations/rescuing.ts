@@ -8,7 +8,7 @@ import {
   sortPrefix,
 } from "../../../lock/lease-operations.ts";
 import { isCompensating } from "../../workflow/operations/compensation.ts";
-import { storeError } from "./job-errors.ts";
+import { failAttempt } from "./attempts.ts";
 import { idInIndex, rankOf, ranks, runningPrefix } from "./job-index.ts";
 import { type JobRecord, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
@@ -35,11 +35,13 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease)
     return queue.move(id, job, returned);
   if (!isLost) return queue.move(id, job, { ...returned, isResuming: true });
   const losses = job.losses + 1;
+  const lose = (error: string): JobRecord =>
+    failAttempt(queue, returned, { outcome: "lost", error, endedAtMs: returned.atMs });
   if (losses < queueLimits.losses) {
     const error =
       "the run was lost, because its worker crashed, was cut off, or was blocked for longer than its leaseMs";
     return queue.move(id, job, {
-      ...storeError(queue.table, returned, error, returned.atMs),
+      ...lose(error),
       losses,
     });
   }
@@ -47,7 +49,7 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease)
     `the job has lost its worker ${losses} times. It may be crashing the process, or blocking the event loop for ` +
     `longer than the worker's leaseMs${isCompensating(job) ? ". Not all of its steps were undone" : ""}`;
   queue.move(id, job, {
-    ...storeError(queue.table, returned, error, returned.atMs),
+    ...lose(error),
     ...withoutRun,
     state: "failed",
     losses,

@@ -19,6 +19,7 @@ import { queueLimits } from "./limits.ts";
 import { deleteDeliveries, deleteMailbox, type JobAssignment, openMailbox } from "./mailbox.ts";
 import type { QueueHead } from "./queue-head.ts";
 import { noValue, queueKeys } from "./queue-keys.ts";
+import { readProfile, retireProfile, type WorkerProfile } from "./worker-profiles.ts";
 
 /** What a worker says about itself in each of its requests. */
 export interface WorkerState {
@@ -70,6 +71,14 @@ export interface WorkerRecord {
   longStuck: number;
   startWithinMs: number;
   turnJobs: number;
+}
+
+/** A worker of a queue, as {@link Queue.workers} lists it. */
+export interface WorkerInfo extends WorkerProfile {
+  /** The number of jobs that it has been given, and has not reported on. */
+  readonly running: number;
+  /** The number of its handlers that have not returned since their signal aborted. */
+  readonly stuck: number;
 }
 
 /** The layout of a {@link WorkerState}. */
@@ -169,6 +178,7 @@ export class QueueWorkers {
     this.#table.delete(queueKeys.freeWorker + counterKey(number));
     this.#table.delete(offeredKey(offers.version, number));
     deleteMailbox(this.#table, number);
+    retireProfile(this.#table, number);
     this.#changed.delete(number);
   }
 
@@ -274,6 +284,16 @@ export class QueueWorkers {
     if (wasFree) this.#table.delete(key);
     else this.#table.put(key, noValue);
   }
+}
+
+/** The first workers of a queue, in the order in which they have joined. */
+export function readWorkers(table: ReadonlyTable): WorkerInfo[] {
+  const entries = take(table, prefixRange(queueKeys.worker), queueLimits.listedWorkers);
+  return entries.flatMap(([key, { value }]) => {
+    const { assigned, stuck } = layout.decode(workerLayout, value);
+    const profile = readProfile(table, readCounter(key, 1));
+    return profile ? [{ ...profile, running: assigned, stuck }] : [];
+  });
 }
 
 /** The number of the worker that holds a lease. */

@@ -376,7 +376,9 @@ class Story implements WorkloadRun {
         .stepsOf(job.value?.serial ?? -1)
         .filter((step) => isDeadlineFailure(step) || isFailureOrLoss(step))
         .map(({ before }) => before?.attempt);
-      const kept = (await queue.errors(job.id)).map(({ attempt }) => attempt);
+      const kept = (await queue.attempts(job.id))
+        .filter(({ error }) => error !== undefined)
+        .map(({ attempt }) => attempt);
       if (!isDeepStrictEqual(kept, failed.slice(-20)))
         violations.push(`${job.id} keeps the errors [${kept}], not [${failed}]`);
     });

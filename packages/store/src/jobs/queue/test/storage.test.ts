@@ -82,7 +82,7 @@ it("large outputs reach watchers and waiters, even if the job is removed at once
       { kind: "removed" },
     ]);
     await worker.close();
-    expect(await entriesOf(await cluster.client(), "jobs")).toBe(2); // the head and the timer
+    expect(await entriesOf(await cluster.client(), "jobs")).toBe(4); // the head, the timer, and two for the name of the worker
   }));
 
 it("a watch is told to read again if one write changes many jobs with a large progress", () =>

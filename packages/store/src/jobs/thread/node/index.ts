@@ -2,6 +2,7 @@
 import type { MessagePort, Worker } from "node:worker_threads";
 import { threadGraceMs } from "../../config.ts";
 import type { JobRun } from "../../worker/worker-api.ts";
+import { restoreThrown } from "../sent-errors.ts";
 import type { ThreadRun } from "../thread-api.ts";
 import type {
   HandlerThread,
@@ -39,8 +40,8 @@ class NodeThread implements HandlerThread {
   readonly #listener: ThreadListener;
   readonly #thread: Worker;
   readonly #port: MessagePort;
-  readonly #unread = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-  #job: (PromiseWithResolvers<ThreadOutcome> & Pick<ThreadRun, "progress">) | undefined;
+  readonly #unread = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
+  #job: (PromiseWithResolvers<ThreadOutcome> & Pick<ThreadRun, "progress" | "log">) | undefined;
   /** Why the thread is ending. Whatever its handler does from then on is ignored. */
   #ending: { readonly reason: unknown } | undefined;
   #grace: NodeJS.Timeout | undefined;
@@ -86,10 +87,10 @@ class NodeThread implements HandlerThread {
 
   async run(
     value: unknown,
-    { id, attempt, token, scheduledAt, progress }: ThreadRun,
+    { id, attempt, token, scheduledAt, progress, log }: ThreadRun,
   ): Promise<ThreadOutcome> {
     this.#send({ kind: "run", value: serialize(value), run: { id, attempt, token, scheduledAt } });
-    this.#job = { ...Promise.withResolvers(), progress };
+    this.#job = { ...Promise.withResolvers(), progress, log };
     return this.#job.promise;
   }
 
@@ -108,6 +109,7 @@ class NodeThread implements HandlerThread {
 
   #receive(message: ThreadMessage): void {
     if (message.kind === "progress") return this.#progress(message.value);
+    if (message.kind === "log") return this.#log(message);
     // The handler has finished cleaning up.
     if (this.#ending !== undefined) return void this.#thread.terminate();
     const job = this.#job;
@@ -121,6 +123,12 @@ class NodeThread implements HandlerThread {
       case "unsendable":
         return job?.resolve(message);
     }
+  }
+
+  #log({ lines, dropped }: ThreadMessage & { readonly kind: "log" }): void {
+    Atomics.sub(this.#unread, 1, lines.length);
+    if (dropped > 0) this.#job?.log(`(${dropped} lines were dropped)`);
+    for (const values of lines) this.#job?.log(...values.map(restoreThrown));
   }
 
   #progress(value: Uint8Array): void {

@@ -1,3 +1,5 @@
+import { logLinesMax } from "../../queue/operations/job-log.ts";
+import { queueLimits } from "../../queue/operations/limits.ts";
 import type { SentValue } from "../sent-errors.ts";
 import type { ThreadRun } from "../thread-api.ts";
 
@@ -6,7 +8,7 @@ export interface ThreadData {
   readonly module: string;
   /** A port of our own, because the handler's libraries may use `parentPort`. */
   readonly port: unknown;
-  /** The number of progress reports that the main thread has not read yet. */
+  /** The numbers of progress reports and of logged lines that the main thread has not read yet. */
   readonly unread: Int32Array;
   /** The methods of `JobRun` that throw in a thread. */
   readonly refused: readonly string[];
@@ -17,7 +19,7 @@ export type ThreadRequest =
   | {
       readonly kind: "run";
       readonly value: Uint8Array;
-      readonly run: Omit<ThreadRun, "signal" | "progress">;
+      readonly run: Omit<ThreadRun, "signal" | "progress" | "log">;
     }
   | { readonly kind: "abort"; readonly message: string; readonly fields: object };
 
@@ -25,11 +27,15 @@ export type ThreadRequest =
 export type ThreadMessage =
   | { readonly kind: "loaded" }
   | { readonly kind: "progress"; readonly value: Uint8Array }
+  /** The values of some calls of `run.log`, and the number of calls before them that were left out. */
+  | { readonly kind: "log"; readonly lines: readonly SentValue[][]; readonly dropped: number }
   | { readonly kind: "returned"; readonly value: Uint8Array }
   | { readonly kind: "threw" | "unsendable"; readonly thrown: SentValue };
 
 /** A handler that is this many progress reports ahead of the main thread waits for it. */
 const unreadMax = 16;
+/** How long lines are held back at most for a main thread that is behind, in milliseconds. */
+const heldLinesMs = 1_000;
 /** How deep errors are followed through their causes and fields, which can be circular. */
 const errorDepthMax = 8;
 
@@ -41,6 +47,7 @@ export const program: string = `
 const { module: url, port, unread, refused } = process.getBuiltinModule("node:worker_threads").workerData;
 const v8 = process.getBuiltinModule("node:v8");
 let controller;
+let sendLater;
 
 function serialize(value) {
   structuredClone(value); // refuses what v8.serialize() would turn into {}, such as a URL
@@ -73,6 +80,35 @@ function progress(value) {
   Atomics.wait(unread, 0, ${unreadMax});
 }
 
+let held = { lines: [], dropped: 0 };
+
+function describeLogged(value) {
+  try {
+    return describe(typeof value === "string" ? value.slice(0, ${queueLimits.logLineLength + 1}) : value);
+  } catch {
+    return describe("(cannot be displayed)");
+  }
+}
+
+// A handler never waits for its lines. While the main thread is far behind, only the latest are held back for it.
+function log(values) {
+  if (held.lines.push(values.map(describeLogged)) >= ${logLinesMax}) {
+    held.lines.shift();
+    held.dropped++;
+  }
+  if (Atomics.load(unread, 1) < ${logLinesMax}) sendLines();
+  else sendLater ??= setTimeout(sendLines, ${heldLinesMs});
+}
+
+function sendLines() {
+  clearTimeout(sendLater);
+  sendLater = undefined;
+  if (held.lines.length === 0) return;
+  Atomics.add(unread, 1, held.lines.length);
+  port.postMessage({ kind: "log", ...held });
+  held = { lines: [], dropped: 0 };
+}
+
 const refusals = Object.fromEntries(refused.map((name) => [name, () => {
   throw new TypeError(
     "run." + name + "() cannot be used in a worker thread; call it in a handler on the main thread, " +
@@ -83,8 +119,14 @@ const refusals = Object.fromEntries(refused.map((name) => [name, () => {
 async function handle(handler, { value, run: facts }) {
   const { signal } = (controller = new AbortController());
   let isRunning = true;
-  // Progress that a handler leaves behind must not be taken for that of the next job.
-  const run = { ...refusals, ...facts, signal, progress: (value) => void (isRunning && progress(value)) };
+  // Progress and lines that a handler leaves behind must not be taken for those of the next job.
+  const run = {
+    ...refusals,
+    ...facts,
+    signal,
+    progress: (value) => void (isRunning && progress(value)),
+    log: (...values) => void (isRunning && log(values)),
+  };
   let outcome;
   try {
     outcome = { kind: "returned", value: await handler(v8.deserialize(value), run) };
@@ -92,6 +134,7 @@ async function handle(handler, { value, run: facts }) {
     outcome = { kind: "threw", thrown: describe(thrown) };
   }
   isRunning = false;
+  sendLines();
   // A rejection that the handler has left unhandled ends the thread now, and not during the next job.
   await new Promise(setImmediate);
   try {

@@ -55,7 +55,7 @@ it("a job that its worker cannot read is declined at no cost, and runs on a late
     queue.work((_, run) => run.attempt);
     expect(await cluster.within(1_000, queue.waitFor(job))).toBe(1);
     expect(await queue.get(job.id)).not.toHaveProperty("declineReason");
-    expect(await queue.errors(job.id)).toEqual([]);
+    expect(await queue.attempts(job.id)).toMatchObject([{ attempt: 1, outcome: "completed" }]);
   }));
 
 it("a declined job is offered once to each worker, and then causes no writes", () =>

@@ -25,7 +25,7 @@ it("a postponed job runs at the time that its handler names, in the same attempt
     });
     expect([await queue.waitFor(job), seconds]).toEqual([1, [0, 7, 20]]);
     expect(await queue.get(job.id)).toMatchObject({ failures: 0, postponements: 2 });
-    expect(await queue.errors(job.id)).toEqual([]);
+    expect(await queue.attempts(job.id)).toMatchObject([{ attempt: 1, outcome: "completed" }]);
     await worker.close();
     expect((await events).filter(({ kind }) => kind !== "started")).toMatchObject([
       { kind: "postponed", attempt: 1, retryInMs: 7_000 },

@@ -49,13 +49,16 @@ it("a failing job is logged and retried with growing delays, until it is a dead 
     expect([await queue.retry("seven"), await queue.retry("seven")]).toEqual([true, false]);
     expect(await queue.waitFor("seven")).toBe("done");
     expect(await queue.get("seven")).toMatchObject({ attempt: 4, failures: 0 });
-    expect(await queue.errors("seven")).toEqual(
-      [1, 2, 3].map((attempt) => ({
+    const timed = { startedAtMs: expect.any(Number), endedAtMs: expect.any(Number) };
+    expect(await queue.attempts("seven")).toMatchObject([
+      ...[1, 2, 3].map((attempt) => ({
         attempt,
-        atMs: expect.any(Number),
+        outcome: "failed",
+        ...timed,
         error: expect.stringMatching(new RegExp(`^Error: broken ${attempt}\\n +at `)),
       })),
-    );
+      { attempt: 4, outcome: "completed", ...timed },
+    ]);
   }));
 
 it("a job has its own attempts, backoff and timeout, and keeps its last 20 errors", () =>
@@ -65,7 +68,7 @@ it("a job has its own attempts, backoff and timeout, and keeps its last 20 error
     );
     const job = await queue.add(1, { retry: { attempts: 23, backoffMaxMs: 10 }, timeoutMs: 50 });
     await expect(cluster.within(3_000, queue.waitFor(job))).rejects.toThrow("timeoutMs of 50 ms");
-    const attempts = (await queue.errors(job.id)).map(({ attempt }) => attempt);
+    const attempts = (await queue.attempts(job.id)).map(({ attempt }) => attempt);
     expect(attempts).toEqual(Array.from({ length: 20 }, (_, at) => at + 4));
   }));
 
@@ -388,7 +391,8 @@ it("a long job is not blamed for a series of jobs that kill its workers", () =>
     await supervise();
     await queue.waitFor(job);
     expect(await queue.get(job.id)).toMatchObject({ state: "completed", losses: 4 });
-    expect(await queue.errors(job.id)).toHaveLength(4);
+    const outcomes = (await queue.attempts(job.id)).map(({ outcome }) => outcome);
+    expect(outcomes).toEqual(["lost", "lost", "lost", "lost", "completed"]);
   }));
 
 it("a worker that is closed gives back the jobs that do not finish in time", () =>

@@ -46,6 +46,8 @@ export interface Suspension {
   readonly holdsLock: boolean;
   /** When the job wakes even if none of its waits has ended, in milliseconds from now. */
   readonly wakeInMs: number | null;
+  /** The number of lines that the handler has logged outside its steps, which a replay will log again. Default: 0. */
+  readonly loggedLines?: number | undefined;
 }
 
 /** What {@link Journals} need of the write that they are a part of. */
@@ -182,7 +184,8 @@ export class Journals {
   }
 
   /** Lets a job sleep whose run has nothing to do but wait. A run that has done so may say it again in another way. */
-  suspend(id: Key, { sequence, isParked, holdsLock, wakeInMs }: Suspension): void {
+  suspend(id: Key, suspension: Suspension): void {
+    const { sequence, isParked, holdsLock, wakeInMs, loggedLines = 0 } = suspension;
     this.#endDue(id);
     const { now } = this.#context;
     const job = this.#job(id);
@@ -200,7 +203,7 @@ export class Journals {
       atMs: state === job.state ? job.atMs : now,
       output: null,
       isResuming: true,
-      flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked, holdsLock },
+      flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked, holdsLock, loggedLines },
     });
   }
 
@@ -579,6 +582,7 @@ const emptyFlow: Flow = {
   retriedAfter: 0,
   generation: 0,
   restartFrom: null,
+  loggedLines: 0,
 };
 
 /** 1 if a record counts among the `compensations` of its job, and otherwise 0. */
