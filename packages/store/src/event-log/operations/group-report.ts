@@ -63,8 +63,10 @@ export function describeGroup(
 /** How long ago the oldest event that is an unfinished job was appended; 0 if there is none. */
 function ageOfJobs(table: ReadonlyTable, now: number): number {
   const offsets = (["running", "waiting", "delayed", "declined"] as const)
-    .flatMap((state) => listIndex(table, state, indexPrefixes[state], examinedJobs))
-    .map((key) => Number(decodeKey(idInIndex(key))));
+    .flatMap(
+      (state) => listIds(table, { source: { kind: "state", state }, limit: examinedJobs }).items,
+    )
+    .map((id) => Number(decodeKey(id)));
   if (offsets.length === 0) return 0;
   const oldest = readJobRecord(table, jobIdOf(Math.min(...offsets)));
   return now - (oldest?.settings?.event?.atMs ?? now);
