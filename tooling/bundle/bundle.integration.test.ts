@@ -73,6 +73,7 @@ describe("bundled for browsers", () => {
       "metrics/metrics.tsx",
       "queues.tsx",
       "stream-detail.tsx",
+      "topology/topology.tsx",
     ]);
     expect(gzipped).toBeLessThan(299_000);
   });

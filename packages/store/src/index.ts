@@ -136,6 +136,7 @@ export {
   type Range,
   type ReadonlyTable,
 } from "./engine/table.ts";
+export { parseGroupName } from "./event-log/group-names.ts";
 export type { ScheduledRunOptions, Schedules } from "./jobs/schedule/schedule.ts";
 export {
   type CronOptions,

@@ -42,10 +42,7 @@ function isTyping(target: EventTarget | null): boolean {
 const others = [
   ["/", "Search"],
   ["?", "This help"],
-  ["t", "Topology: graph or table"],
-  ["← ↑ → ↓", "Graph: move to the nearest node in that direction"],
-  ["Enter", "Graph: select a node; with Shift, compare it with the selected node"],
-  ["p", "Graph: pin a node to its position"],
+  ["t", "Topology: drawings or tables"],
 ] as const;
 
 function closeHelp(): void {

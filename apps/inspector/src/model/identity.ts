@@ -59,16 +59,6 @@ function isInspector(peer: Peer): boolean {
   return isTool(tagsOf(peer));
 }
 
-const rolesKnown = new WeakMap<Snapshot, readonly string[]>();
-
-/** All roles, sorted. */
-export function rolesIn(snapshot: Snapshot): readonly string[] {
-  const roles =
-    rolesKnown.get(snapshot) ?? [...new Set(peersOf(snapshot, true).map(roleOf))].sort();
-  rolesKnown.set(snapshot, roles);
-  return roles;
-}
-
 /** Shapes that distinguish roles without colour. */
 const shapes = ["circle", "square", "diamond", "triangle", "hexagon", "pentagon"] as const;
 /** One of the {@link shapes}. */

@@ -6,7 +6,6 @@ import {
   streamsOf,
 } from "mosaik/internal";
 import type { NetworkHealth, Problem } from "mosaik/operations";
-import { type Edge, edgesOf } from "./edges.ts";
 import type { NodeEvent } from "./fact.ts";
 import { functionsOf, type RemoteFunction } from "./functions.ts";
 import { ghostOf } from "./identity.ts";
@@ -34,7 +33,6 @@ export class View {
   #streams: ObservedStream[] | undefined;
   #functions: RemoteFunction[] | undefined;
   #groups: ObservedGroup[] | undefined;
-  #edges: Edge[] | undefined;
   readonly #before: Assessment | undefined;
   #assessment: Assessment | undefined;
   #problems: readonly Problem[] | undefined;
@@ -59,11 +57,6 @@ export class View {
   get groups(): readonly ObservedGroup[] {
     this.#groups ??= groupsOf(observedNodesOf(this.snapshot));
     return this.#groups;
-  }
-
-  get edges(): readonly Edge[] {
-    this.#edges ??= edgesOf(this.snapshot, this.streams, this.groups);
-    return this.#edges;
   }
 
   /** The nodes that disappeared, as they were last known. */

@@ -10,7 +10,7 @@ import { formatMoment } from "./format.ts";
 import { Id, SafeText } from "./text.tsx";
 
 /** The SVG path of a shape around the origin. */
-export function outlineOf(shape: Shape, radius: number): string {
+function outlineOf(shape: Shape, radius: number): string {
   if (shape === "circle") {
     return `M${-radius},0a${radius},${radius} 0 1,0 ${2 * radius},0a${radius},${radius} 0 1,0 ${-2 * radius},0Z`;
   }

@@ -9,7 +9,6 @@ import { lazy } from "./lazy.tsx";
 import { NodeScreen } from "./node.tsx";
 import { Overview } from "./overview.tsx";
 import { Streams } from "./streams.tsx";
-import { Topology } from "./topology/topology.tsx";
 
 /** A screen of the inspector. */
 export interface Screen {
@@ -38,13 +37,13 @@ export const overviewScreen: Screen = {
   component: Overview,
 };
 
-/** The graph of nodes and the connections between them. */
+/** The flow of data between programs, queues and data nodes. */
 const topologyScreen: Screen = {
   id: "topology",
   title: "Topology",
   key: "t",
   icon: "M8 2.5a1.5 1.5 0 1 0 .01 0M3 12a1.5 1.5 0 1 0 .01 0M13 12a1.5 1.5 0 1 0 .01 0M7.3 5.4 3.8 11.9M8.7 5.4l3.5 6.5M4.6 13.5h6.8",
-  component: Topology,
+  component: lazy(async () => (await import("./topology/topology.tsx")).Topology),
 };
 
 /** The nodes of the network. */

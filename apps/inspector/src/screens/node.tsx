@@ -30,8 +30,9 @@ import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { view } from "../shell/app.ts";
 import { route, updateRoute } from "../shell/route.ts";
-import { matches } from "./topology/filter.ts";
-import { PeerTable } from "./topology/tables.tsx";
+import { matches } from "./nodes/filter.ts";
+import { PeerTable } from "./nodes/node-table.tsx";
+import { WhyNotConnected } from "./nodes/why-not-connected.tsx";
 
 /** Explains that a node is not there. */
 function Absent({ id }: { readonly id: string }) {
@@ -75,6 +76,7 @@ export function NodeScreen() {
           <Memberships peer={peer} />
           <Connections peer={peer} />
           <Dials peer={peer} />
+          <WhyNotConnected id={peer.id} />
         </div>
       )}
     </ScreenFrame>

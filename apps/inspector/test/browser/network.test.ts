@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { nodeShape, useNetwork } from "./rig.ts";
+import { useNetwork } from "./rig.ts";
 
 const network = useNetwork();
 
@@ -108,13 +108,12 @@ describe("what happens in the network", () => {
     await page.context().close();
   });
 
-  it("what was chosen to be drawn stays chosen when a node is selected", async () => {
+  it("a node in the topology leads to its screen, which explains its connection to another node", async () => {
     const { page, faults } = await network.join("?s=topology");
-    await nodeShape(page, "sensor-1").waitFor();
-    await page.getByLabel("Gossip").check();
-    await nodeShape(page, "sensor-1").click();
-    await page.getByRole("complementary", { name: "About sensor-1" }).waitFor();
-    expect(await page.getByLabel("Gossip").isChecked()).toBe(true);
+    await page.getByRole("link", { name: "sensor-1" }).first().click();
+    const why = page.getByRole("region", { name: "Why is it not connected?" });
+    await why.getByRole("combobox").selectOption({ label: "sensor-2" });
+    await why.getByRole("listitem").first().waitFor();
     expect(faults).toEqual([]);
     await page.context().close();
   });

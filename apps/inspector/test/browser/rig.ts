@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import { encodeHex, superjsonText } from "@mosaik/primitives";
-import { chromium, type Locator, type Page } from "playwright";
+import { chromium, type Page } from "playwright";
 import { beforeAll, onTestFailed, onTestFinished } from "vitest";
 import { readPageFile } from "../../../../packages/cli/src/inspector/page-files.ts";
 import { chromiumFlags, findChromium } from "../../../../tooling/scripts/browser/chromium.ts";
@@ -236,14 +236,6 @@ function keep<Made>(make: () => Promise<Made>): () => Promise<Made> {
     made ??= make();
     return made;
   };
-}
-
-/**
- * Finds the shape of a node in the topology graph, which is where a user points. The node's whole element is no use
- * for that, because its centre lies in empty space if the label has moved to a corner.
- */
-export function nodeShape(page: Page, name: string): Locator {
-  return page.locator("g.node", { hasText: name }).locator('path[class^="role-"]');
 }
 
 /** True if screenshots are enabled: `MOSAIK_PICTURES=1`. */

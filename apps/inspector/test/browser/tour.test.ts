@@ -20,7 +20,7 @@ const one = (link: string, name: string, ...shows: string[]): Stop => {
 
 const stops: readonly Stop[] = [
   at("o", "overview", "9 nodes", "aggregator", "Recent events", "/s"),
-  at("t", "topology", "sensor-1", "Streams", "Gossip"),
+  at("t", "topology", "sensor × 3", "readings", "weather.forecast", "replicates", "ledger"),
   at("n", "nodes", "recorder", "Up for"),
   one(
     "aggregator-1",

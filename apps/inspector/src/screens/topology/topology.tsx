@@ -1,141 +1,138 @@
-import type { EdgeKind } from "../../model/edges.ts";
-import { edgeKinds } from "../../model/edges.ts";
-import { peersOf, rolesIn } from "../../model/identity.ts";
-import { ScreenFrame } from "../../parts/states.tsx";
+import { peersOf } from "../../model/identity.ts";
+import { type Column, DataTable } from "../../parts/data-table.tsx";
+import { formatCount, formatRate } from "../../parts/format.ts";
+import { Link, PeerLink } from "../../parts/peer.tsx";
+import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { view } from "../../shell/app.ts";
-import { route, setScreenState, updateRoute } from "../../shell/route.ts";
-import { matches } from "./filter.ts";
-import { Graph } from "./graph.tsx";
-import { byRole, marksOf, singleMax } from "./marks.ts";
-import { SidePanel } from "./side-panel.tsx";
-import { EdgeTable, PeerTable } from "./tables.tsx";
+import { route, setScreenState } from "../../shell/route.ts";
+import { matches } from "../nodes/filter.ts";
+import { diagramOf, flowsAround } from "./diagram.ts";
+import { Drawing, EndLink } from "./drawing.tsx";
+import { type End, type Flow, groupFlows, messageFlows, storageFlows } from "./flows.ts";
+import "./topology.css";
 
-const kindTitles: Readonly<Record<EdgeKind, string>> = {
-  stream: "Streams",
-  group: "Groups",
-  gossip: "Gossip",
-  connection: "Connections",
-};
-const shownAtFirst = "stream,group";
+/** A diagram with more arrows than this is shown as a table: nobody could read it, and its layout would block the page. */
+const arrowsMax = 150;
+/** The most nodes without any flow that are named. */
+const idleMax = 12;
 
-/** The topology of the network, as a graph or as tables. */
+const parts = [
+  { name: "messages", title: "Jobs, events and messages", flowsOf: messageFlows },
+  { name: "storage", title: "Clients and data nodes", flowsOf: storageFlows },
+  { name: "groups", title: "Replicated groups", flowsOf: groupFlows },
+] as const;
+
+/** The flow of data through the network, as drawings or as tables. */
 export function Topology() {
-  const { snapshot, edges, groups } = view.value;
-  const { selected, screenState } = route.value;
-  const layers = (screenState["layers"] ?? shownAtFirst).split(",");
-  const present = peersOf(snapshot, screenState["watchers"] === "1");
-  const peers = [...present, ...view.value.missing].filter(matches);
-  const shown = new Set(peers.map(({ id }) => id));
-  const visible = edges.filter(
-    ({ kind, from, to }) => layers.includes(kind) && shown.has(from) && shown.has(to),
-  );
-  const leaders = new Set(groups.flatMap(({ leader }) => leader ?? []));
+  const { snapshot } = view.value;
+  const { query, screenState } = route.value;
   const isTable = screenState["as"] === "table";
-  const isByRole = screenState["by"] === "role" || (!screenState["by"] && peers.length > singleMax);
-  const marks = marksOf(peers, leaders);
-  const drawn = isByRole ? byRole(marks, visible) : { marks, edges: visible };
-  const select = (id: string, isOther: boolean): void => {
-    const { selected: before, screenState: now } = route.value; // the graph may keep an old version of this function
-    if (isByRole) return updateRoute({ screenState: { ...now, role: id, by: "node" } });
-    if (isOther && before !== "" && id !== before) return setScreenState("other", id);
-    updateRoute({ selected: id === before ? "" : id, screenState: { ...now, other: "" } });
+  const isWanted = (end: End): boolean => {
+    const peer = end.kind === "node" ? snapshot.peers.get(end.id) : undefined;
+    if (peer !== undefined) return matches(peer);
+    return !screenState["role"] && end.name.toLowerCase().includes(query.toLowerCase());
   };
-  return (
-    <ScreenFrame
-      title="Topology"
-      tools={<Tools layers={layers} isTable={isTable} isByRole={isByRole} />}
+  const shown = parts
+    .map(({ flowsOf, ...part }) => ({ ...part, flows: flowsAround(flowsOf(view.value), isWanted) }))
+    .filter(({ flows }) => flows.length > 0);
+  const drawn = new Set(
+    shown.flatMap(({ flows }) => flows.flatMap(({ from, to }) => [from.id, to.id])),
+  );
+  const idle = peersOf(snapshot).filter((peer) => matches(peer) && !drawn.has(peer.id));
+  const toggle = (
+    <button
+      type="button"
+      aria-keyshortcuts="t"
+      onClick={() => setScreenState("as", isTable ? "" : "table")}
     >
-      <div class={`topology ${selected === "" ? "" : "with-panel"}`}>
-        {isTable ? (
-          <div class="stack">
-            <PeerTable peers={peers} selected={selected} onPick={(id) => select(id, false)} />
-            <EdgeTable edges={visible} />
-          </div>
-        ) : (
-          <Graph
-            {...drawn}
-            selected={selected}
-            other={screenState["other"] ?? ""}
-            onSelect={select}
-          />
-        )}
-        {selected !== "" && <SidePanel id={selected} other={screenState["other"] ?? ""} />}
-      </div>
+      {isTable ? "Show as drawings" : "Show as tables"}
+    </button>
+  );
+  return (
+    <ScreenFrame title="Topology" tools={toggle}>
+      {shown.length === 0 && (
+        <Empty title="No flow of data">
+          {query === ""
+            ? "No node has reported that it uses a queue, an event log, shared data, a stream, a topic or a function."
+            : "No node, queue or stream with a flow matches the filter."}
+        </Empty>
+      )}
+      {shown.map((part) => (
+        <Part key={part.name} {...part} isTable={isTable} />
+      ))}
+      {idle.length > 0 && (
+        <section aria-labelledby="idle">
+          <h2 id="idle">Nodes without a known flow</h2>
+          <p class="several">
+            {idle.slice(0, idleMax).map(({ id }) => (
+              <PeerLink key={id} id={id} snapshot={snapshot} />
+            ))}
+            {idle.length > idleMax && <Link screen="node">and {idle.length - idleMax} more</Link>}
+          </p>
+        </section>
+      )}
     </ScreenFrame>
   );
 }
 
-function Tools({
-  layers,
-  isTable,
-  isByRole,
-}: {
-  readonly layers: readonly string[];
+function Part(props: {
+  readonly name: string;
+  readonly title: string;
+  readonly flows: readonly Flow[];
   readonly isTable: boolean;
-  readonly isByRole: boolean;
 }) {
-  const { screenState } = route.value;
-  const roles = rolesIn(view.value.snapshot);
-  const toggle = (kind: EdgeKind): void => {
-    const next = layers.includes(kind) ? layers.filter((each) => each !== kind) : [...layers, kind];
-    setScreenState("layers", next.filter((each) => each !== "").join(",") || "none", "replace");
-  };
+  const { name, title, flows, isTable } = props;
+  const diagram = diagramOf(flows);
+  const isTooLarge = diagram.arrows.length > arrowsMax;
   return (
-    <>
-      <fieldset class="layers">
-        <legend class="unseen">Layers</legend>
-        {edgeKinds.map((kind) => (
-          <label key={kind}>
-            <input type="checkbox" checked={layers.includes(kind)} onChange={() => toggle(kind)} />
-            <svg class="swatch" viewBox="0 0 22 8" aria-hidden="true">
-              <path class={`edge ${kind} calm`} d="M1,4H21" />
-            </svg>
-            {kindTitles[kind]}
-          </label>
-        ))}
-        <label>
-          <input
-            type="checkbox"
-            checked={screenState["watchers"] === "1"}
-            onChange={(event) =>
-              setScreenState("watchers", event.currentTarget.checked ? "1" : "", "replace")
-            }
-          />
-          Inspectors
-        </label>
-        <label>
-          <input
-            type="checkbox"
-            checked={isByRole}
-            onChange={() => setScreenState("by", isByRole ? "node" : "role", "replace")}
-          />
-          By role
-        </label>
-      </fieldset>
-      <label class="unseen" for="role-filter">
-        Role
-      </label>
-      <select
-        id="role-filter"
-        value={screenState["role"] ?? ""}
-        onChange={(event) => setScreenState("role", event.currentTarget.value, "replace")}
-      >
-        <option value="">All roles</option>
-        {roles.map((role) => (
-          <option key={role} value={role}>
-            {role}
-          </option>
-        ))}
-      </select>
-      <button
-        type="button"
-        id="as-table"
-        aria-pressed={isTable}
-        aria-keyshortcuts="t"
-        onClick={() => setScreenState("as", isTable ? "" : "table")}
-      >
-        {isTable ? "Graph" : "Table"}
-      </button>
-    </>
+    <section class="topology">
+      <h2>{title}</h2>
+      {isTooLarge && !isTable && (
+        <p class="hint">
+          {formatCount(diagram.arrows.length)} arrows are too many to draw. Filter by the name of a
+          node, a queue or a stream.
+        </p>
+      )}
+      {isTable || isTooLarge ? (
+        <DataTable
+          name={name}
+          caption={title}
+          columns={columns}
+          rows={rowsOf(flows)}
+          keyOf={keyOf}
+        />
+      ) : (
+        <Drawing diagram={diagram} label={title} />
+      )}
+    </section>
   );
 }
+
+const keyOf = ({ from, to }: Flow): string => `${from.id} ${to.id}`;
+
+/** Each member of a consumer group brings the same flow from the log to the group. A report wins over an offer. */
+function rowsOf(flows: readonly Flow[]): Flow[] {
+  return [...Map.groupBy(flows, keyOf).values()].flatMap((same) => same.slice(0, 1));
+}
+
+function endColumn(name: "from" | "to", title: string): Column<Flow> {
+  const cell = ({ [name]: end }: Flow) => (
+    <span>
+      <EndLink end={end} /> <small>{end.kind === "node" ? end.part : end.kind}</small>
+    </span>
+  );
+  return { name, title, by: (flow) => flow[name].name, cell };
+}
+
+const columns: readonly Column<Flow>[] = [
+  endColumn("from", "From"),
+  endColumn("to", "To"),
+  { name: "verb", title: "The node", by: ({ verb }) => verb, cell: ({ verb }) => verb },
+  {
+    name: "rate",
+    title: "Rate",
+    numeric: true,
+    by: ({ perSecond = -1 }) => perSecond,
+    cell: ({ perSecond }) => formatRate(perSecond),
+  },
+];

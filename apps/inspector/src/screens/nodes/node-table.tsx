@@ -2,13 +2,12 @@ import { GroupsSection } from "@mosaik/groups";
 import { StreamsSection } from "@mosaik/streams";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
 import { formatSpan } from "mosaik/internal";
-import type { Edge } from "../../model/edges.ts";
 import { goneCode, nameOf, roleOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
 import { type Column, DataTable } from "../../parts/data-table.tsx";
-import { formatDateTime, formatRate, formatRtt } from "../../parts/format.ts";
-import { PeerLink, peerColumn } from "../../parts/peer.tsx";
-import { Id, SafeText } from "../../parts/text.tsx";
+import { formatDateTime } from "../../parts/format.ts";
+import { PeerLink } from "../../parts/peer.tsx";
+import { Id } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";
 
 function countOf(record: object | undefined): number {
@@ -93,51 +92,6 @@ export function PeerTable({
       keyOf={({ id }) => id}
       isSelected={({ id }) => id === selected}
       onPick={({ id }) => onPick(id)}
-    />
-  );
-}
-
-const edgeColumns: readonly Column<Edge>[] = [
-  peerColumn("from", "From"),
-  peerColumn("to", "To"),
-  {
-    name: "kind",
-    title: "Kind",
-    by: ({ kind }) => kind,
-    cell: ({ kind, relayed, inferred }) =>
-      `${kind}${relayed ? ", relayed" : ""}${inferred ? ", inferred" : ""}`,
-  },
-  {
-    name: "of",
-    title: "Of",
-    by: ({ of }) => of,
-    cell: ({ of }) => <SafeText text={of} max={40} />,
-  },
-  {
-    name: "rate",
-    title: "Items",
-    numeric: true,
-    by: ({ itemsPerSecond }) => itemsPerSecond ?? -1,
-    cell: ({ itemsPerSecond, kind }) => (kind === "stream" ? formatRate(itemsPerSecond) : ""),
-  },
-  {
-    name: "rtt",
-    title: "Round trip",
-    numeric: true,
-    by: ({ rttMs }) => rttMs ?? -1,
-    cell: ({ rttMs }) => (rttMs === undefined ? "" : formatRtt(rttMs)),
-  },
-];
-
-/** A table of edges. */
-export function EdgeTable({ edges }: { readonly edges: readonly Edge[] }) {
-  return (
-    <DataTable
-      name="edges"
-      caption="Edges"
-      columns={edgeColumns}
-      rows={edges}
-      keyOf={({ kind, from, to, of }) => `${kind} ${from} ${to} ${of}`}
     />
   );
 }

@@ -1,0 +1,84 @@
+import { sumOf } from "mosaik/internal";
+import type { Channel, End, Flow, NodeEnd } from "./flows.ts";
+
+/** A channel, or the nodes that are drawn as one because they are instances of one program. */
+export type Box =
+  | { readonly key: string; readonly channel: Channel }
+  | { readonly key: string; readonly nodes: readonly [NodeEnd, ...NodeEnd[]] };
+
+/** All flows from one box to another. */
+export interface Arrow {
+  readonly key: string;
+  readonly from: string;
+  readonly to: string;
+  readonly verb: string;
+  /** The sum of the rates that are known. */
+  readonly perSecond: number | undefined;
+  readonly isUncertain: boolean;
+}
+
+/** Boxes and arrows in a fixed order, so that the same network is always drawn in the same way. */
+export interface Diagram {
+  readonly boxes: readonly Box[];
+  readonly arrows: readonly Arrow[];
+}
+
+/** The key of the box in which an end is drawn. */
+export function boxKeyOf(end: End): string {
+  return end.kind === "node" ? `node ${end.box}` : end.id;
+}
+
+const order = new Intl.Collator("en", { numeric: true }).compare;
+
+/** Merges the nodes of each box, and their flows. Its size depends on the number of programs, not of nodes. */
+export function diagramOf(flows: readonly Flow[]): Diagram {
+  const ends = Map.groupBy(
+    flows.flatMap(({ from, to }) => [from, to]),
+    boxKeyOf,
+  );
+  const boxes = [...ends].flatMap(([key, all]): Box[] => {
+    const distinct = [...new Map(all.map((end) => [end.id, end])).values()];
+    const [first, ...others] = distinct.sort((a, b) => order(a.name, b.name));
+    if (first === undefined) return [];
+    if (first.kind !== "node") return [{ key, channel: first }];
+    return [{ key, nodes: [first, ...others.filter((end) => end.kind === "node")] }];
+  });
+  const parallel = Map.groupBy(flows, ({ from, to }) =>
+    JSON.stringify([boxKeyOf(from), boxKeyOf(to)]),
+  );
+  const arrows = [...parallel].flatMap(([key, all]): Arrow[] => {
+    const [first] = all;
+    if (first === undefined) return [];
+    return [
+      {
+        key,
+        from: boxKeyOf(first.from),
+        to: boxKeyOf(first.to),
+        verb: first.verb,
+        perSecond: sumOf(all.map(({ perSecond }) => perSecond)),
+        isUncertain: all.every(({ isUncertain }) => isUncertain === true),
+      },
+    ];
+  });
+  const byKey = (a: { key: string }, b: { key: string }): number => order(a.key, b.key);
+  // Work begins at the programs that take none, so they come first. A topic mostly carries news back to them.
+  const taking = new Set(
+    flows.flatMap(({ from, to }) => (from.kind === "topic" ? [] : [boxKeyOf(to)])),
+  );
+  const rank = (box: Box): number => ("channel" in box ? 2 : Number(taking.has(box.key)));
+  return {
+    boxes: boxes.sort((a, b) => rank(a) - rank(b) || byKey(a, b)),
+    arrows: arrows.sort(byKey),
+  };
+}
+
+/** The flows of the ends that match, and the other flows of their channels, which say where the data comes from or goes. */
+export function flowsAround(flows: readonly Flow[], isWanted: (end: End) => boolean): Flow[] {
+  const wanted = flows.filter(({ from, to }) => isWanted(from) || isWanted(to));
+  const ends = wanted.flatMap(({ from, to }) => [from, to]);
+  const channels = new Set(ends.flatMap(({ kind, id }) => (kind === "node" ? [] : [id])));
+  const direct = new Set(wanted);
+  return flows.filter(
+    (flow) => direct.has(flow) || channels.has(flow.from.id) || channels.has(flow.to.id),
+  );
+}

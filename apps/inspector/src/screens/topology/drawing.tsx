@@ -1,0 +1,215 @@
+import { useSignal } from "@preact/signals";
+import { useId, useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { sanitize } from "../../model/sanitize.ts";
+import { formatRate } from "../../parts/format.ts";
+import { Link } from "../../parts/peer.tsx";
+import type { Arrow, Box, Diagram } from "./diagram.ts";
+import type { End } from "./flows.ts";
+import { layOut, type Outline, type Size } from "./layout.ts";
+
+/** The most nodes that a box names. */
+const namesMax = 4;
+/** The height of a line in a box, and the most width of a box, in pixels. Longer names end with an ellipsis. */
+const lineHeight = 18;
+const boxWidthMax = 220;
+/** A drawing shrinks to this share of its size to fit the page. Text would be unreadable below it, so it then scrolls. */
+const scaleMin = 0.8;
+
+/** A diagram as a drawing. It runs from left to right, or from top to bottom if only that fits the page. */
+export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonly label: string }) {
+  const frame = useRef<HTMLDivElement>(null);
+  const room = useSignal(0);
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(() => {
+      room.value = frame.current?.clientWidth ?? 0;
+    });
+    if (frame.current !== null) observer.observe(frame.current);
+    return () => observer.disconnect();
+  }, []);
+  const boxes = diagram.boxes.map((box) => ({ box, ...sizeOf(box) }));
+  const outline = {
+    boxes: boxes.map(({ box, ...size }) => ({ key: box.key, ...size })),
+    arrows: diagram.arrows.map(({ key, from, to, verb }) => ({
+      key,
+      from,
+      to,
+      ...labelSizeOf(verb),
+    })),
+  } satisfies Omit<Outline, "direction">;
+  const layouts = useMemo(
+    () =>
+      [layOut({ ...outline, direction: "LR" }), layOut({ ...outline, direction: "TB" })] as const,
+    [JSON.stringify(outline)],
+  );
+  const [across, down] = layouts;
+  const layout =
+    across.width * scaleMin <= room.value || across.width <= down.width ? across : down;
+  const scale = Math.max(scaleMin, Math.min(1, room.value / layout.width));
+  const pointed = useSignal("");
+  const toneOf = ({ from, to }: Arrow): string => {
+    if (!layout.boxes.has(pointed.value)) return "";
+    return from === pointed.value || to === pointed.value ? "near" : "far";
+  };
+  const head = useId();
+  return (
+    <div ref={frame} class="drawing" role="region" aria-label={label} tabIndex={0}>
+      <svg
+        role="presentation"
+        viewBox={`0 0 ${layout.width} ${layout.height}`}
+        width={Math.floor(layout.width * scale)}
+        height={Math.floor(layout.height * scale)}
+      >
+        <marker
+          id={head}
+          viewBox="0 0 8 8"
+          refX="8"
+          refY="4"
+          markerWidth="8"
+          markerHeight="8"
+          markerUnits="userSpaceOnUse"
+          orient="auto"
+        >
+          <path d="M0,0.5 8,4 0,7.5z" />
+        </marker>
+        {diagram.arrows.map((arrow) => (
+          <path
+            key={arrow.key}
+            class={`arrow ${arrow.isUncertain ? "uncertain" : ""} ${arrow.perSecond ? "busy" : ""} ${toneOf(arrow)}`}
+            d={layout.arrows.get(arrow.key)?.path}
+            marker-end={`url(#${head})`}
+          />
+        ))}
+        {diagram.arrows.map((arrow) => {
+          const { x = 0, y = 0 } = layout.arrows.get(arrow.key)?.label ?? {};
+          const { width, height } = labelSizeOf(arrow.verb);
+          return (
+            arrow.verb !== "" && (
+              <g
+                key={arrow.key}
+                class={`caption ${toneOf(arrow)}`}
+                transform={`translate(${x},${y})`}
+                aria-hidden="true"
+              >
+                <rect x={-width / 2} y={-height / 2} width={width} height={height} rx="4" />
+                <text y={arrow.perSecond === undefined ? 4 : -3}>{arrow.verb}</text>
+                {arrow.perSecond !== undefined && (
+                  <text class="rate" y="11">
+                    {formatRate(arrow.perSecond)}
+                  </text>
+                )}
+              </g>
+            )
+          );
+        })}
+        {boxes.map(({ box, width, height }) => {
+          const { x = 0, y = 0 } = layout.boxes.get(box.key) ?? {};
+          const point = (key: string) => () => {
+            pointed.value = key;
+          };
+          return (
+            <foreignObject
+              key={box.key}
+              x={x - width / 2}
+              y={y - height / 2}
+              width={width}
+              height={height}
+              onPointerEnter={point(box.key)}
+              onPointerLeave={point("")}
+            >
+              <BoxContent box={box} />
+            </foreignObject>
+          );
+        })}
+      </svg>
+    </div>
+  );
+}
+
+/** The lines of a box: what it is, its title, and the nodes in it if there are several. */
+function linesOf(box: Box) {
+  if ("channel" in box)
+    return { kind: box.channel.kind, title: sanitize(box.channel.name, 60), named: [], more: 0 };
+  const { nodes } = box;
+  const [{ part, name, program }] = nodes;
+  const unseen = nodes.filter(({ state }) => state === "unseen").length;
+  const hidden = unseen === nodes.length ? "not inspected" : `${unseen} not inspected`;
+  const kind = [part, unseen > 0 ? hidden : undefined].filter(Boolean).join(", ");
+  if (nodes.length === 1) return { kind, title: name, named: [], more: 0 };
+  const named = nodes.length > namesMax ? nodes.slice(0, namesMax - 1) : nodes;
+  return { kind, title: `${program} × ${nodes.length}`, named, more: nodes.length - named.length };
+}
+
+function BoxContent({ box }: { readonly box: Box }) {
+  const { kind, title, named, more } = linesOf(box);
+  const first = "channel" in box ? box.channel : box.nodes[0];
+  const tone =
+    first.kind === "node"
+      ? first.state === "missing"
+        ? "missing"
+        : ""
+      : first.kind.replace(" ", "-");
+  return (
+    <div class={`box ${first.kind === "node" ? "nodes" : "channel"} is-${tone}`}>
+      {kind !== "" && <small>{kind}</small>}
+      <strong title={title}>
+        {named.length === 0 ? <EndLink end={first} /> : <bdi>{title}</bdi>}
+      </strong>
+      {named.map((node) => (
+        <span key={node.id} title={node.name}>
+          <EndLink end={node} />
+        </span>
+      ))}
+      {more > 0 && first.kind === "node" && (
+        <span>
+          <Link screen="node" to={{ query: first.program }}>
+            and {more} more
+          </Link>
+        </span>
+      )}
+    </div>
+  );
+}
+
+/** The name of a node or a channel, as a link to its screen if it has one. */
+export function EndLink({ end }: { readonly end: End }) {
+  const name = <bdi>{sanitize(end.name, 60)}</bdi>;
+  const address = end.kind === "node" ? { screen: "node", selected: end.id } : end.address;
+  if (address === undefined) return name;
+  const screenState = "group" in address && address.group ? { group: address.group } : {};
+  return (
+    <Link screen={address.screen} to={{ selected: address.selected, screenState }}>
+      {name}
+    </Link>
+  );
+}
+
+// The sizes and fonts below are those of topology.css.
+
+function sizeOf(box: Box): Size {
+  const { kind, title, named, more } = linesOf(box);
+  const small = [kind, ...named.map(({ name }) => name), more > 0 ? `and ${more} more` : ""].filter(
+    Boolean,
+  );
+  const widest = Math.max(
+    widthOf(title, "600 14px"),
+    ...small.map((line) => widthOf(line, "12px")),
+  );
+  return {
+    width: Math.min(boxWidthMax, widest + 26),
+    height: (1 + small.length) * lineHeight + 16,
+  };
+}
+
+function labelSizeOf(verb: string): Size {
+  if (verb === "") return { width: 1, height: 1 };
+  return { width: Math.max(widthOf(verb, "11px"), widthOf("000.0K/s", "11px")) + 4, height: 30 };
+}
+
+const ruler = document.createElement("canvas").getContext("2d");
+const fontFamily = getComputedStyle(document.body).fontFamily;
+
+function widthOf(text: string, font: string): number {
+  if (ruler === null) return boxWidthMax;
+  ruler.font = `${font} ${fontFamily}`;
+  return Math.ceil(ruler.measureText(text).width);
+}

@@ -1,0 +1,178 @@
+import { expect, it } from "vitest";
+import type { Fact } from "../../model/fact.ts";
+import { applyFacts, emptySnapshot } from "../../model/snapshot.ts";
+import { View } from "../../model/view.ts";
+import { diagramOf, flowsAround } from "./diagram.ts";
+import { type Flow, messageFlows, storageFlows } from "./flows.ts";
+import { layOut } from "./layout.ts";
+
+function node(name: string, tags: readonly string[] = [], offers = {}): Fact {
+  const entry = { tags: [...tags, `name=${name}`], addresses: [], offers, signedAt: 0 };
+  return { at: 1, kind: "entry", peer: name, entry };
+}
+
+function section(peer: string, name: string, to: object, at = 1_000): Fact {
+  return { at, kind: "section", peer, name, delta: { to } } as Fact; // a section's value is plain
+}
+
+function client(peer: string, flows: readonly object[], at?: number): Fact {
+  const all = flows.map((flow) => ({ kind: "queue", added: 0, taken: 0, workers: 0, ...flow }));
+  const report = { state: "served", dataNode: "db-1", reads: 0, writes: 0, flows: all };
+  return section(peer, "keyspace.client", report, at);
+}
+
+function refusing(peer: string): Fact {
+  return { at: 1, kind: "access", peer, access: { state: "failed", code: "NOT_ALLOWED", why: "" } };
+}
+
+/** The report of `db-1` about a key space whose third voter is lost. */
+function keyspace(differs: object = {}): Fact {
+  const member = (peer: string, bonded: boolean) => [
+    peer,
+    { peer, name: peer, kind: "data", voting: true, bonded },
+  ];
+  const members = Object.fromEntries([
+    member("db-1", true),
+    member("db-2", true),
+    member("db-3", false),
+  ]);
+  const progress = {
+    term: 1,
+    lastIndex: 9,
+    commit: 9,
+    applied: 9,
+    lag: 0,
+    observers: 0,
+    version: 1,
+  };
+  const state = {
+    state: "running",
+    role: "leader",
+    online: true,
+    durable: true,
+    preference: "normal",
+  };
+  const identity = {
+    machine: "mosaik/keyspace",
+    me: "db-1",
+    instance: "i",
+    conflicts: [],
+    alarms: [],
+  };
+  return section("db-1", "groups", {
+    g: { ...identity, ...state, ...progress, members, ...differs },
+  });
+}
+
+const viewOf = (...facts: Fact[]): View => new View(applyFacts(emptySnapshot, facts), []);
+
+const describe = (flows: readonly Flow[]): string[] =>
+  flows
+    .map(({ from, to, isUncertain }) => `${from.name} ${isUncertain ? "⇢" : "→"} ${to.name}`)
+    .sort();
+
+const shop = [
+  node("web-1"),
+  node("worker-1"),
+  client("web-1", [
+    { name: "orders", added: 1 },
+    { name: "payments", kind: "event-log", added: 1 },
+  ]),
+  client("worker-1", [
+    { name: "orders", workers: 1 },
+    { name: "payments#billing", workers: 1 },
+  ]),
+];
+
+it("jobs flow through their queue, and events through their log and its consumer group", () => {
+  expect(describe(messageFlows(viewOf(...shop)))).toEqual([
+    "billing → worker-1",
+    "orders → worker-1",
+    "payments → billing",
+    "web-1 → orders",
+    "web-1 → payments",
+  ]);
+});
+
+it("a filter keeps both ends of the channels that match", () => {
+  const flows = flowsAround(messageFlows(viewOf(...shop)), ({ name }) => name === "orders");
+  expect(describe(flows)).toEqual(["orders → worker-1", "web-1 → orders"]);
+});
+
+it("a tool is not drawn, although it is a client that adds jobs", () => {
+  const view = viewOf(node("me", ["inspector"]), client("me", [{ name: "orders", added: 1 }]));
+  expect([...messageFlows(view), ...storageFlows(view)]).toEqual([]);
+});
+
+it("500 nodes of two programs are two boxes, and their rates are added up", () => {
+  const facts = Array.from({ length: 250 }, (_, at) => [
+    node(`web-7d9f8-x${at}`),
+    client(`web-7d9f8-x${at}`, [{ name: "orders", added: 10 }], 1_000),
+    client(`web-7d9f8-x${at}`, [{ name: "orders", added: 14 }], 3_000),
+    node(`host-${at}`, ["worker"]),
+    client(`host-${at}`, [{ name: "orders", workers: 1 }]),
+  ]);
+  const { boxes, arrows } = diagramOf(messageFlows(viewOf(...facts.flat())));
+  expect(boxes.map(({ key }) => key)).toEqual(["node web", "node worker", "queue orders"]);
+  expect(arrows).toMatchObject([
+    { verb: "adds", perSecond: 500 },
+    { verb: "takes", perSecond: undefined },
+  ]);
+});
+
+it("a node that cannot be inspected is drawn from its offers and from the connections of its data node", () => {
+  const protocols = {
+    "/mosaik/keyspace/1": { links: 1, bytesSent: 1, bytesReceived: 1, backlogBytes: 0 },
+  };
+  const connection = {
+    direction: "inbound",
+    address: "a",
+    path: "direct",
+    rttMs: 1,
+    since: 1,
+    protocols,
+  };
+  const view = viewOf(
+    node("db-1"),
+    keyspace({ leader: "db-1" }),
+    section("db-1", "connections", { dark: connection }),
+    node("dark", [], { "stream.producer": ["0123456789"] }),
+    refusing("dark"),
+  );
+  expect(describe(messageFlows(view))).toEqual(["dark ⇢ 01234567…"]);
+  expect(describe(storageFlows(view))).toEqual(["dark ⇢ db-1", "db-1 → db-2", "db-1 ⇢ db-3"]);
+});
+
+it("the data nodes stay in the picture while they have no leader", () => {
+  const flows = storageFlows(viewOf(node("db-1"), keyspace({ role: "follower" })));
+  expect(flows.map(({ to }) => to)).toMatchObject([
+    { name: "db-1", state: "seen" },
+    { name: "db-2", state: "seen" },
+    { name: "db-3", state: "missing" },
+  ]);
+});
+
+it("a cycle begins at the program that adds the jobs, even if a topic leads back to it", () => {
+  const topic = { name: "done", kind: "topic" };
+  const published = { t: { ...topic, published: 1, dropped: 0, subscribers: {} } };
+  const subscribed = {
+    t: { ...topic, subscriptions: 1, patterns: 1, received: 1, publishers: {} },
+  };
+  const view = viewOf(
+    node("web"),
+    node("a-worker"),
+    client("web", [{ name: "orders", added: 1 }]),
+    client("a-worker", [{ name: "orders", workers: 1 }]),
+    section("web", "topics", { published: {}, subscribed }),
+    section("a-worker", "topics", { published, subscribed: {} }),
+  );
+  const diagram = diagramOf(messageFlows(view));
+  const size = { width: 80, height: 40 };
+  const { boxes } = layOut({
+    direction: "LR",
+    boxes: diagram.boxes.map((box) => ({ ...box, ...size })),
+    arrows: diagram.arrows.map((arrow) => ({ ...arrow, ...size })),
+  });
+  const leftToRight = [...boxes].sort(([, a], [, b]) => a.x - b.x).map(([key]) => key);
+  expect(leftToRight).toEqual(["node web", "queue orders", "node a-worker", "topic t"]);
+});

@@ -1,0 +1,331 @@
+import { givenName } from "@mosaik/primitives";
+import { type ClientFlow, ClientSection, keyspaceMachineName, parseGroupName } from "@mosaik/store";
+import { TopicsSection } from "@mosaik/streams/topics";
+import { ConnectionsSection } from "@mosaik/transport/advanced";
+import { type ObservedGroup, type ObservedMember, perSecond, sumOf } from "mosaik/internal";
+import { nameOf, peerIn, peersOf, roleOf, tagsOf } from "../../model/identity.ts";
+import { sanitize } from "../../model/sanitize.ts";
+import { earlierOf, type Peer, type Snapshot, sectionOf } from "../../model/snapshot.ts";
+import type { View } from "../../model/view.ts";
+
+/** Something that data passes through on its way from one node to another. */
+export interface Channel {
+  readonly kind:
+    | "queue"
+    | "event log"
+    | "consumer group"
+    | "stream"
+    | "topic"
+    | "function"
+    | "group";
+  /** Unique among all channels. */
+  readonly id: string;
+  readonly name: string;
+  /** Where its own screen is, if it has one. */
+  readonly address?: {
+    readonly screen: string;
+    readonly selected: string;
+    readonly group?: string;
+  };
+}
+
+/** A node at one end of a flow. */
+export interface NodeEnd {
+  readonly kind: "node";
+  readonly id: string;
+  readonly name: string;
+  /** The name that it shares with the other instances of its program, such as `worker`. */
+  readonly program: string;
+  /** What it is in this diagram, such as `leader`, if that is not obvious. */
+  readonly part?: string;
+  /** Nodes with the same box are drawn as one. */
+  readonly box: string;
+  /** `unseen` if it cannot be inspected, and `missing` if it is a member that its group has lost. */
+  readonly state: "seen" | "unseen" | "missing";
+}
+
+/** One end of a flow. */
+export type End = Channel | NodeEnd;
+
+/** Data that goes from one end to the other. */
+export interface Flow {
+  readonly from: End;
+  readonly to: End;
+  /** What the node does, such as `adds`. It is empty if the ends say it all. */
+  readonly verb: string;
+  /** It is `undefined` until there are two reports to compare, and for nodes that cannot be inspected. */
+  readonly perSecond?: number | undefined;
+  /** True if the node did not report the flow itself, or if the flow has stopped because the node is missing. */
+  readonly isUncertain?: boolean;
+}
+
+/** The name of a node's program: its role, or else its name without the number of the instance, or else its script. */
+export function programOf(peer: Peer | undefined): string {
+  const role = roleOf(peer);
+  if (role !== "node") return role;
+  const tags = tagsOf(peer);
+  const stem = givenName(tags)?.replace(/[-_.][a-z]*\d.*$|\d+$/i, "");
+  const script = tags.find((tag) => tag.startsWith("process="))?.replace(/^process=|@.*$/g, "");
+  return sanitize(stem || script || role, 24);
+}
+
+function nodeEnd(snapshot: Snapshot, id: string): NodeEnd {
+  const peer = peerIn(snapshot, id);
+  const program = programOf(peer);
+  const state = peer?.access?.state === "failed" ? "unseen" : "seen";
+  return { kind: "node", id, name: nameOf(peer, id), program, box: program, state };
+}
+
+/** The flows of jobs, events, items of streams, messages of topics and calls of functions. Tools have none. */
+export function messageFlows(view: View): Flow[] {
+  const { snapshot } = view;
+  const peers = peersOf(snapshot);
+  const present = new Set(peers.map(({ id }) => id));
+  const reported = [
+    ...peers.flatMap((peer) => storedFlows(snapshot, peer)),
+    ...streamFlows(view),
+    ...peers.flatMap((peer) => topicFlows(snapshot, peer)),
+    ...functionFlows(view),
+  ].filter(({ from, to }) =>
+    [from, to].every(({ kind, id }) => kind !== "node" || present.has(id)),
+  );
+  const ends = reported.flatMap(({ from, to }) => [from, to]);
+  const channels = new Map(ends.map((end) => [end.id, end]));
+  const unseen = peers.filter(({ access }) => access?.state === "failed");
+  return [...reported, ...unseen.flatMap((peer) => offeredFlows(snapshot, peer, channels))];
+}
+
+function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
+  const node = nodeEnd(snapshot, peer.id);
+  const earlier = earlierOf(peer, ClientSection);
+  const before = new Map(earlier?.value.flows.map((flow) => [flow.name, flow]));
+  return (sectionOf(peer, ClientSection)?.flows ?? []).flatMap((flow) => {
+    const rate = (counter: "added" | "taken"): number | undefined =>
+      perSecond(flow[counter], before.get(flow.name)?.[counter], earlier?.elapsedMs);
+    const channel = storedChannel(flow);
+    const isLog = flow.kind === "event-log";
+    const flows: Flow[] = [];
+    if (flow.added > 0)
+      flows.push({
+        from: node,
+        to: channel,
+        verb: isLog ? "appends" : "adds",
+        perSecond: rate("added"),
+      });
+    if (isLog ? flow.taken > 0 : flow.workers > 0)
+      flows.push({
+        from: channel,
+        to: node,
+        verb: isLog ? "reads" : "takes",
+        perSecond: rate("taken"),
+      });
+    const log = parseGroupName(flow.name)?.log;
+    if (log !== undefined && flow.workers > 0)
+      flows.push({ from: storedChannel({ name: log, kind: "event-log" }), to: channel, verb: "" });
+    return flows;
+  });
+}
+
+function storedChannel({ name, kind }: Pick<ClientFlow, "name" | "kind">): Channel {
+  const id = `${kind} ${name}`;
+  if (kind === "event-log")
+    return { kind: "event log", id, name, address: { screen: "logs", selected: name } };
+  const names = parseGroupName(name);
+  if (names === undefined)
+    return { kind: "queue", id, name, address: { screen: "queues", selected: name } };
+  const { log, group } = names;
+  return {
+    kind: "consumer group",
+    id,
+    name: group,
+    address: { screen: "logs", selected: log, group },
+  };
+}
+
+function streamFlows({ snapshot, streams }: View): Flow[] {
+  return streams.flatMap(({ id, name, producers, consumers, subscriptions }) => {
+    const address = { screen: "streams", selected: id };
+    const stream: Channel = { kind: "stream", id: `stream ${id}`, name, address };
+    const flows = producers.map(({ peer, itemsPerSecond }): Flow => {
+      return {
+        from: nodeEnd(snapshot, peer),
+        to: stream,
+        verb: "produces",
+        perSecond: itemsPerSecond,
+      };
+    });
+    // Only the producers know the rate of a consumer, and its group. One without producers is still waiting for items.
+    const byConsumer = Map.groupBy(subscriptions, ({ consumer }) => consumer);
+    for (const peer of new Set([...byConsumer.keys(), ...consumers.map(({ peer }) => peer)])) {
+      const to = nodeEnd(snapshot, peer);
+      const own = byConsumer.get(peer) ?? [];
+      if (own.length === 0) flows.push({ from: stream, to, verb: "consumes" });
+      for (const [group, its] of Map.groupBy(own, ({ group }) => group)) {
+        const from: Channel =
+          group === undefined
+            ? stream
+            : { kind: "consumer group", id: `${stream.id} ${group}`, name: group, address };
+        if (from !== stream) flows.push({ from: stream, to: from, verb: "" });
+        flows.push({
+          from,
+          to,
+          verb: "consumes",
+          perSecond: sumOf(its.map((one) => one.itemsPerSecond)),
+        });
+      }
+    }
+    return flows;
+  });
+}
+
+function topicFlows(snapshot: Snapshot, peer: Peer): Flow[] {
+  const node = nodeEnd(snapshot, peer.id);
+  const { published = {}, subscribed = {} } = sectionOf(peer, TopicsSection) ?? {};
+  const { value: before, elapsedMs } = earlierOf(peer, TopicsSection) ?? {};
+  const topic = (id: string, name: string): Channel => ({ kind: "topic", id: `topic ${id}`, name });
+  return [
+    ...Object.entries(published).map(([id, { name, published: count }]) => ({
+      from: node,
+      to: topic(id, name),
+      verb: "publishes",
+      perSecond: perSecond(count, before?.published[id]?.published, elapsedMs),
+    })),
+    ...Object.entries(subscribed).map(([id, { name, received }]) => ({
+      from: topic(id, name),
+      to: node,
+      verb: "receives",
+      perSecond: perSecond(received, before?.subscribed[id]?.received, elapsedMs),
+    })),
+  ];
+}
+
+function functionFlows({ snapshot, functions }: View): Flow[] {
+  return functions.flatMap(({ id, name, callers, handlers }) => {
+    const address = { screen: "functions", selected: id };
+    const channel: Channel = { kind: "function", id: `function ${id}`, name, address };
+    return [
+      ...callers.map(({ caller, callsPerSecond }) => {
+        return {
+          from: nodeEnd(snapshot, caller),
+          to: channel,
+          verb: "calls",
+          perSecond: callsPerSecond,
+        };
+      }),
+      ...handlers.map(({ handler, callsPerSecond }) => {
+        return {
+          from: channel,
+          to: nodeEnd(snapshot, handler),
+          verb: "serves",
+          perSecond: callsPerSecond,
+        };
+      }),
+    ];
+  });
+}
+
+const offers = [
+  { offer: "stream.producer", kind: "stream", verb: "produces", isSource: true },
+  { offer: "stream.consumer", kind: "stream", verb: "consumes", isSource: false },
+  { offer: "topic.publisher", kind: "topic", verb: "publishes", isSource: true },
+  { offer: "topic.subscriber", kind: "topic", verb: "receives", isSource: false },
+  { offer: "function.handler", kind: "function", verb: "serves", isSource: false },
+] as const;
+
+/** What the catalog says about a node that cannot be inspected. It has only ids, so other nodes supply the names. */
+function offeredFlows(snapshot: Snapshot, peer: Peer, known: ReadonlyMap<string, End>): Flow[] {
+  const node = nodeEnd(snapshot, peer.id);
+  return offers.flatMap(({ offer, kind, verb, isSource }) =>
+    (peer.entry?.offers[offer] ?? []).map((digest) => {
+      const id = `${kind} ${digest}`;
+      const channel = known.get(id) ?? { kind, id, name: `${digest.slice(0, 8)}…` };
+      const [from, to] = isSource ? [node, channel] : [channel, node];
+      return { from, to, verb, isUncertain: true };
+    }),
+  );
+}
+
+/** The requests of clients to their data nodes, and the replication between the data nodes. */
+export function storageFlows({ snapshot, groups }: View): Flow[] {
+  const group = groups.find(({ name }) => name === keyspaceMachineName);
+  const members = new Map(group?.members.map((member) => [member.peer, member]));
+  const dataNode = (id: string): NodeEnd => {
+    const member = members.get(id);
+    if (group === undefined || member === undefined)
+      return { ...nodeEnd(snapshot, id), part: "data node", box: id };
+    const end = memberEnd(snapshot, group, member);
+    // There are few voters, and each of them matters. A fleet that keeps its data in memory has many spares.
+    return { ...end, part: `data node, ${end.part}`, box: member.voting ? id : end.box };
+  };
+  // A client that cannot be inspected still shows in the connections of its data node.
+  const linkedTo = (client: string): string | undefined =>
+    [...members.keys()].find((id) => {
+      const { protocols = {} } =
+        sectionOf(snapshot.peers.get(id), ConnectionsSection)?.[client] ?? {};
+      return Object.entries(protocols).some(
+        ([name, { links }]) => links > 0 && name.startsWith("/mosaik/keyspace/"),
+      );
+    });
+  const requests = peersOf(snapshot).flatMap((peer): Flow[] => {
+    const now = sectionOf(peer, ClientSection);
+    const isUncertain = peer.access?.state === "failed" && !members.has(peer.id);
+    const used = isUncertain ? linkedTo(peer.id) : now?.dataNode;
+    if (used === undefined) return [];
+    const { value: before, elapsedMs } = earlierOf(peer, ClientSection) ?? {};
+    const rate =
+      now && perSecond(now.reads + now.writes, before && before.reads + before.writes, elapsedMs);
+    const [client, to] = [nodeEnd(snapshot, peer.id), dataNode(used)];
+    const from = { ...client, part: "client", box: `${client.program} using ${to.box}` };
+    return [{ from, to, verb: "requests", perSecond: rate, isUncertain }];
+  });
+  if (group === undefined) return requests;
+  const { leader, commitsPerSecond } = group;
+  // Without a leader nothing is replicated, but the data nodes must not vanish when they are needed most.
+  const source: End = leader === undefined ? groupChannel(group, "no leader") : dataNode(leader);
+  const followers = group.members.filter(({ peer }) => peer !== leader);
+  return [
+    ...requests,
+    ...followers.map(({ peer, bonded }) => {
+      const isFlowing = bonded && leader !== undefined;
+      const flow = { from: source, to: dataNode(peer), isUncertain: !isFlowing };
+      return isFlowing
+        ? { ...flow, verb: "replicates", perSecond: commitsPerSecond }
+        : { ...flow, verb: "" };
+    }),
+  ];
+}
+
+/** The commands of the application's own groups, from each leader to the other members. */
+export function groupFlows({ snapshot, groups }: View): Flow[] {
+  const own = groups.filter(({ name }) => name !== keyspaceMachineName);
+  return own.flatMap((group) => {
+    const channel = groupChannel(group, group.name);
+    return group.members.map((member): Flow => {
+      const node = memberEnd(snapshot, group, member);
+      return member.peer === group.leader
+        ? { from: node, to: channel, verb: "commits", perSecond: group.commitsPerSecond }
+        : { from: channel, to: node, verb: "", isUncertain: !member.bonded };
+    });
+  });
+}
+
+function groupChannel({ id }: ObservedGroup, name: string): Channel {
+  return { kind: "group", id: `group ${id}`, name, address: { screen: "groups", selected: id } };
+}
+
+function memberEnd(snapshot: Snapshot, { leader }: ObservedGroup, member: ObservedMember): NodeEnd {
+  const { peer, kind, voting, bonded, own, isReplaced } = member;
+  const node = nodeEnd(snapshot, peer);
+  const name = sanitize(member.name ?? node.name, 48);
+  const follower = voting ? "voter" : kind === "observer" ? kind : "spare";
+  const role = peer === leader ? "leader" : follower;
+  const isMissing = !bonded && own === undefined;
+  const part = isMissing ? `missing ${role}` : role;
+  return {
+    ...node,
+    name: isReplaced ? `${name} (former)` : name,
+    part,
+    box: `${node.program} as ${part}`,
+    state: isMissing ? "missing" : node.state,
+  };
+}
