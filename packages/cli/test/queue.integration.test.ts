@@ -26,6 +26,9 @@ const site = (): Site => ({
   join: ["--network", "mails", "--seed", node.addresses[0] ?? ""],
 });
 
+/** Stacks have paths. */
+const withoutStacks = (out: string): string => out.replaceAll(/^ +at .*\n/gm, "");
+
 /** Compares the transcripts of a command with its golden file. */
 const golden = (name: string, ...runs: readonly (readonly string[])[]): Promise<void> => {
   const acting = ["ls", "jobs", "show"].includes(name) ? [] : [...asAuthority, "--yes"];
@@ -84,6 +87,7 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
   const Cancel = defineSignal("cancel", { schema: z.null() });
   const orders = await node.open(Orders);
   const fulfilling = orders.work(async (item, run) => {
+    run.log("charging for", { item });
     await run.step("charge", () => new Map([["cents", 499]]));
     const mail = () => Promise.reject("no such mailbox"); // without a stack, which has paths
     await run.step("mail", mail, { retry: { attempts: 1 } }).catch(() => {});
@@ -103,6 +107,7 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
     "signal",
     ["orders", "7", "approval", "yes"],
     ["orders", "8", "approval", "true"],
+    ["orders", "7", "approve", "true"],
     ["orders", "7", "approval", "true", "--json"],
   );
   expect(await orders.waitFor(job)).toBe("shipped the lamp");
@@ -125,7 +130,7 @@ test("a workflow is restarted, and one whose steps were undone is not retried", 
     "queue-restart",
     run("restart", "trips", "oslo", "--from-step", "hostel"),
     run("restart", "trips", "oslo", "--from-step", "hotel"),
-    ["queue", "show", "trips", "oslo", "--earlier"],
+    { args: ["queue", "show", "trips", "oslo", "--earlier"], show: withoutStacks },
     run("retry", "trips", "rome"),
     run("retry", "trips"),
     run("restart", "trips", "rome", "--from-step", "car"),
@@ -149,4 +154,19 @@ test("declined jobs are listed with their reasons", async () => {
   await sizes.add("large", { id: "7" });
   await expect.poll(() => sizes.counts(), { timeout: 30_000 }).toMatchObject({ declined: 1 });
   await goldenAt(site(), "queue-jobs-declined", ["queue", "jobs", "sizes", "--state", "declined"]);
+});
+
+test("a failed job is shown with the cause of its error, however narrow the terminal is", async () => {
+  const hooks = await node.open(
+    defineQueue("hooks", { schema: z.string(), retry: { attempts: 2, backoffMs: 0 } }),
+  );
+  await using _ = hooks.work((url, run) => {
+    run.log("calling", url);
+    const cause = `connect ${run.attempt === 1 ? "ETIMEDOUT" : "ECONNREFUSED"} 192.0.2.1:25`;
+    throw Object.assign(new TypeError("fetch failed", { cause }), { stack: "" });
+  });
+  await hooks.waitFor(await hooks.add("https://example.com/", { id: "hook" })).catch(String);
+  const args = ["queue", "show", "hooks", "hook"];
+  const narrow = { args, columns: 30, show: (out: string) => out.slice(out.indexOf("LAST")) };
+  await goldenAt(site(), "queue-show-failed", args, narrow);
 });

@@ -578,11 +578,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--limit <number>", "maximum number of jobs to print (default: 64)", parseCount)
         .action(run(async () => (await import("./queue/show.ts")).listJobs)),
-      command("show", inspecting, "show a job with the timeline of its steps, waits and children")
+      command("show", inspecting, "show a job with its error, attempts, signals, steps and log")
         .argument("<name>", queueText)
         .argument("<job>", "id of the job")
         .option("--earlier", "list the steps that restarts have discarded instead")
-        .action(run(async () => (await import("./queue/timeline.ts")).showJob)),
+        .action(run(async () => (await import("./queue/job.ts")).showJob)),
       command(
         "add",
         acting,

@@ -241,7 +241,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
       new FailoverLog(context, group.overview),
       this.turns,
       this.audits,
-      new Reporter(context, discovery, this),
+      new Reporter(context, this),
       context.serve(KeyspaceProtocol, (link) => {
         const load = loads.of(link.peer);
         if (load.links >= peerLimits.links) return link.close("overloaded", "too many links");

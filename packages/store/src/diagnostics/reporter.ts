@@ -1,37 +1,16 @@
-import type { Discovery } from "@mosaik/discovery";
 import { every } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { KeyspaceClient } from "../client/client.ts";
 import { metricsIntervalMs } from "../config.ts";
 import type { KeyspaceMember } from "../data-node/member.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
-import type { Call } from "../engine/operation.ts";
-import { need } from "../engine/rights.ts";
-import {
-  addJobCall,
-  changeQueue,
-  describeJobs,
-  restartWorkflow,
-  signalCall,
-} from "../jobs/queue/diagnostics.ts";
 import { schedulePage } from "../jobs/schedule/operations.ts";
 import { noNextMs, schedulesCollection, unplannedMs } from "../jobs/schedule/record-operations.ts";
-import { describeSteps } from "../jobs/workflow/diagnostics.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { DataNodeStatus } from "../wire.ts";
 import { browseLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";
 import { QueueSurvey } from "./queue-survey.ts";
-import {
-  AddJobAction,
-  ChangeQueueAction,
-  type DataNodeReport,
-  DataNodeSection,
-  JobsSection,
-  RestartJobAction,
-  SignalJobAction,
-  StepsSection,
-} from "./sections.ts";
+import { type DataNodeReport, DataNodeSection } from "./sections.ts";
 
 /** What the diagnostics need from their data node. */
 export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine" | "capacity"> {
@@ -40,7 +19,7 @@ export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine" |
   status(): Omit<DataNodeStatus, "areWatchesCurrent">;
 }
 
-/** Publishes the diagnostics sections, the actions and the metrics of a data node. */
+/** Publishes the diagnostics section and the metrics of a data node. */
 export class Reporter implements Disposable {
   readonly #context: ServiceContext;
   readonly #node: ReportedNode;
@@ -50,24 +29,10 @@ export class Reporter implements Disposable {
   /** The labels of the schedules at the last measurement. A gauge cannot be removed, only set to zero. */
   readonly #schedules: string[] = [];
 
-  constructor(context: ServiceContext, discovery: Discovery, node: ReportedNode) {
+  constructor(context: ServiceContext, node: ReportedNode) {
     this.#context = context;
     this.#node = node;
     const { diagnostics } = context;
-    // An action writes like any client, so it is checked in the same way and is applied at most once.
-    const write = async (calls: readonly Call[]) => {
-      const client = new KeyspaceClient(context, discovery);
-      try {
-        return await client.write(calls);
-      } finally {
-        await client.close();
-      }
-    };
-    const run = async <Output>(one: Call<Output>): Promise<Output> =>
-      (await write([one])).outputs[0] as Output; // the operation's layout has decoded it
-    // The jobs of a consumer group are events, which only the grants on its log may reach.
-    const grantToRead = ({ queue }: { readonly queue: string }) =>
-      need({ name: queue, kind: "queue" }, "read").anyOf[0];
     this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
       unlessEngineFails(() => this.#measure()),
     );
@@ -75,26 +40,6 @@ export class Reporter implements Disposable {
     this.#registered = [
       this.#queues,
       diagnostics.addSection(DataNodeSection, () => this.#report()),
-      diagnostics.addSection(
-        JobsSection,
-        (query) => describeJobs(node.machine, query),
-        grantToRead,
-      ),
-      diagnostics.addSection(
-        StepsSection,
-        (query) => describeSteps(node.machine, node.status().now, query),
-        grantToRead,
-      ),
-      diagnostics.addAction(AddJobAction, async (input) => {
-        const [added] = (await write([addJobCall(node.machine, input)])).outputs;
-        return { isNew: Array.isArray(added) && !("original" in added[0]) };
-      }),
-      diagnostics.addAction(SignalJobAction, async (input) => {
-        const [isSent] = (await write([signalCall(node.machine, input)])).outputs;
-        return { isSent: isSent === true };
-      }),
-      diagnostics.addAction(ChangeQueueAction, (input) => changeQueue(node.machine, input, run)),
-      diagnostics.addAction(RestartJobAction, (input) => restartWorkflow(node.machine, input, run)),
     ];
   }
 

@@ -1,19 +1,11 @@
 import type { PeerId } from "@mosaik/primitives";
 import { type DataNodeReport, DataNodeSection, dataNodeOffer, type Keyspace } from "@mosaik/store";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { dataAccessOf, dataNodesOf } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import {
-  inspectNodes,
-  inspectToRead,
-  inspectToWrite,
-  notAnOperator,
-  readKeyOf,
-} from "../../network/inspect.ts";
+import { inspectNodes, notAnOperator, readKeyOf } from "../../network/inspect.ts";
 import type { ClientNode, CliNode, NodeSession } from "../../network/join.ts";
-import { notice } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 
 /** How often, and at what interval, a command asks again whether the data nodes have elected a leader. */
@@ -86,31 +78,4 @@ export async function connectToData(
   // A node that is kept between commands remembers the key space of an earlier command.
   node.data.acceptDataLoss();
   return node.data;
-}
-
-/** Connects to the diagnostics of the most up-to-date data node. It warns if that node may be behind. */
-export async function openToRead(
-  environment: Environment,
-  options: InspectFlags,
-  session: NodeSession<CliNode>,
-): Promise<DiagnosticsClient> {
-  const [{ peer, problem }] = await readDataNodes(environment, options, session);
-  if (problem !== undefined) notice(environment, options, `this may be out of date: ${problem}`);
-  return inspectToRead(environment, options, session, peer);
-}
-
-/**
- * Connects to the diagnostics of a data node to run actions there.
- *
- * @throws `NO_QUORUM` if no data node can serve requests.
- */
-export async function openToWrite(
-  environment: Environment,
-  options: ActFlags,
-  session: NodeSession<CliNode>,
-): Promise<DiagnosticsClient> {
-  const [{ peer, problem }] = await readDataNodes(environment, options, session);
-  if (problem !== undefined)
-    throw new CliError("NO_QUORUM", problem, { hint: "mosaik data status" });
-  return inspectToWrite(environment, options, session, peer);
 }

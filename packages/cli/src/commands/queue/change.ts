@@ -1,23 +1,16 @@
-import { randomBytes } from "node:crypto";
-import { AddJobAction, ChangeQueueAction, RestartJobAction, SignalJobAction } from "@mosaik/store";
+import { isMosaikError } from "@mosaik/primitives";
+import { signalsOf } from "@mosaik/store/jobs";
+import { type NamedQueue, parseTypedValue } from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
-import { Printer } from "../../output/printer.ts";
-import { openToWrite } from "../data/data-nodes.ts";
-import { paced } from "../data/paced.ts";
-import { getQueue } from "./show.ts";
+import { notice, Printer } from "../../output/printer.ts";
+import { openQueue } from "./show.ts";
 
-/** A change of a queue. Without ids, `retry` means all failed jobs. */
-interface QueueEdit {
-  readonly change: "retry" | "promote" | "cancel" | "remove" | "pause" | "drain" | "resume";
-  readonly ids: readonly string[];
-}
-
-/** The maximum number of jobs that one action changes. */
-const batchJobs = 256;
+/** The most discarded steps that a restart prints. */
+const discardedMax = 256;
 
 const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
 /** What each change does to jobs, and which jobs it applies to. */
@@ -31,114 +24,134 @@ const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jo
 const listOf = (ids: readonly string[]): string =>
   [...ids.slice(0, 5).map((id) => `'${id}'`), ...(ids.length > 5 ? ["…"] : [])].join(", ");
 
-/** Returns the command that makes a change to jobs. */
+/** Returns the command that changes jobs, and prints their number. Without ids, `retry` means all failed jobs. */
 export function changeJobs(change: keyof typeof jobChanges) {
-  return (environment: Environment, queue: string, ids: readonly string[], options: ActFlags) =>
-    changeQueue(environment, queue, { change, ids }, options);
+  return (environment: Environment, name: string, ids: readonly string[], options: ActFlags) =>
+    withNode(environment, options, async (session) => {
+      const queue = await openQueue(environment, options, session, name, "act");
+      if (change === "remove")
+        await confirm(environment, options, `remove ${countOf(ids.length)} from '${name}'?`);
+      // Each of the many writes has a time limit of its own.
+      const { count, leftOut = [] } = await applyChange(queue, change, ids, session.signal);
+      const { done, jobs } = jobChanges[change];
+      const undone = `${countOf(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
+      const facts = { queue: name, count, ...(leftOut.length > 0 && { leftOut }) };
+      new Printer(environment, options).one(facts, () => [
+        [{ text: `${countOf(count)} ${done}` }],
+        ...(ids.length === 0 && leftOut.length > 0 ? [[{ text: undone }]] : []),
+      ]);
+      if (ids.length > 0 && leftOut.length > 0) {
+        throw new CliError("REJECTED", undone, {
+          hint: `run all steps of such a job again: mosaik queue restart ${name} JOB`,
+        });
+      }
+      if (ids.length > 0 && count === 0)
+        throw new CliError("NOT_FOUND", `'${name}' has no ${jobs} with these ids`);
+    });
+}
+
+/** Returns the number of changed jobs, and for a retry the ids of those that can only be restarted. */
+async function applyChange(
+  queue: NamedQueue,
+  change: keyof typeof jobChanges,
+  ids: readonly string[],
+  signal: AbortSignal,
+): Promise<{ readonly count: number; readonly leftOut?: readonly string[] }> {
+  switch (change) {
+    case "cancel":
+      return { count: await queue.cancelMany(ids, { signal }) };
+    case "remove":
+      return { count: await queue.removeMany(ids, { signal }) };
+    case "promote": {
+      let count = 0;
+      for (const id of ids) if (await queue.promote(id, { signal })) count++;
+      return { count };
+    }
+    case "retry": {
+      const leftOut: string[] = [];
+      if (ids.length > 0) {
+        const count = await queue.retryMany(ids, { signal });
+        for (const id of count < ids.length ? ids : [])
+          if ((await queue.get(id, { signal }))?.mustRestart) leftOut.push(id);
+        return { count, leftOut };
+      }
+      const { failed } = await queue.counts({ signal });
+      const count = await queue.retryMany({ state: "failed" }, { signal });
+      // The jobs that were left out are the oldest dead letters now.
+      for await (const job of queue.jobs("failed", { limit: Math.max(0, failed - count), signal }))
+        if (job.mustRestart) leftOut.push(job.id);
+      return { count, leftOut };
+    }
+  }
 }
 
 /** Returns the command that pauses, drains or resumes a queue. */
 export function changeMode(change: keyof typeof modes) {
-  return (environment: Environment, queue: string, options: ActFlags) =>
-    changeQueue(environment, queue, { change, ids: [] }, options);
-}
-
-/** Changes a queue or some of its jobs, and prints the number of changed jobs. */
-async function changeQueue(
-  environment: Environment,
-  queue: string,
-  { change, ids }: QueueEdit,
-  options: ActFlags,
-): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    const { counts } = await getQueue(session, dataNode, queue);
-    const act = (which?: { ids: string[] } | { start: string; limit: number }) => {
-      const input = { queue, change, ...which };
-      return paced(session.deadline, (signal) =>
-        dataNode.act(ChangeQueueAction, input, { signal }),
-      );
-    };
-    if (change === "pause" || change === "drain" || change === "resume") {
-      await act();
+  return (environment: Environment, name: string, options: ActFlags) =>
+    withNode(environment, options, async (session) => {
+      const queue = await openQueue(environment, options, session, name, "act");
+      await queue[change]({ signal: session.deadline });
       const mode = modes[change];
-      return printer.one({ queue, mode }, () => [[{ text: `${queue}: ${mode}` }]]);
-    }
-    if (change === "remove")
-      await confirm(environment, options, `remove ${countOf(ids.length)} from '${queue}'?`);
-    let count = 0;
-    let start: string | undefined = "";
-    const leftOut: string[] = [];
-    // Dead letters are retried oldest first, and their number is fixed in advance, so a job that
-    // fails again at once is not retried twice.
-    const wanted = ids.length > 0 ? ids.length : counts.failed;
-    for (let at = 0; at < wanted && start !== undefined; at += batchJobs) {
-      const outcome = await act(
-        ids.length > 0 ? { ids: ids.slice(at, at + batchJobs) } : { start, limit: wanted - at },
-      );
-      count += outcome.changed;
-      leftOut.push(...(outcome.leftOut ?? []));
-      if (ids.length === 0) start = outcome.next;
-    }
-    const { done, jobs } = jobChanges[change];
-    const text = `${countOf(count)} ${done}`;
-    const undone = `${countOf(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
-    printer.one({ queue, count, ...(leftOut.length > 0 && { leftOut }) }, () => [
-      [{ text }],
-      ...(ids.length === 0 && leftOut.length > 0 ? [[{ text: undone }]] : []),
-    ]);
-    if (ids.length > 0 && leftOut.length > 0) {
-      throw new CliError("REJECTED", undone, {
-        hint: `run all steps of such a job again: mosaik queue restart ${queue} JOB`,
-      });
-    }
-    if (ids.length > 0 && count === 0) {
-      throw new CliError("NOT_FOUND", `'${queue}' has no ${jobs} with these ids`);
-    }
-  });
+      const printer = new Printer(environment, options);
+      printer.one({ queue: name, mode }, () => [[{ text: `${name}: ${mode}` }]]);
+    });
 }
 
 /** Starts a failed or cancelled job over, and prints the steps that this has discarded. */
 export async function restartFailedJob(
   environment: Environment,
-  queue: string,
+  name: string,
   id: string,
   options: ActFlags & { readonly fromStep?: string | undefined },
 ): Promise<void> {
   const { fromStep } = options;
-  const input = { queue, id, ...(fromStep !== undefined && { fromStep }) };
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    await getQueue(session, dataNode, queue);
+    const queue = await openQueue(environment, options, session, name, "act");
     const steps =
       fromStep === undefined ? "all steps" : `the step '${fromStep}' and the later ones`;
     const question = `discard ${steps} of the job '${id}', and run them again with new idempotency keys?`;
     await confirm(environment, options, question);
-    const { refusal, count, discarded } = await paced(session.deadline, (signal) =>
-      dataNode.act(RestartJobAction, input, { signal }),
-    );
-    if (refusal !== undefined) {
-      throw new CliError(refusal.code, refusal.message, {
-        hint: `mosaik queue show ${queue} ${id}`,
+    const hint = `mosaik queue show ${name} ${id}`;
+    const restarted = await queue
+      .restart(id, { fromStep, signal: session.signal })
+      .catch((error: unknown) => {
+        throw refusalOf(error, fromStep, hint) ?? error;
       });
+    if (restarted === undefined) {
+      const message = "the queue has no failed or cancelled job with this id";
+      throw new CliError("NOT_FOUND", message, { hint });
     }
+    const count = restarted.discarded.length;
+    const discarded = restarted.discarded.slice(0, discardedMax);
     const more = count - discarded.length;
     const lines = [
       `restarted the job '${id}'${count > 0 ? ", and discarded these steps and waits:" : ""}`,
-      ...discarded.map((name) => `  ${name}`),
-      ...(more > 0 ? [`  and ${more} more; see mosaik queue show ${queue} ${id} --earlier`] : []),
+      ...discarded.map((step) => `  ${step}`),
+      ...(more > 0 ? [`  and ${more} more; see ${hint} --earlier`] : []),
     ];
-    printer.one({ queue, id, count, discarded }, () => lines.map((text) => [{ text }]));
+    printer.one({ queue: name, id, count, discarded }, () => lines.map((text) => [{ text }]));
   });
+}
+
+/** Rewords the refusal of a restart, whose own message names methods and options that the command does not have. */
+function refusalOf(error: unknown, step: string | undefined, hint: string): CliError | undefined {
+  const { data } = isMosaikError(error) ? error : {};
+  if (data?.["field"] === "fromStep")
+    return new CliError("NOT_FOUND", `the job has no step or wait "${step}"`, { hint });
+  const reject = (message: string) => new CliError("REJECTED", message, { hint });
+  if (data?.["reason"] === "undone")
+    return reject("the steps of the job were undone, so restart it from the beginning");
+  if (data?.["reason"] === "compensating")
+    return reject("a compensation has failed, so retry the job before you restart it");
+  return undefined;
 }
 
 /** Adds a job, and prints its id. */
 export async function addJobToQueue(
   environment: Environment,
-  queue: string,
-  value: string,
+  name: string,
+  text: string,
   options: ActFlags & {
     readonly id?: string | undefined;
     readonly key?: string | undefined;
@@ -146,47 +159,60 @@ export async function addJobToQueue(
     readonly delay?: number | undefined;
   },
 ): Promise<void> {
-  // The id is chosen here, so that a repeated request cannot add a second job.
-  const { id = randomBytes(12).toString("hex"), priority = 0, delay: delayMs = 0 } = options;
+  const value = parseTypedValue(text);
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    await getQueue(session, dataNode, queue);
-    const { key } = options;
-    const input = { queue, id, value, priority, delayMs, ...(key !== undefined && { key }) };
-    const { isNew } = await paced(session.deadline, (signal) =>
-      dataNode.act(AddJobAction, input, { signal }),
-    );
-    const text = isNew
+    const queue = await openQueue(environment, options, session, name, "act");
+    const { key, priority, delay: delayMs } = options;
+    const job = { id: options.id, key, priority, delayMs, signal: session.deadline };
+    const { id, isNew } = await queue.add(value, job);
+    const outcome = isNew
       ? `added the job '${id}'`
       : `the job '${id}' already exists, and was not changed`;
-    printer.one({ queue, id, isNew }, () => [[{ text }]]);
+    printer.one({ queue: name, id, isNew }, () => [[{ text: outcome }]]);
   });
 }
 
-/** Sends a signal to a job that has not ended. */
+/** Sends a signal to a job that has not ended. It warns if the job has never waited for it, since the name may be mistyped. */
 export async function sendSignal(
   environment: Environment,
-  queue: string,
-  id: string,
   name: string,
-  value: string | undefined,
+  id: string,
+  signal: string,
+  text: string | undefined,
   options: ActFlags,
 ): Promise<void> {
-  const input = { queue, id, signal: name, ...(value !== undefined && { value }) };
+  const value = text === undefined ? undefined : parseTypedValue(text);
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToWrite(environment, options, session);
-    await getQueue(session, dataNode, queue);
-    const { isSent } = await paced(session.deadline, (signal) =>
-      dataNode.act(SignalJobAction, input, { signal }),
-    );
-    if (!isSent) {
-      throw new CliError("NOT_FOUND", `'${queue}' has no unfinished job '${id}'`, {
-        hint: `mosaik queue jobs ${queue} --state sleeping`,
+    const queue = await openQueue(environment, options, session, name, "act");
+    // They are read first, so that the command cannot fail once the signal is sent.
+    const awaited = await awaitedSignals(queue, id, session.deadline);
+    if (!(await queue.signal(id, signal, value, { signal: session.deadline }))) {
+      throw new CliError("NOT_FOUND", `'${name}' has no unfinished job '${id}'`, {
+        hint: `mosaik queue jobs ${name} --state sleeping`,
       });
     }
-    const text = `sent the signal '${name}' to the job '${id}'`;
-    printer.one({ queue, id, signal: name }, () => [[{ text }]]);
+    const outcome = `sent the signal '${signal}' to the job '${id}'`;
+    printer.one({ queue: name, id, signal }, () => [[{ text: outcome }]]);
+    if (awaited.includes(signal)) return;
+    const others = awaited.length > 0 ? `only for ${listOf(awaited)}` : "or for any other";
+    const warning = `warning: the job has never waited for the signal '${signal}', ${others}; it keeps the signal in case it does`;
+    notice(environment, options, warning);
   });
+}
+
+/** The names of the signals that a job waits for or has waited for, also before a restart. The latest come first. */
+async function awaitedSignals(
+  queue: NamedQueue,
+  id: string,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const timelines = await Promise.all(
+    [true, false].map((earlier) => queue.steps(id, { earlier, signal })),
+  );
+  const waits = signalsOf(timelines.flat().reverse()).filter(
+    ({ state }) => state !== "kept" && state !== "dropped",
+  );
+  return [...new Set(waits.map(({ name }) => name))];
 }

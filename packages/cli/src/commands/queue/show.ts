@@ -1,31 +1,60 @@
-import { type CollectionReport, type JobReport, JobsSection } from "@mosaik/store";
-import { describeCollection } from "@mosaik/store/tools";
-import type { DiagnosticsClient } from "@mosaik/transport/advanced";
+import { isMosaikError } from "@mosaik/primitives";
+import type { Job, JobState, QueueStatus } from "@mosaik/store/jobs";
+import { type NamedQueue, openQueueByName, valueText } from "@mosaik/store/tools";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { type Column, notice, Printer } from "../../output/printer.ts";
 import { printListing } from "../collections/list.ts";
-import { openToRead } from "../data/data-nodes.ts";
-import { pagesOf } from "../data/paced.ts";
+import { connectToData } from "../data/data-nodes.ts";
 
-type QueueStatus = NonNullable<CollectionReport["queue"]>;
+/** A job of a queue that was opened by name. */
+export type AnyJob = Job<unknown>;
+
+/** A job as it is printed, with its value, progress and result as text. */
+type JobFacts = Omit<AnyJob, "value" | "progress" | "result"> &
+  ReturnType<typeof valueText> & {
+    readonly progress: string | undefined;
+    readonly result: string | undefined;
+  };
+
 type QueueRow = QueueStatus["counts"] &
   Pick<QueueStatus, "mode" | "pausedUntilMs" | "workers"> & { readonly name: string };
 
 /** The number of jobs that are listed without `--limit`. */
 const jobsDefault = 64;
 
-/** The status of a job queue. @throws `NOT_FOUND`. */
-export async function getQueue(
+/** Opens a job queue, or the jobs of a consumer group. @throws `NOT_FOUND`, and the errors of {@link connectToData}. */
+export async function openQueue(
+  environment: Environment,
+  options: InspectFlags,
   session: NodeSession<ClientNode>,
-  _dataNode: DiagnosticsClient,
   name: string,
-): Promise<QueueStatus> {
-  const queue = (await describeCollection(session.node.data, name))?.queue;
-  if (queue !== undefined) return queue;
-  throw new CliError("NOT_FOUND", `there is no job queue '${name}'`, { hint: "mosaik queue ls" });
+  intent: "read" | "act",
+): Promise<NamedQueue> {
+  const data = await connectToData(environment, options, session, intent);
+  try {
+    return await openQueueByName(data, name, { signal: session.deadline });
+  } catch (error) {
+    if (!isMosaikError(error, "NOT_FOUND") && !isMosaikError(error, "INCOMPATIBLE")) throw error;
+    throw new CliError("NOT_FOUND", `there is no job queue '${name}'`, { hint: "mosaik queue ls" });
+  }
+}
+
+/** Turns the values of a job into text, because JSON cannot express all of them. */
+export function jobFacts({ value, progress, result, ...facts }: AnyJob): JobFacts {
+  return {
+    ...facts,
+    ...valueText(value),
+    progress: valueText(progress).value,
+    result: valueText(result).value,
+  };
+}
+
+/** The first line of a text; empty if there is no text. */
+export function firstLineOf(text: string | undefined): string {
+  return text?.split("\n", 1)[0] ?? "";
 }
 
 /** Lists the queues of the network. */
@@ -81,37 +110,35 @@ export async function listJobs(
   environment: Environment,
   name: string,
   options: InspectFlags & {
-    readonly state?: JobReport["state"] | undefined;
+    readonly state?: JobState | undefined;
     readonly limit?: number | undefined;
   },
 ): Promise<void> {
   const { state = "failed", limit = jobsDefault } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await using dataNode = await openToRead(environment, options, session);
-    const total = (await getQueue(session, dataNode, name)).counts[state];
-    const jobs: JobReport[] = [];
-    const read = (start: string, signal: AbortSignal) =>
-      dataNode.read(JobsSection, { query: { queue: name, state, start }, signal });
-    for await (const page of pagesOf(session, read)) if (jobs.push(...page.jobs) >= limit) break;
-    const shown = jobs.slice(0, limit);
+    const queue = await openQueue(environment, options, session, name, "read");
+    const total = (await queue.counts({ signal: session.deadline }))[state];
+    const shown: JobFacts[] = [];
+    for await (const job of queue.jobs(state, { limit, signal: session.signal }))
+      shown.push(jobFacts(job));
     const hasKeys = shown.some(({ key }) => key !== undefined);
     printer.list("jobs", shown, hasKeys ? jobColumns.toSpliced(1, 0, keyColumn) : jobColumns);
     if (total > limit) notice(environment, options, `${limit} of ${total} are shown; see --limit`);
   });
 }
 
-const keyColumn: Column<JobReport> = { title: "KEY", of: ({ key = "" }) => key };
+const keyColumn: Column<JobFacts> = { title: "KEY", of: ({ key = "" }) => key };
 
-const jobColumns: readonly Column<JobReport>[] = [
+const jobColumns: readonly Column<JobFacts>[] = [
   { title: "JOB", of: ({ id }) => id, style: () => "cyan" },
   { title: "SINCE", of: ({ atMs }) => new Date(atMs).toISOString() },
   { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
   { title: "VALUE", of: ({ value = "" }) => value.slice(0, 40), full: ({ value = "" }) => value },
   {
     title: "ERROR",
-    of: ({ error, declineReason = error }) => declineReason.split("\n", 1)[0] ?? "",
-    full: ({ error, declineReason = error }) => declineReason,
+    of: ({ error, declineReason = error }) => firstLineOf(declineReason),
+    full: ({ error = "", declineReason = error }) => declineReason,
     style: () => "red",
   },
 ];

@@ -176,6 +176,23 @@ describe("failures", () => {
       expect(await queue.failures()).toMatchObject([{ id: group?.id, jobs: count }, { jobs: 1 }]);
     }));
 
+  it("are retried past the jobs whose steps were undone", () =>
+    withQueue(once, async (queue) => {
+      const worker = queue.work(async (value, run) => {
+        if (value === 1) await run.step("pay", () => {}, { compensate: () => {} });
+        throw new PermanentError("no");
+      });
+      for (const [id, value] of Object.entries({ a: 1, b: 1, c: 0 }))
+        await queue.waitFor(await queue.add(value, { id })).catch(String);
+      await worker.close();
+      expect(await queue.failures()).toMatchObject([{ error: "PermanentError: no", jobs: 3 }]);
+      expect(await queue.retryMany({ state: "failed" })).toBe(1);
+      expect((await queue.page({ state: "failed" })).jobs).toMatchObject([
+        { id: "a", mustRestart: true },
+        { id: "b", mustRestart: true },
+      ]);
+    }));
+
   it("beyond the limit of groups share one group, and follow the retention", () =>
     withQueue({ ...once, retainFailed: { jobs: 300 } }, async (queue, cluster) => {
       const word = (value: number) =>

@@ -1,0 +1,195 @@
+import { inspect } from "node:util";
+import type { JobAttempt, JobLog, JobSignal, JobStep } from "@mosaik/store/jobs";
+import { signalsOf } from "@mosaik/store/jobs";
+import { OpaqueValue, valueText } from "@mosaik/store/tools";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { withNode } from "../../network/join.ts";
+import { type Column, factLines, formatDuration, layOut, Printer } from "../../output/printer.ts";
+import type { Line, Style } from "../../terminal/text.ts";
+import { type AnyJob, firstLineOf, jobFacts, openQueue } from "./show.ts";
+
+/** Prints one job with its attempts, its signals, the timeline of its steps, its log and its last error. */
+export async function showJob(
+  environment: Environment,
+  name: string,
+  id: string,
+  options: InspectFlags & { readonly earlier?: true | undefined },
+): Promise<void> {
+  const { earlier = false } = options;
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    const queue = await openQueue(environment, options, session, name, "read");
+    const wait = { signal: session.deadline };
+    const [job, attempts, steps, log] = await Promise.all([
+      queue.get(id, wait),
+      queue.attempts(id, wait),
+      queue.steps(id, { earlier, ...wait }),
+      queue.logs(id, wait),
+    ]);
+    if (job === undefined) {
+      throw new CliError("NOT_FOUND", `'${name}' has no job '${id}'`, {
+        hint: `mosaik queue jobs ${name} --state sleeping`,
+      });
+    }
+    const signals = signalsOf(steps);
+    const facts = {
+      queue: name,
+      job: jobFacts(job),
+      attempts,
+      signals: signals.map((signal) => ({ ...signal, value: valueText(signal.value).value })),
+      steps: steps.map((step) => ({ ...step, result: valueText(step.result).value })),
+      log,
+    };
+    const { columns } = printer;
+    const parts = () => [
+      jobLines(job, signals),
+      attempts.length > 0 ? layOut(attempts, attemptColumns, columns) : [],
+      steps.length > 0 ? layOut(steps, stepColumns, columns) : [],
+      logLines(log, columns),
+      errorLines(job.error, columns),
+    ];
+    printer.one(facts, () =>
+      parts().flatMap((part, at) => (at === 0 || part.length === 0 ? part : [[], ...part])),
+    );
+  });
+}
+
+const timeOf = (atMs: number | undefined): string =>
+  atMs === undefined ? "" : new Date(atMs).toISOString();
+const tookOf = (fromMs: number | undefined, toMs: number | undefined): string =>
+  fromMs === undefined || toMs === undefined ? "" : formatDuration(Math.max(0, toMs - fromMs));
+const nameOf = ({ queue, id }: { readonly queue: string; readonly id: string }): string =>
+  `job '${id}' in '${queue}'`;
+
+function jobLines(job: AnyJob, signals: readonly JobSignal[]): Line[] {
+  const { id, state, atMs, key, parent, endingAs, restarts } = job;
+  const facts = {
+    job: id,
+    state: `${state} ${state === "delayed" ? "until" : "since"} ${timeOf(atMs)}`,
+    reason: firstLineOf(job.declineReason),
+    compensating: endingAs && `it will then be ${endingAs}`,
+    key,
+    parent: parent && nameOf(parent),
+    retry: job.mustRestart && "not possible, because its steps were undone or discarded",
+    restarts: restarts && `${restarts}; --earlier lists the discarded steps`,
+    signals: describeSignals(signals),
+    value: readable(job.value),
+    progress: readable(job.progress),
+    result: readable(job.result),
+  };
+  return factLines(
+    Object.entries(facts).flatMap(([name, text]) => (text ? [[name, text] as const] : [])),
+  );
+}
+
+/** Returns a text such as `waits for 'approval'; has kept 'aproval' (2 times)`. */
+function describeSignals(signals: readonly JobSignal[]): string {
+  const verbs = {
+    awaited: "waits for",
+    kept: "keeps for a later wait",
+    received: "has received",
+    dropped: "has dropped",
+    missed: "has waited in vain for",
+  };
+  return Object.entries(verbs)
+    .flatMap(([state, verb]) => {
+      const matching = signals.filter((signal) => signal.state === state);
+      const names = [...Map.groupBy(matching, ({ name }) => name)].map(
+        ([name, { length }]) => `'${name}'${length > 1 ? ` (${length} times)` : ""}`,
+      );
+      return names.length > 0 ? [`${verb} ${names.join(", ")}`] : [];
+    })
+    .join("; ");
+}
+
+/** Shows a value as JSON. A value that JSON cannot express, such as a `Map`, is shown as Node prints it. */
+function readable(value: unknown): string | undefined {
+  if (value instanceof OpaqueValue) return "(not text)";
+  const text = valueText(value).value;
+  if (!text?.startsWith('{"json":')) return text;
+  return inspect(value, { depth: null, breakLength: Infinity, compact: true });
+}
+
+function logLines({ lines, dropped }: JobLog, columns: number): Line[] {
+  if (lines.length === 0) return [];
+  const title = dropped > 0 ? `LOG (${dropped} earlier lines were dropped)` : "LOG";
+  const texts = lines.map(({ atMs, attempt, text }) => `${timeOf(atMs)}  #${attempt}  ${text}`);
+  return [
+    [{ text: title, style: "bold" }],
+    ...texts.flatMap((text) => wrap(text, columns)).map((text) => [{ text }]),
+  ];
+}
+
+/** It comes last, so that it stays on the screen. */
+function errorLines(error: string | undefined, columns: number): Line[] {
+  if (error === undefined) return [];
+  const lines = error.split("\n").flatMap((line) => {
+    const style: Style = /^ +at /.test(line) ? "dim" : "red";
+    return wrap(line, columns).map((text) => [{ text, style }]);
+  });
+  return [[{ text: "LAST ERROR", style: "bold" }], ...lines];
+}
+
+/** Breaks a text into lines that fit the terminal, because the printer would cut off what does not. */
+function wrap(text: string, columns: number): string[] {
+  const lines = text.split("\n");
+  if (!Number.isFinite(columns) || columns < 1) return lines;
+  const piece = new RegExp(`.{1,${columns}}`, "gsu");
+  return lines.flatMap((line) => line.match(piece) ?? [""]);
+}
+
+/** Returns an error and its root cause on one line. */
+function summaryOf(error: string | undefined): string {
+  const [outer, ...causes] = error?.split(/\n(?:Caused by|Including): /) ?? [];
+  const cause = firstLineOf(causes.at(-1));
+  const first = firstLineOf(outer);
+  return first.includes(cause) ? first : `${first}, caused by ${cause}`;
+}
+
+/** Describes what a step is waiting for, or how it ended. */
+function outcomeOf(step: JobStep): string {
+  const { name, child, signals = [], dueAt, result, unreadable, error } = step;
+  return [
+    child && nameOf(child),
+    signals.some((signal) => signal !== name) && `signal '${signals.join("' or '")}'`,
+    dueAt !== undefined && `until ${timeOf(dueAt)}`,
+    unreadable === undefined ? readable(result) : "(not text)",
+    summaryOf(error),
+  ]
+    .filter(Boolean)
+    .join(", ");
+}
+
+const styles: Partial<Record<JobStep["state"] | JobAttempt["outcome"], Style>> = {
+  completed: "green",
+  waiting: "yellow",
+  unfinished: "yellow",
+  unreceived: "yellow",
+  failed: "red",
+  lost: "red",
+};
+
+const attemptColumns: readonly Column<JobAttempt>[] = [
+  { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
+  { title: "OUTCOME", of: ({ outcome }) => outcome, style: ({ outcome }) => styles[outcome] },
+  { title: "WORKER", of: ({ worker = "" }) => worker, style: () => "cyan" },
+  { title: "STARTED", of: ({ startedAtMs }) => timeOf(startedAtMs) },
+  { title: "TOOK", of: (row) => tookOf(row.startedAtMs, row.endedAtMs), align: "right" },
+  { title: "ERROR", of: ({ error }) => summaryOf(error), style: () => "red" },
+];
+
+const stepColumns: readonly Column<JobStep>[] = [
+  { title: "STEP", of: ({ name }) => name, style: () => "cyan" },
+  { title: "KIND", of: ({ kind }) => kind },
+  { title: "STATE", of: ({ state }) => state, style: ({ state }) => styles[state] },
+  { title: "STARTED", of: ({ startedAt }) => timeOf(startedAt) },
+  { title: "TOOK", of: ({ startedAt, endedAt }) => tookOf(startedAt, endedAt), align: "right" },
+  {
+    title: "ATTEMPTS",
+    of: ({ attempts }) => (attempts > 0 ? String(attempts) : ""),
+    align: "right",
+  },
+  { title: "OUTCOME", of: outcomeOf, style: ({ error }) => (error ? "red" : undefined) },
+];
