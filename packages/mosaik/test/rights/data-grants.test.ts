@@ -212,6 +212,13 @@ describe("a queue", () => {
           queue.waitFor("welcome"),
           queue.counts(),
           queue.steps("welcome"),
+          queue.attempts("welcome"),
+          queue.logs("welcome"),
+          queue.page({ idPrefix: "w" }),
+          queue.failures(),
+          queue.history(),
+          queue.workers(),
+          queue.retryMany({ state: "failed" }),
           queue.watch().next(),
           queue.schedules().next(),
         ];

@@ -482,7 +482,6 @@ export class Run<Value> {
     const isOfStep =
       caller?.scope === this.#scope ? caller.step !== undefined : this.#workflow?.steps.isInStep;
     if (isOfStep) return false;
-    PLANTED: if (globalThis.plantedBug === "replay-logs-again") return false;
     return ++this.#plainLines <= this.#settledLines || this.#isCompensating;
   }
 

@@ -650,6 +650,8 @@ export class Worker<Value> implements JobWorker {
         this.#changed();
       },
       logged: (log) => {
+        PLANTED: if (globalThis.plantedBug === "log-overtaken")
+          return void this.#init.client.context.clock.after(1, () => this.#logs.set(log, worker));
         this.#logs.set(log, worker);
         this.#changed();
       },

@@ -96,8 +96,7 @@ export function appendLines(table: Table, job: JobRecord, report: LogReport): nu
   let number = Math.max(0, job.logPages - 1);
   const last = readPage(table, job, number);
   let next = last?.call === call ? last.next : 0;
-  let fresh = report.lines.slice(Math.max(0, next - first));
-  PLANTED: if (globalThis.plantedBug === "log-repeated") fresh = [...report.lines];
+  const fresh = report.lines.slice(Math.max(0, next - first));
   if (fresh.length === 0) return job.logPages;
   // The lines between `next` and `first` were dropped on their way.
   let total = Math.min((last?.total ?? 0) + Math.max(0, first - next), countMax);

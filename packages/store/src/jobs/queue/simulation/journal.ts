@@ -74,6 +74,8 @@ export interface RunFacts extends Task {
   returnedMs: number | undefined;
   /** How the handler has ended, unless its signal had aborted before. */
   outcome: "returned" | "threw" | "postponed" | undefined;
+  /** What it has passed to `run.log`. No two lines of a seed are the same. */
+  readonly lines: string[];
 }
 
 /** A change of a job as a watch has shown it. Without `after`, the job was removed. */

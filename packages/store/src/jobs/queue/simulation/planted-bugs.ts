@@ -105,6 +105,16 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ deploy, workers }) => deploy === "rollback" && workers > 1,
   },
   {
+    name: "log-overtaken",
+    bug: "the outcome of a run overtakes its last lines",
+    needs: ({ retainJobs }) => retainJobs > 1,
+  },
+  {
+    name: "log-unfenced",
+    bug: "a run that has lost its job still adds lines to its log",
+    needs: ({ retainJobs }, { faults }) => retainJobs > 1 && faults.includes("isolate-client"),
+  },
+  {
     name: "same-lease",
     bug: "a run that was lost to silence earns no longer lease",
     needs: ({ behaviours }, { faults }) => behaviours.includes("stalls") && faults.length === 0,

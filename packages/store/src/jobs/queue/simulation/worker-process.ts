@@ -164,7 +164,15 @@ export class WorkerProcess implements Program {
       abortCode: undefined,
       returnedMs: undefined,
       outcome: undefined,
+      lines: [],
     };
+    const log = (what: string): void => {
+      facts.lines.push(`run ${token} ${what}`);
+      run.log("run", token, what);
+    };
+    // Jobs without any line take a path of their own.
+    const isLogging = task.serial % 4 !== 0;
+    if (isLogging) log("begins");
     journal.runs.push(facts);
     this.#trace(`starts attempt ${attempt} of job ${task.serial}, which is ${task.behaviour}`);
     signal.addEventListener("abort", () => {
@@ -181,6 +189,7 @@ export class WorkerProcess implements Program {
       throw error;
     } finally {
       facts.returnedMs = sim.now;
+      if (isLogging) log("ends");
     }
   }
 

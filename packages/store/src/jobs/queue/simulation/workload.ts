@@ -20,6 +20,7 @@ import {
   sharedPriority,
   type Task,
 } from "./journal.ts";
+import { checkLog } from "./log-model.ts";
 import { checkJournal, isEnded } from "./model.ts";
 import { type JobChange, type Plan, planOf, settings } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
@@ -366,6 +367,16 @@ class Story implements WorkloadRun {
         violations.push(`the count of ${state} jobs is wrong`);
     }
     const jobs = lists.flat();
+    const grouped = await Promise.all(
+      (await queue.failures()).map(async ({ id, jobs: count }) => {
+        const page = await queue.page({ failure: id }, { limit: 256 });
+        if (page.jobs.length !== Math.min(count, 256))
+          violations.push("the count of a group of failures is wrong");
+        return count;
+      }),
+    );
+    if (grouped.reduce((sum, count) => sum + count, 0) !== counts.failed)
+      violations.push("the groups of failures do not add up to the dead letters");
     if (jobs.length !== journal.jobs.size)
       violations.push("the queue has other jobs than its watch has shown");
     const audits = jobs.map(async (job) => {
@@ -376,7 +387,9 @@ class Story implements WorkloadRun {
         .stepsOf(job.value?.serial ?? -1)
         .filter((step) => isDeadlineFailure(step) || isFailureOrLoss(step))
         .map(({ before }) => before?.attempt);
-      const kept = (await queue.attempts(job.id))
+      const attempts = await queue.attempts(job.id);
+      violations.push(...checkLog(journal, job, attempts, await queue.logs(job.id)));
+      const kept = attempts
         .filter(({ error }) => error !== undefined)
         .map(({ attempt }) => attempt);
       if (!isDeepStrictEqual(kept, failed.slice(-20)))

@@ -29,6 +29,11 @@ const tasks = {
     for (let done = 1; done <= 1_000; done++) run.progress(done);
     spin();
   },
+  log: (run) => {
+    for (let line = 1; line <= 20_000; line++) run.log(line);
+    run.log("last", { spin: spin.name }, new Error("why"), spin);
+    throw new PermanentError("no");
+  },
   exit: () => process.exit(3),
   uncaught: () =>
     new Promise(() => {

@@ -223,3 +223,16 @@ test("the time that a module takes to load does not count against the timeout of
   queue.work(module);
   expect(await queue.waitFor(await queue.add("facts"))).toBe(7);
 });
+
+test("the last lines of a thread are stored, however many it has logged before it threw", async () => {
+  const { queue } = await start();
+  queue.work(handler);
+  const job = await queue.add("log");
+  await expect(queue.waitFor(job)).rejects.toThrow("PermanentError: no");
+  const texts = (await queue.logs(job.id)).lines.map(({ text }) => text);
+  expect(texts.slice(-3)).toEqual([
+    "19999",
+    "20000",
+    expect.stringMatching(/^last {"spin":"spin"} Error: why\n +at /),
+  ]);
+});

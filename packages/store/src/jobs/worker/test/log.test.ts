@@ -1,5 +1,7 @@
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
+import { inCluster } from "../../../../test/cluster.ts";
+import { defineMap } from "../../../map/map.ts";
 import { defineSignal, PermanentError, type Queue } from "../../index.ts";
 import { reportRuns } from "../../queue/operations/completing.ts";
 import { hang, numbers, withQueue } from "../../test/setup.ts";
@@ -144,3 +146,29 @@ it.each([false, true])(
       ]);
     }),
 );
+
+it("a full key space drops lines, and still stores the result", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNode({ founders: 1, quotaBytes: 500_000 });
+    const node = await cluster.client();
+    const queue = await node.open(numbers());
+    const filler = await node.open(defineMap("filler", { schema: z.string() }));
+    const job = await queue.add(1);
+    queue.work(async (_, run) => {
+      run.log("with room");
+      await cluster.sleep(100);
+      const fill = (key: number) => filler.set(`${key}`, "x".repeat(20_000));
+      for (
+        let key = 0;
+        await fill(key).then(
+          () => true,
+          () => false,
+        );
+      )
+        key++;
+      run.log("without room");
+      return "done";
+    });
+    expect(await queue.waitFor(job)).toBe("done");
+    expect(await linesOf(queue, job.id)).toEqual(["1 with room"]);
+  }));
