@@ -51,7 +51,13 @@ export interface LockReport {
   /** Whether the lock belongs to `node.lock`, to `node.elect`, or to a `node.schedule` schedule. */
   readonly kind: LockSort;
   /** The current holder. For a few seconds after a restore, there is no holder. */
-  readonly holder?: { readonly peer: string; readonly token: number; readonly leaseMs: number };
+  readonly holder?: {
+    readonly peer: string;
+    readonly token: number;
+    readonly leaseMs: number;
+    /** When it got the lock, in milliseconds since 1970. */
+    readonly sinceMs: number;
+  };
   /** The number of waiters, and the peer ids of the first eight in the order of their turn. */
   readonly waiting: number;
   readonly waiters: readonly string[];
@@ -158,8 +164,8 @@ function readClaimants(
 
 function reportOf(lock: { kind: LockReport["kind"]; name: Key; queue: Claimant[] }): LockReport {
   const waiters = lock.queue.filter(({ token }) => token === null);
-  const [holder] = lock.queue.flatMap(({ peer, token, leaseMs }) =>
-    token === null ? [] : [{ peer, token, leaseMs }],
+  const [holder] = lock.queue.flatMap(({ peer, token, leaseMs, sinceMs }) =>
+    token === null ? [] : [{ peer, token, leaseMs, sinceMs }],
   );
   return {
     name: textOf(lock.name),

@@ -43,11 +43,14 @@ export interface Claim {
   readonly ticket: number;
   /** The fencing token, or `null` while it waits. */
   readonly token: number | null;
+  /** When it got the lock, or began to wait, in milliseconds since 1970. Only tools look at it. */
+  readonly sinceMs: number;
 }
 
 const claimLayout: Layout<Claim> = layout.struct({
   ticket: layout.uint64,
   token: layout.nullable(layout.uint64),
+  sinceMs: layout.uint64,
 });
 
 // A table of locks has three sorts of entries, and none for a lock that nobody holds or waits for:
@@ -113,7 +116,7 @@ export const claimLock: WriteOperation<
       take(table, prefixRange(prefix), 1).length === 0;
     if (!isFree && !mayWait) throw new MosaikError("TIMEOUT", "the lock is not free");
     const ticket = context.nextToken();
-    const claim: Claim = { ticket, token: isFree ? ticket : null };
+    const claim: Claim = { ticket, token: isFree ? ticket : null, sinceMs: context.now };
     table.put(prefix + counterKey(ticket), layout.encode(leaseIdLayout, lease));
     table.put(claimKey(name, lease), layout.encode(claimLayout, claim));
     if (!isFree) handOver(table, name, context);
@@ -145,8 +148,9 @@ function handOver(table: Table, name: Key, context: WriteContext): void {
   const key = claimKey(name, layout.decode(leaseIdLayout, first[1].value));
   const entry = table.get(key);
   const claim = entry && readClaim(entry);
-  if (claim?.token === null)
-    table.put(key, layout.encode(claimLayout, { ...claim, token: context.nextToken() }));
+  if (claim?.token !== null) return;
+  const granted = { ...claim, token: context.nextToken(), sinceMs: context.now };
+  table.put(key, layout.encode(claimLayout, granted));
 }
 
 /** Fair, exclusive locks on leases. Locks, elections and schedules each have a collection of this kind. */

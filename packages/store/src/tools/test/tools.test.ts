@@ -221,14 +221,25 @@ test("a lock is listed with its holder, its token and its waiters", () =>
   inCluster(async (cluster) => {
     const { program, data } = await start(cluster);
     const waiter = await startClient(cluster);
-    const { token } = await program.lock("façade");
+    const lock = await program.lock("façade");
     waiter.lock("façade").catch(() => {}); // it waits until the test ends
     await cluster.sleep(2_000);
-    const holder = { peer: program.peer, token, leaseMs: 4_000 };
+    const holder = {
+      peer: program.peer,
+      token: lock.token,
+      leaseMs: 4_000,
+      sinceMs: expect.any(Number),
+    };
     expect(await listLocks(data)).toEqual({
       locks: [{ name: "façade", kind: "lock", holder, waiting: 1, waiters: [waiter.peer] }],
       total: 1,
     });
+
+    // The successor's time counts from the handover, and not from when it began to wait.
+    const sinceMs = async () => (await listLocks(data)).locks[0]?.holder?.sinceMs ?? Number.NaN;
+    const firstMs = await sinceMs();
+    await lock.release();
+    expect(await sinceMs()).toBeGreaterThanOrEqual(firstMs + 2_000);
   }));
 
 test("a collection with a malformed entry is reported as such, beside the others", () =>
