@@ -1,4 +1,6 @@
+import { dataNodesIn } from "../model/data.ts";
 import { Link } from "../parts/peer.tsx";
+import { useRead } from "../parts/use-read.ts";
 import { screens } from "../screens/index.ts";
 import { hasBegun, view } from "../shell/app.ts";
 
@@ -10,8 +12,10 @@ const seen = new Set<string>();
 
 /** The links to the screens of the features that are in use, and to the current screen. */
 export function Navigation({ current }: { readonly current: string }) {
+  const isOn = dataNodesIn(view.value.snapshot).length > 0;
+  const stored = useRead("data.features", {}, { everyMs: 5_000, isOn }).value ?? {};
   for (const { id, isInUse } of screens) {
-    if (!seen.has(id) && (isInUse?.(view.value) ?? true)) seen.add(id);
+    if (!seen.has(id) && (isInUse?.(view.value, stored) ?? true)) seen.add(id);
   }
   const shown = hasBegun.value ? screens.filter(({ id }) => seen.has(id) || id === current) : [];
   const { problems } = view.value;

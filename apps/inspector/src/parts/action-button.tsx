@@ -16,18 +16,22 @@ export interface ActionProps {
   readonly children?: ComponentChildren;
 }
 
+type Action = ActionProps & { readonly run: () => Promise<unknown> };
+
 type Progress =
-  | { readonly state: "idle" | "confirming" | "running" }
+  | { readonly state: "idle" | "running" }
+  /** The screen goes on changing behind the dialog, so it keeps the action that the user is being asked about. */
+  | { readonly state: "confirming"; readonly action: Action }
   | { readonly state: "done" | "failed"; readonly text: string };
 
 /**
  * A button that runs an action. It shows the text that `run` resolves with, or the error. A dangerous action belongs
  * in a {@link DangerZone}.
  */
-export function ActionButton(props: ActionProps & { readonly run: () => Promise<unknown> }) {
-  const { label, question, discards, disabledBecause, run, children } = props;
+export function ActionButton(props: Action) {
+  const { label, question, discards, disabledBecause, children } = props;
   const progress = useSignal<Progress>({ state: "idle" });
-  const act = async (): Promise<void> => {
+  const act = async ({ run }: Action): Promise<void> => {
     progress.value = { state: "running" };
     try {
       const result = await run();
@@ -38,13 +42,15 @@ export function ActionButton(props: ActionProps & { readonly run: () => Promise<
     }
   };
   const press = (): void => {
-    if (question === undefined && discards === undefined) void act();
-    else progress.value = { state: "confirming" };
+    if (question === undefined && discards === undefined) void act(props);
+    else progress.value = { state: "confirming", action: props };
   };
-  const answer = (isConfirmed: boolean): void => {
-    if (isConfirmed) void act();
-    else progress.value = { state: "idle" };
-  };
+  const answer =
+    (action: Action) =>
+    (isConfirmed: boolean): void => {
+      if (isConfirmed) void act(action);
+      else progress.value = { state: "idle" };
+    };
   const now = progress.value;
   return (
     <div class="act">
@@ -62,9 +68,7 @@ export function ActionButton(props: ActionProps & { readonly run: () => Promise<
       <span role="status" class={now.state}>
         {now.state === "running" ? "…" : "text" in now && now.text}
       </span>
-      {now.state === "confirming" && (
-        <Confirmation label={label} question={question} discards={discards} onAnswer={answer} />
-      )}
+      {now.state === "confirming" && <Confirmation {...now.action} onAnswer={answer(now.action)} />}
     </div>
   );
 }

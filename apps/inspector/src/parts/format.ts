@@ -6,6 +6,11 @@ export function formatCount(count: number): string {
   return whole.format(count);
 }
 
+/** Formats a count with its noun, as `1 event` or `1,200 events`. */
+export function formatCountOf(count: number, noun: string, plural = `${noun}s`): string {
+  return `${formatCount(count)} ${count === 1 ? noun : plural}`;
+}
+
 /** Formats a rate as `12.3/s`, or a dash if it is unknown. */
 export function formatRate(perSecond: number | undefined): string {
   if (perSecond === undefined) return "–";

@@ -1,7 +1,8 @@
 import { keyspaceMachineName } from "@mosaik/store";
 import type { ComponentType } from "preact";
-import { sharedDataOf } from "../model/data.ts";
+import { dataNodesIn } from "../model/data.ts";
 import type { View } from "../model/view.ts";
+import type { OutputOf } from "../shell/server.ts";
 import { Events } from "./events.tsx";
 import { Functions } from "./functions.tsx";
 import { Groups } from "./groups.tsx";
@@ -23,7 +24,7 @@ export interface Screen {
    * True if the network uses the screen's feature. The navigation lists the screen from then on, and its address and
    * its key always work. It may read signals. Default: the screen is always listed.
    */
-  readonly isInUse?: (view: View) => boolean;
+  readonly isInUse?: (view: View, stored: Partial<OutputOf<"data.features">>) => boolean;
   /** Renders the screen. */
   readonly component: ComponentType;
 }
@@ -85,14 +86,54 @@ const functionsScreen: Screen = {
   component: Functions,
 };
 
-/** The data nodes, and the collections, queues, locks and schedules that they keep. */
+/** Maps, sets, cells and lists with their entries. */
 const dataScreen: Screen = {
   id: "data",
-  title: "Data",
+  title: "Collections",
   key: "k",
+  icon: "M2 3h12v10H2zM2 6.5h12M2 9.8h12M6 3v10",
+  isInUse: (_, stored) => stored.collections === true,
+  component: lazy(async () => (await import("./data/collections.tsx")).Collections),
+};
+
+/** Event logs with their events, and the lag of their consumer groups. */
+const logsScreen: Screen = {
+  id: "logs",
+  title: "Event logs",
+  key: "l",
+  icon: "M5.5 4h8.5M5.5 8h8.5M5.5 12h8.5M2.5 4h.01M2.5 8h.01M2.5 12h.01",
+  isInUse: (_, stored) => stored.logs === true,
+  component: lazy(async () => (await import("./data/logs.tsx")).Logs),
+};
+
+/** Locks and elections with their holders and waiters. */
+const locksScreen: Screen = {
+  id: "locks",
+  title: "Locks",
+  key: "x",
+  icon: "M3.5 7.5h9V14h-9zM5.5 7.5V5a2.5 2.5 0 0 1 5 0v2.5",
+  isInUse: (_, stored) => stored.locks === true,
+  component: lazy(async () => (await import("./data/locks.tsx")).Locks),
+};
+
+/** Schedules with their last and next runs. */
+const schedulesScreen: Screen = {
+  id: "schedules",
+  title: "Schedules",
+  key: "h",
+  icon: "M8 2a6 6 0 1 0 .01 0M8 4.5V8l2.5 1.5",
+  isInUse: (_, stored) => stored.schedules === true,
+  component: lazy(async () => (await import("./data/schedules.tsx")).Schedules),
+};
+
+/** The data nodes with their state and quota. */
+const storageScreen: Screen = {
+  id: "storage",
+  title: "Storage",
+  key: "d",
   icon: "M2.5 4c0-1.2 2.5-2 5.5-2s5.5.8 5.5 2-2.5 2-5.5 2-5.5-.8-5.5-2zM2.5 4v8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2V4M2.5 8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2",
-  isInUse: ({ snapshot }) => sharedDataOf(snapshot) !== undefined,
-  component: lazy(async () => (await import("./data.tsx")).Data),
+  isInUse: ({ snapshot }) => dataNodesIn(snapshot).length > 0,
+  component: lazy(async () => (await import("./data/storage.tsx")).Storage),
 };
 
 /** Job queues with their jobs and schedules. */
@@ -101,8 +142,7 @@ const queuesScreen: Screen = {
   title: "Queues",
   key: "q",
   icon: "M2 4.5v7M5 4.5v7M8 4.5v7M10.5 8h4M12.5 6l2 2-2 2",
-  isInUse: ({ snapshot }) =>
-    sharedDataOf(snapshot)?.collections.some(({ kind }) => kind === "queue") === true,
+  isInUse: (_, stored) => stored.queues === true,
   component: lazy(async () => (await import("./queues.tsx")).Queues),
 };
 
@@ -128,12 +168,16 @@ const metricsScreen: Screen = {
 export const screens: readonly Screen[] = [
   overviewScreen,
   queuesScreen,
+  logsScreen,
+  locksScreen,
+  schedulesScreen,
   dataScreen,
   streamsScreen,
   functionsScreen,
   groupsScreen,
   topologyScreen,
   nodeScreen,
+  storageScreen,
   eventsScreen,
   metricsScreen,
 ];

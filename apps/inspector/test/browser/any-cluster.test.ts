@@ -153,12 +153,12 @@ describe("mosaik inspect where a secret and tickets are required", () => {
     await page.reload();
     await verdict(page, "2 nodes, 1 group healthy");
 
-    await page.getByRole("navigation").getByRole("link", { name: "Data" }).click();
+    await page.getByRole("navigation").getByRole("link", { name: "Collections" }).click();
     await page.getByRole("link", { name: "prices" }).click();
     const row = page.getByRole("row", { name: /"nail" 7/ });
     await row.waitFor();
     await page.getByRole("textbox", { name: "Key", exact: true }).fill("nail");
-    await page.getByRole("button", { name: "Delete", exact: true }).first().click();
+    await page.getByRole("button", { name: "Delete the entry" }).click();
     await page.getByRole("button", { name: /^Yes, / }).click();
     await row.waitFor({ state: "detached" });
     expect(await prices.get("nail")).toBeUndefined();

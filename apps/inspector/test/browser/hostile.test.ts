@@ -7,7 +7,7 @@ const rig = useRig();
 it("whatever peers say, in every field, is only ever text and stays in its place", async () => {
   const { page, faults } = await rig.show(hostileFacts(hostileTexts));
   page.on("dialog", (dialog) => void dialog.dismiss());
-  for (const key of ["o", "t", "n", "g", "s", "f", "k", "q", "e", "l", "m"]) {
+  for (const key of ["o", "t", "n", "g", "s", "f", "d", "q", "e", "m"]) {
     await page.keyboard.press("g");
     await page.keyboard.press(key);
     await page.locator("main h1").waitFor();

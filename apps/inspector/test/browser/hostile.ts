@@ -156,9 +156,6 @@ function factsOf(number: number, text: string, count: number): Fact[] {
       bytes: 1,
       leases: 1,
     }),
-    section("keyspace.collections", {
-      collections: [{ name: short, kind: short, codec: short, size: 1, bytes: 1 }],
-    }),
     section("metrics", {
       [short]: {
         kind: "gauge",

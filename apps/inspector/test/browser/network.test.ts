@@ -62,25 +62,6 @@ describe("what happens in the network", () => {
     await page.context().close();
   });
 
-  it("an entry is set with a TTL, and deleted", async () => {
-    const { page, faults } = await network.join("?s=data");
-    await page.getByRole("link", { name: "latest" }).click();
-    const act = async (name: string): Promise<void> => {
-      await page.getByRole("button", { name, exact: true }).first().click();
-      await page.getByRole("button", { name: /^Yes, / }).click();
-    };
-    await page.getByRole("textbox", { name: "Key", exact: true }).fill("by-hand");
-    await page.getByRole("textbox", { name: "Value as JSON" }).fill("4242");
-    await page.getByRole("textbox", { name: "TTL in seconds" }).fill("3600");
-    await act("Set");
-    const row = page.getByRole("row", { name: /"by-hand" 4242 \d{4}-/ });
-    await row.waitFor();
-    await act("Delete");
-    await row.waitFor({ state: "detached" });
-    expect(faults).toEqual([]);
-    await page.context().close();
-  });
-
   it("an item that passed is published again, changed, and passes", async () => {
     const { page, faults } = await network.join("?s=streams");
     await page.getByRole("link", { name: "readings" }).click();

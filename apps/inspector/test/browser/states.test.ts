@@ -12,7 +12,7 @@ const screens = [
   { letter: "n", none: "Up for" },
   { letter: "g", none: "No groups" },
   { letter: "s", none: "No streams" },
-  { letter: "k", none: "No data nodes" },
+  { letter: "d", none: "No data nodes" },
   { letter: "q", none: "No queues" },
   { letter: "e", none: "No events" },
   { letter: "m", none: "No metrics" },

@@ -1,5 +1,4 @@
 import { FunctionsSection } from "@mosaik/functions";
-import { CollectionsSection } from "@mosaik/store";
 import { TopicsSection } from "@mosaik/streams/topics";
 import { MetricsSection } from "@mosaik/transport/advanced";
 import { type ReportField, reportSections, type SectionRequest } from "mosaik/internal";
@@ -62,6 +61,5 @@ export const followed: readonly (SectionRequest & { readonly everyMs: number })[
   ...reportSections.map((request) => ({ ...request, everyMs: intervals[request.field] ?? 1_000 })),
   { section: FunctionsSection, everyMs: 1_000 },
   { section: TopicsSection, everyMs: 2_000 },
-  { section: CollectionsSection, everyMs: 1_000 },
   { section: MetricsSection, everyMs: 5_000 },
 ];

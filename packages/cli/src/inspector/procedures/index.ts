@@ -1,9 +1,17 @@
 import type * as v from "valibot";
 import type { Procedure } from "../procedure.ts";
+import { collectionProcedures } from "./collections.ts";
+import { coordinationProcedures } from "./coordination.ts";
+import { featureProcedures } from "./features.ts";
+import { logProcedures } from "./logs.ts";
 import { nodeProcedures } from "./nodes.ts";
 
 /** Everything that the page can ask its server to do, by name. Each subject has a file in this folder. */
 export const procedures = {
+  ...collectionProcedures,
+  ...coordinationProcedures,
+  ...featureProcedures,
+  ...logProcedures,
   ...nodeProcedures,
 } satisfies Record<string, Procedure>;
 

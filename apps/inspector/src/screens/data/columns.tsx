@@ -1,0 +1,39 @@
+import type { Column } from "../../parts/data-table.tsx";
+import { Link } from "../../parts/peer.tsx";
+import { SafeText } from "../../parts/text.tsx";
+import { Time } from "../../parts/time.tsx";
+
+/** A column of names, each of which leads to the details on a screen. */
+export function nameColumn(title: string, screen: string): Column<{ readonly name: string }> {
+  return {
+    name: "name",
+    title,
+    by: ({ name }) => name,
+    cell: ({ name }) => (
+      <Link screen={screen} to={{ selected: name }}>
+        <SafeText text={name} max={60} />
+      </Link>
+    ),
+  };
+}
+
+/** A column of times, in milliseconds since 1970. */
+export function timeColumn<Row>(
+  name: string,
+  title: string,
+  of: (row: Row) => number | undefined,
+): Column<Row> {
+  return { name, title, by: (row) => of(row) ?? 0, cell: (row) => <Time at={of(row)} /> };
+}
+
+/** A stored value on one line. */
+export function ValueLine(props: {
+  readonly value: { readonly text: string; readonly isCut: boolean };
+}) {
+  const { text, isCut } = props.value;
+  return (
+    <code>
+      <SafeText text={isCut ? `${text} …` : text} max={400} />
+    </code>
+  );
+}

@@ -1,0 +1,217 @@
+import { useSignal } from "@preact/signals";
+import { formatSpan } from "mosaik/internal";
+import { sanitize } from "../../model/sanitize.ts";
+import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
+import {
+  type Column,
+  countColumn,
+  DataTable,
+  textColumn,
+  troubleColumn,
+} from "../../parts/data-table.tsx";
+import { Field } from "../../parts/field.tsx";
+import { formatCount, formatCountOf } from "../../parts/format.ts";
+import { Link } from "../../parts/peer.tsx";
+import { Empty, ScreenFrame } from "../../parts/states.tsx";
+import { SafeText } from "../../parts/text.tsx";
+import { useRead } from "../../parts/use-read.ts";
+import { go } from "../../shell/route.ts";
+import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { DataStatus } from "./states.tsx";
+
+type Group = OutputOf<"log.list">["groups"][number];
+
+/** A count that leads to a tab of the group's queue, whose jobs are the events that the group has taken. */
+function QueueLink(props: {
+  readonly group: Group;
+  readonly tab: string;
+  readonly count: number;
+  readonly isBad?: boolean;
+}) {
+  const { group, tab, count, isBad } = props;
+  return (
+    <Link screen="queues" to={{ selected: `${group.log}#${group.name}`, screenState: { tab } }}>
+      {isBad ? <strong class="bad">{formatCount(count)}</strong> : formatCount(count)}
+    </Link>
+  );
+}
+
+const nameColumn: Column<Group> = {
+  name: "name",
+  title: "Group",
+  by: ({ name }) => name,
+  cell: ({ log, name }) => (
+    <Link screen="logs" to={{ selected: log, screenState: { group: name } }}>
+      <SafeText text={name} max={60} />
+    </Link>
+  ),
+};
+
+const figures: readonly Column<Group>[] = [
+  countColumn(
+    "lag",
+    "Lag",
+    ({ lag }) => lag,
+    (lag) => formatCountOf(lag, "event"),
+  ),
+  countColumn(
+    "oldest",
+    "Behind by",
+    ({ oldestMs }) => oldestMs,
+    (ms) => (ms === 0 ? "–" : formatSpan(ms)),
+  ),
+  {
+    ...countColumn("dead", "Dead letters", ({ deadLetters }: Group) => deadLetters),
+    cell: (group) =>
+      group.deadLetters === 0 ? (
+        "0"
+      ) : (
+        <QueueLink group={group} tab="failed" count={group.deadLetters} isBad />
+      ),
+  },
+  {
+    ...countColumn("workers", "Workers", ({ workers }: Group) => workers),
+    cell: (group) => (
+      <QueueLink
+        group={group}
+        tab="workers"
+        count={group.workers}
+        isBad={group.workers === 0 && group.lag > 0}
+      />
+    ),
+  },
+  countColumn("running", "Running", ({ running }) => running),
+  countColumn("pending", "Pending", ({ pending }) => pending),
+  troubleColumn("missed", "Missed", ({ missed }) => missed),
+];
+
+/** A table of consumer groups with their lag. It takes no room if there are none. */
+export function ConsumerGroups(props: {
+  readonly groups: readonly Group[];
+  /** True if the groups belong to several logs. */
+  readonly namesLogs?: boolean;
+}) {
+  const { groups, namesLogs } = props;
+  if (groups.length === 0) return null;
+  const logColumn = textColumn<Group>("log", "Event log", ({ log }) => log);
+  return (
+    <section class="stack" aria-labelledby="consumer-groups">
+      <h2 id="consumer-groups">Consumer groups</h2>
+      <DataTable
+        name="consumer-groups"
+        caption="Table of consumer groups"
+        columns={[nameColumn, ...(namesLogs ? [logColumn] : []), ...figures]}
+        rows={groups}
+        keyOf={({ log, name }) => `${log}#${name}`}
+      />
+    </section>
+  );
+}
+
+/** One consumer group, with the actions that move or delete it. */
+export function GroupScreen({ log, name }: { readonly log: string; readonly name: string }) {
+  const list = useRead("log.list", { log });
+  const group = list.value?.groups.find((each) => each.name === name);
+  return (
+    <ScreenFrame
+      title={sanitize(name, 60)}
+      tools={
+        <Link screen="logs" to={{ selected: log }}>
+          The event log <SafeText text={log} max={60} />
+        </Link>
+      }
+    >
+      <DataStatus of={list} />
+      {list.value && !group && (
+        <Empty title="No such consumer group">It was deleted, or it has never had a worker.</Empty>
+      )}
+      {group && (
+        <>
+          <p class="hint">
+            A consumer group that takes the event at the offset {formatCount(group.nextOffset)}{" "}
+            next.
+          </p>
+          {group.retentionUsed >= 0.5 && (
+            <p class="notice warning">
+              Its backlog takes up {Math.min(100, Math.floor(100 * group.retentionUsed))} % of the
+              retention. Events that the retention removes are never handled.
+            </p>
+          )}
+          <dl class="figures">
+            {figures.map(({ name, title, cell }) => (
+              <div key={name}>
+                <dt class="hint">{title}</dt>
+                <dd>{cell(group)}</dd>
+              </div>
+            ))}
+          </dl>
+          <DangerZone>
+            <MoveGroup group={group} />
+            <ActionButton
+              label="Delete the group"
+              discards={`the position of ${sanitize(name, 60)} and its ${formatCountOf(group.deadLetters, "dead letter")}`}
+              disabledBecause={
+                whyReadOnly.value ??
+                (group.workers > 0
+                  ? "Stop its workers first, because they would create it again."
+                  : undefined)
+              }
+              run={async () => {
+                await change("log.deleteGroup", { log, group: name });
+                go("logs", { selected: log });
+              }}
+            />
+          </DangerZone>
+        </>
+      )}
+    </ScreenFrame>
+  );
+}
+
+function MoveGroup({ group }: { readonly group: Group }) {
+  const { log, name, lag, deadLetters, nextOffset } = group;
+  const place = useSignal("first");
+  const offset = useSignal("");
+  const to =
+    place.value === "first" || place.value === "latest" ? place.value : Number(offset.value);
+  const lacksOffset = typeof to === "number" && !/^\d{1,15}$/.test(offset.value);
+  const losses = ["its position"];
+  if (to === "latest") losses.push(`${formatCountOf(lag, "event")} that it has not handled`);
+  else if (to === "first" || to <= nextOffset) losses.push("the attempts of its unfinished events");
+  if (typeof to === "number" && to > 0)
+    losses.push(`every unhandled event before the offset ${to}`);
+  if (deadLetters > 0) losses.push(formatCountOf(deadLetters, "dead letter"));
+  return (
+    <ActionButton
+      label="Move the group"
+      discards={new Intl.ListFormat("en").format(losses)}
+      question="Its running handlers are aborted. It then handles every event from the new position on, even those that it has handled before."
+      disabledBecause={whyReadOnly.value ?? (lacksOffset ? "Type an offset." : undefined)}
+      run={async () => {
+        // If the first dead letter appears after the question was asked, the data nodes refuse the move.
+        await change("log.moveGroup", {
+          log,
+          group: name,
+          to,
+          discardDeadLetters: deadLetters > 0,
+        });
+        return "Moved.";
+      }}
+    >
+      <label>
+        To{" "}
+        <select
+          value={place.value}
+          onChange={(event) => {
+            place.value = event.currentTarget.value;
+          }}
+        >
+          <option value="first">the oldest event</option>
+          <option value="latest">the end of the log</option>
+          <option value="offset">an offset</option>
+        </select>
+      </label>
+      {place.value === "offset" && <Field label="Offset" text={offset} />}
+    </ActionButton>
+  );
+}

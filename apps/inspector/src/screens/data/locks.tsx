@@ -1,0 +1,113 @@
+import { formatSpan } from "mosaik/internal";
+import { nameIn } from "../../model/identity.ts";
+import { sanitize } from "../../model/sanitize.ts";
+import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
+import { type Column, DataTable, textColumn } from "../../parts/data-table.tsx";
+import { formatCount } from "../../parts/format.ts";
+import { Link, PeerLink } from "../../parts/peer.tsx";
+import { Empty, ScreenFrame } from "../../parts/states.tsx";
+import { useRead } from "../../parts/use-read.ts";
+import { view } from "../../shell/app.ts";
+import { route } from "../../shell/route.ts";
+import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { nameColumn, timeColumn } from "./columns.tsx";
+import { DataStatus } from "./states.tsx";
+
+type Lock = OutputOf<"lock.list">["locks"][number];
+
+const columns: readonly Column<Lock>[] = [
+  nameColumn("Name", "locks"),
+  textColumn("kind", "Kind", ({ kind }) => kind),
+  {
+    name: "holder",
+    title: "Holder",
+    by: ({ holder }) => (holder ? nameIn(view.value.snapshot, holder.peer) : ""),
+    cell: ({ holder }) =>
+      holder ? <PeerLink id={holder.peer} snapshot={view.value.snapshot} /> : "–",
+  },
+  timeColumn("since", "Acquired", ({ holder }) => holder?.sinceMs),
+  {
+    name: "waiting",
+    title: "Waiters, in turn",
+    by: ({ waiting }) => waiting,
+    cell: ({ waiting, waiters }) => (
+      <span class="waiters">
+        {waiting === 0 && "–"}
+        {waiters.map((peer, turn) => (
+          <PeerLink key={turn} id={peer} snapshot={view.value.snapshot} />
+        ))}
+        {waiting > waiters.length && <span>and {formatCount(waiting - waiters.length)} more</span>}
+      </span>
+    ),
+  },
+  {
+    name: "token",
+    title: "Fencing token",
+    numeric: true,
+    by: ({ holder }) => holder?.token ?? 0,
+    cell: ({ holder }) => (holder ? <code>{holder.token}</code> : "–"),
+  },
+];
+
+/** The locks and elections with their holders and waiters. The lease of the selected lock can be ended. */
+export function Locks() {
+  const list = useRead("lock.list", {}, { everyMs: 1_000 });
+  const { locks = [], total = 0 } = list.value ?? {};
+  const { selected, query } = route.value;
+  // A lock, an election and a schedule can have the same name.
+  const rows = locks.filter(({ name }) =>
+    selected === "" ? name.toLowerCase().includes(query.toLowerCase()) : name === selected,
+  );
+  return (
+    <ScreenFrame
+      title={selected === "" ? "Locks and elections" : sanitize(selected, 60)}
+      tools={selected !== "" && <Link screen="locks">All locks</Link>}
+    >
+      <DataStatus of={list} />
+      {list.value && rows.length === 0 && total === locks.length && (
+        <Empty title={selected === "" && query === "" ? "No lock is held" : "No such lock is held"}>
+          A lock is listed only while a node holds it or waits for it.
+        </Empty>
+      )}
+      {rows.length > 0 && (
+        <DataTable
+          name="locks"
+          caption="Table of locks"
+          columns={columns}
+          rows={rows}
+          keyOf={({ kind, name }) => `${kind} ${name}`}
+        />
+      )}
+      {total > locks.length && (
+        <p class="hint">
+          Only the first {formatCount(locks.length)} of {formatCount(total)} locks were read.
+        </p>
+      )}
+      {selected !== "" && rows.length > 0 && (
+        <DangerZone>
+          {rows.map((lock) => (
+            <EndLease key={lock.kind} lock={lock} />
+          ))}
+        </DangerZone>
+      )}
+    </ScreenFrame>
+  );
+}
+
+function EndLease({ lock: { kind, name, holder } }: { readonly lock: Lock }) {
+  if (holder === undefined) return null;
+  const { peer, token, leaseMs } = holder;
+  const who = nameIn(view.value.snapshot, peer);
+  return (
+    <ActionButton
+      label={`End the lease on this ${kind}`}
+      discards={`the lease of ${who}, whose unfinished work under it is aborted`}
+      question={`The ${kind} passes on when ${who} has been told, or after ${formatSpan(leaseMs)} at the latest.`}
+      disabledBecause={whyReadOnly.value}
+      run={async () => {
+        const { isEnded } = await change("lock.endLease", { kind, name, token });
+        return isEnded ? `The lease of ${who} was ended.` : `${who} no longer held it.`;
+      }}
+    />
+  );
+}

@@ -1,0 +1,106 @@
+import { formatSpan } from "mosaik/internal";
+import { sanitize } from "../../model/sanitize.ts";
+import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
+import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
+import { formatBytes, formatCount, formatCountOf } from "../../parts/format.ts";
+import { Link } from "../../parts/peer.tsx";
+import { Empty, ScreenFrame } from "../../parts/states.tsx";
+import { useRead } from "../../parts/use-read.ts";
+import { go, route } from "../../shell/route.ts";
+import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { nameColumn } from "./columns.tsx";
+import { ConsumerGroups, GroupScreen } from "./consumer-groups.tsx";
+import { LogEvents } from "./log-events.tsx";
+import { DataStatus, MoreRows } from "./states.tsx";
+
+type Log = OutputOf<"log.list">["logs"][number];
+
+/** The event logs with the lag of their consumer groups, the selected log, or one of its groups. */
+export function Logs() {
+  const { selected, screenState } = route.value;
+  const { group } = screenState;
+  if (selected === "") return <LogList />;
+  if (group) return <GroupScreen key={`${selected}#${group}`} log={selected} name={group} />;
+  return <LogScreen key={selected} name={selected} />;
+}
+
+const eventsIn = (log: Log): number => log.nextOffset - log.firstOffset;
+
+function formatRetention({ retain: { forMs, bytes } }: Log): string {
+  const limits = [forMs && formatSpan(forMs), bytes && formatBytes(bytes)];
+  return limits.filter(Boolean).join(" or ") || "no limit";
+}
+
+const columns: readonly Column<Log>[] = [
+  nameColumn("Event log", "logs"),
+  countColumn("events", "Events", eventsIn),
+  countColumn("bytes", "Size", ({ bytes }) => bytes, formatBytes),
+  countColumn("groups", "Groups", ({ groups }) => groups),
+  textColumn("retention", "Retention", formatRetention),
+];
+
+function LogList() {
+  const list = useRead("log.list", {});
+  const matches = (name: string): boolean =>
+    name.toLowerCase().includes(route.value.query.toLowerCase());
+  const { logs = [], groups = [], hasMore } = list.value ?? {};
+  return (
+    <ScreenFrame title="Event logs">
+      <DataStatus of={list} />
+      {list.value?.logs.length === 0 && (
+        <Empty title="No event logs">
+          An event log appears here once the application has opened it.
+        </Empty>
+      )}
+      {logs.length > 0 && (
+        <DataTable
+          name="logs"
+          caption="Table of event logs"
+          columns={columns}
+          rows={logs.filter(({ name }) => matches(name))}
+          keyOf={({ name }) => name}
+        />
+      )}
+      <ConsumerGroups
+        groups={groups.filter(({ log, name }) => matches(`${log} ${name}`))}
+        namesLogs
+      />
+      {hasMore && <MoreRows command="mosaik log ls" />}
+    </ScreenFrame>
+  );
+}
+
+function LogScreen({ name }: { readonly name: string }) {
+  const list = useRead("log.list", { log: name });
+  const { logs: [log] = [], groups = [] } = list.value ?? {};
+  const title = sanitize(name, 60);
+  return (
+    <ScreenFrame title={title} tools={<Link screen="logs">All event logs</Link>}>
+      <DataStatus of={list} />
+      {list.value && !log && (
+        <Empty title="No such event log">It was dropped, or it has not been created yet.</Empty>
+      )}
+      {log && (
+        <>
+          <p class="hint">
+            An event log of {formatCountOf(eventsIn(log), "event")} and {formatBytes(log.bytes)}.
+            The next offset is {formatCount(log.nextOffset)}. Retention: {formatRetention(log)}.
+          </p>
+          <ConsumerGroups groups={groups} />
+          <LogEvents log={name} />
+          <DangerZone>
+            <ActionButton
+              label="Drop the event log"
+              discards={`${title} with its ${formatCountOf(eventsIn(log), "event")}, including those that a group has not handled`}
+              disabledBecause={whyReadOnly.value}
+              run={async () => {
+                await change("collection.drop", { name });
+                go("logs");
+              }}
+            />
+          </DangerZone>
+        </>
+      )}
+    </ScreenFrame>
+  );
+}

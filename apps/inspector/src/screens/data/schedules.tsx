@@ -1,0 +1,65 @@
+import { formatSpan } from "mosaik/internal";
+import { type Column, DataTable, textColumn } from "../../parts/data-table.tsx";
+import { Link } from "../../parts/peer.tsx";
+import { Empty, ScreenFrame } from "../../parts/states.tsx";
+import { SafeText } from "../../parts/text.tsx";
+import { useRead } from "../../parts/use-read.ts";
+import { route } from "../../shell/route.ts";
+import type { OutputOf } from "../../shell/server.ts";
+import { timeColumn } from "./columns.tsx";
+import { DataStatus, MoreRows } from "./states.tsx";
+
+type Schedule = OutputOf<"schedule.list">["schedules"][number];
+
+const columns: readonly Column<Schedule>[] = [
+  textColumn("name", "Schedule", ({ name }) => name),
+  {
+    name: "queue",
+    title: "Runs",
+    by: ({ queue = "" }) => queue,
+    cell: ({ name, queue }) =>
+      queue === undefined ? (
+        <Link screen="locks" to={{ selected: name }}>
+          on one node
+        </Link>
+      ) : (
+        <Link screen="queues" to={{ selected: queue, screenState: { tab: "schedules" } }}>
+          as a job of <SafeText text={queue} max={60} />
+        </Link>
+      ),
+  },
+  textColumn("times", "Times", ({ times, timeZone }) =>
+    typeof times === "string" ? `${times} in ${timeZone}` : `every ${formatSpan(times.everyMs)}`,
+  ),
+  timeColumn("last", "Last run", ({ last }) => last?.getTime()),
+  timeColumn("next", "Next run", ({ next }) => next?.getTime()),
+];
+
+/** The schedules of all queues, and those of `node.schedule`. */
+export function Schedules() {
+  const search = route.value.query;
+  const list = useRead("schedule.list", { search });
+  const { schedules = [], hasMore } = list.value ?? {};
+  return (
+    <ScreenFrame title="Schedules">
+      <DataStatus of={list} />
+      {list.value && schedules.length === 0 && (
+        <Empty title="No schedules">
+          {search === ""
+            ? "A schedule appears here once the application has stored it."
+            : "No schedule matches the search."}
+        </Empty>
+      )}
+      {schedules.length > 0 && (
+        <DataTable
+          name="schedules"
+          caption="Table of schedules"
+          columns={columns}
+          rows={schedules}
+          keyOf={({ queue, name }) => JSON.stringify([queue, name])}
+        />
+      )}
+      {hasMore && <MoreRows command="mosaik data schedules" />}
+    </ScreenFrame>
+  );
+}

@@ -1,0 +1,35 @@
+import { Link } from "../../parts/peer.tsx";
+import { Empty, Skeleton } from "../../parts/states.tsx";
+import { SafeText } from "../../parts/text.tsx";
+import type { Polled } from "../../parts/use-read.ts";
+
+/** Shows that stored data is loading, or why it could not be read. */
+export function DataStatus({ of: { value, error } }: { readonly of: Polled<unknown> }) {
+  if (error === undefined) return value === undefined ? <Skeleton /> : null;
+  return (
+    <p class="notice error">
+      This could not be read: <SafeText text={error.message} max={400} />.{" "}
+      {value !== undefined && "The last known state is shown. "}
+      {error.retryable && <Link screen="storage">See the data nodes</Link>}
+    </p>
+  );
+}
+
+/** Says that a table has only the first rows. */
+export function MoreRows({ command }: { readonly command: string }) {
+  return (
+    <p class="hint">
+      Only the first rows are shown. <code>{command}</code> lists more.
+    </p>
+  );
+}
+
+/** Explains how to get a data node. */
+export function NoDataNodes() {
+  return (
+    <Empty title="No data nodes">
+      None of the inspected nodes is a data node. Run <code>mosaik node --dir data</code>, or pass{" "}
+      <code>dir</code> to <code>createNode</code>.
+    </Empty>
+  );
+}

@@ -1,0 +1,265 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { encodeHex } from "@mosaik/primitives";
+import { ed25519, systemRandom } from "@mosaik/primitives/system";
+import { createNode, defineCell, defineEventLog, defineMap, defineQueue, type Node } from "mosaik";
+import type { Page } from "playwright";
+import * as v from "valibot";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
+import { findUnclear } from "./clarity.ts";
+import { hostileTexts } from "./hostile.ts";
+import { home, picture, type Server, startServer, useRig } from "./rig.ts";
+
+const rig = useRig();
+let data: Node;
+let worker: Node;
+let operator: Server;
+let joining: string[];
+
+beforeAll(async () => {
+  const authorityKey = systemRandom.bytes(32);
+  writeFileSync(join(home, "stored.key"), encodeHex(authorityKey));
+  const authorities = [ed25519.identity(authorityKey).peer];
+  const options = { network: "stored", authorities, listen: ["127.0.0.1:0"], mdns: false };
+  data = await createNode({ ...options, tags: ["name=data-1"], data: "memory", founders: 1 });
+  worker = await createNode({ ...options, tags: ["name=worker-1"], seeds: data.addresses });
+  joining = ["--network", "stored", "--seed", data.addresses[0] ?? ""];
+  operator = await startServer([...joining, "--authority-key", "stored.key"]);
+});
+
+afterAll(async () => {
+  operator.child.kill("SIGKILL");
+  await worker.close();
+  await data.close();
+});
+
+async function open(query: string, server = operator): Promise<Page> {
+  const { page, faults } = await rig.open(server.url + query);
+  onTestFinished(async () => {
+    await page.context().close();
+    expect(faults).toEqual([]);
+  });
+  return page;
+}
+
+/** Presses a button, and confirms if the dialog says what is expected. */
+async function confirm(page: Page, name: string, says: string): Promise<void> {
+  await page.getByRole("button", { name, exact: true }).click();
+  expect(await page.getByRole("dialog").textContent()).toContain(says);
+  await page.getByRole("button", { name: /^Yes, / }).click();
+}
+
+/** Checks that the screen is clear and accessible, and that it fits a wide and a narrow window. */
+async function expectWellMade(page: Page, name: string): Promise<void> {
+  const wrong = await findUnclear(page);
+  for (const [width, theme] of [
+    [390, "dark"],
+    [1280, "light"],
+  ] as const) {
+    await page.setViewportSize({ width, height: 800 });
+    await page.emulateMedia({ colorScheme: theme });
+    await picture(page, `${name}-${width}-${theme}`);
+    wrong.push(...(await findSerious(page, theme)), ...(await findTooWide(page)));
+  }
+  expect(wrong).toEqual([]);
+}
+
+function findTooWide(page: Page): Promise<string[]> {
+  return page
+    .locator("html, main, main .table")
+    .evaluateAll((all) =>
+      all
+        .filter(({ scrollWidth, clientWidth }) => scrollWidth > clientWidth)
+        .map((each) => `${each.ariaLabel ?? each.tagName} is too wide`),
+    );
+}
+
+const link = (page: Page, name: string) => page.getByRole("link", { name, exact: true });
+const row = (page: Page, name: RegExp) => page.getByRole("row", { name });
+
+describe("a collection", () => {
+  it("is paged and searched, and an entry is changed, given a TTL and deleted", async () => {
+    const schema = v.object({ cents: v.number(), since: v.date() });
+    const prices = await worker.open(defineMap("prices", { schema }));
+    const since = new Date("2026-01-02T03:04:05Z");
+    await Promise.all(
+      Array.from({ length: 60 }, (_, at) => prices.set(`item-${100 + at}`, { cents: at, since })),
+    );
+    const page = await open("");
+    await link(page, "Collections g k").click();
+    await row(page, /prices map 60/).waitFor();
+    await expectWellMade(page, "collections");
+    await link(page, "prices").click();
+    await page.getByRole("button", { name: "Next page" }).click();
+    await page.getByText("10 of 60").waitFor();
+    await page.getByRole("textbox", { name: "Keys that start with" }).fill("item-10");
+    await link(page, '"item-107"').click();
+
+    const value = page.getByRole("textbox", { name: "Value as JSON" });
+    await expect.poll(() => value.inputValue()).toContain('"cents":7');
+    await value.fill((await value.inputValue()).replace('"cents":7', '"cents":700'));
+    await page.getByRole("textbox", { name: "TTL in seconds" }).fill("3600");
+    await confirm(page, "Save the entry", "expire in 3600 seconds");
+    await row(page, /item-107.*700.* in (59 min|1 h) \d{4}-.* UTC/).waitFor();
+    expect(await prices.get("item-107")).toEqual({ cents: 700, since });
+    await expectWellMade(page, "collection");
+
+    await confirm(page, "Delete the entry", 'This discards the entry "item-107"');
+    await row(page, /item-107/).waitFor({ state: "detached" });
+    expect(await prices.get("item-107")).toBeUndefined();
+  });
+
+  it("keeps its value if the new one is not JSON, and is dropped only after a confirmation", async () => {
+    const motto = await worker.open(defineCell("motto", { schema: v.string() }));
+    await motto.set("hello");
+    const page = await open("?s=data&sel=motto");
+    const value = page.getByRole("textbox", { name: "Value as JSON" });
+    await expect.poll(() => value.inputValue()).toBe('"hello"');
+    await value.fill("{oops");
+    await confirm(page, "Save the entry", "replaces the value");
+    await page.getByRole("status").filter({ hasText: "JSON" }).waitFor();
+
+    await page.getByRole("button", { name: "Drop the collection" }).click();
+    await picture(page, "confirmation");
+    expect(await findUnclear(page)).toEqual([]);
+    await page.keyboard.press("Enter"); // The focus is on the harmless button.
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    expect(await motto.get()).toBe("hello");
+
+    await confirm(page, "Drop the collection", "This discards motto with its 1 entry");
+    await page.getByRole("heading", { name: "Collections", exact: true }).waitFor();
+    expect(await motto.get()).toBeUndefined();
+  });
+
+  it("cannot be changed by someone who is no operator", async () => {
+    await (await worker.open(defineCell("limit", { schema: v.number() }))).set(3);
+    const onlooker = await startServer(joining);
+    onTestFinished(() => void onlooker.child.kill("SIGKILL"));
+    const page = await open("?s=data&sel=limit", onlooker);
+    for (const name of ["Save the entry", "Delete the entry", "Drop the collection"])
+      await expect.poll(() => page.getByRole("button", { name }).isDisabled()).toBe(true);
+  });
+});
+
+it("an event log shows its events and the lag of a group, which is moved and deleted", async () => {
+  const schema = v.object({ order: v.number(), cents: v.number() });
+  const payments = await worker.open(defineEventLog("payments", { schema }));
+  const append = (from: number, length: number) =>
+    payments.appendMany(
+      Array.from({ length }, (_, at) => ({
+        value: { order: from + at, cents: 4_900 },
+        key: `customer-${at % 3}`,
+      })),
+    );
+  await append(0, 3);
+  const billing = payments.work(
+    "billing",
+    ({ order }) => {
+      if (order === 1) throw new Error("the card has expired");
+    },
+    { retry: { attempts: 1 } },
+  );
+  const group = payments.group("billing");
+  await expect.poll(() => group.status()).toMatchObject({ lag: 0, deadLetters: 1 });
+  await billing.close();
+  await append(3, 37);
+
+  const page = await open("");
+  await link(page, "Event logs g l").click();
+  await row(page, /billing payments 37 events \d+ (s|min)/).waitFor();
+  await expectWellMade(page, "logs");
+  await row(page, /billing/)
+    .locator('[data-title="Dead letters"] a')
+    .click();
+  await page.getByText("the card has expired").first().waitFor();
+  await page.goBack();
+
+  await link(page, "payments").click();
+  await link(page, "39").click();
+  await page
+    .getByRole("region", { name: "The event at the offset 39" })
+    .getByText("4900")
+    .waitFor();
+  await expectWellMade(page, "log");
+  await page.getByRole("button", { name: "Older events" }).click();
+  await row(page, /^0 .*customer-0/).waitFor();
+
+  await link(page, "billing").click();
+  await page.getByRole("combobox", { name: /^To/ }).selectOption("latest");
+  await expectWellMade(page, "consumer-group");
+  await confirm(page, "Move the group", "37 events that it has not handled, and 1 dead letter");
+  await page.getByText("Moved.").waitFor();
+  expect(await group.status()).toMatchObject({ nextOffset: 40, lag: 0, deadLetters: 0 });
+
+  await confirm(page, "Delete the group", "the position of billing");
+  await confirm(page, "Drop the event log", "payments with its 40 events");
+  await page.getByRole("heading", { name: "Event logs", exact: true }).waitFor();
+  expect(await payments.status()).toMatchObject({ nextOffset: 0, groups: [] });
+});
+
+describe("a lock", () => {
+  it("shows its holder and waiters by name, and passes on when its lease is ended", async () => {
+    const { signal } = await worker.lock("invoices");
+    const waiter = data.lock("invoices");
+    const page = await open("");
+    await link(page, "Locks g x").click();
+    await row(page, /invoices lock worker-1 .* UTC\S* data-1/).waitFor();
+    await link(page, "invoices").click();
+    await expectWellMade(page, "lock");
+    await confirm(page, "End the lease on this lock", "the lease of worker-1");
+    await using _next = await waiter;
+    expect(signal.aborted).toBe(true);
+    await row(page, /invoices lock data-1/).waitFor();
+  });
+
+  it("stays with a successor who got it while the operator was being asked", async () => {
+    const first = await worker.lock("stock");
+    const second = data.lock("stock");
+    const page = await open("?s=locks&sel=stock");
+    await page.getByRole("button", { name: "End the lease on this lock" }).click();
+    await first.release();
+    await using successor = await second;
+    await page.locator('[data-title="Holder"]', { hasText: "data-1" }).waitFor();
+    await page.getByRole("button", { name: /^Yes, / }).click();
+    await page.getByText("worker-1 no longer held it.").waitFor();
+    expect(successor.signal.aborted).toBe(false);
+  });
+});
+
+it("schedules show their zone and their next run", async () => {
+  const reports = await worker.open(defineQueue("reports", { schema: v.string() }));
+  await reports.schedule("nightly", "0 3 * * *", "sales", { timeZone: "Europe/Berlin" });
+  const page = await open("");
+  await link(page, "Schedules g h").click();
+  await row(page, /nightly as a job of reports 0 3 \* \* \* in Europe\/Berlin – .* UTC/).waitFor();
+  await expectWellMade(page, "schedules");
+  await link(page, "Storage g d").click();
+  await row(page, /data-1 leader ready memory only/).waitFor();
+  await expectWellMade(page, "storage");
+});
+
+it("whatever an application stores is only ever text, and stays in its place", async () => {
+  const name = "<img src=x onerror='globalThis.pwned=1'>";
+  const texts = hostileTexts.map((text) => text.slice(0, 50_000).toWellFormed());
+  const map = await worker.open(defineMap(name, { schema: v.string() }));
+  const log = await worker.open(defineEventLog(`${name}s`, { schema: v.string() }));
+  for (const text of texts) {
+    const key = text.slice(0, 120);
+    await map.set(key, text);
+    await log.append(text, { key, id: key });
+    await worker.lock(key); // It is released with the node.
+  }
+  const selected = encodeURIComponent(name);
+  const queries = [`data&sel=${selected}&key=__proto__`, `logs&sel=${selected}s&event=0`, "locks"];
+  const page = await open("");
+  for (const query of queries) {
+    await page.goto(`${operator.url}?s=${query}`);
+    await expect.poll(() => page.locator("main tbody tr").count()).toBe(texts.length);
+    await picture(page, `hostile-${query.slice(0, 4)}`);
+    expect(await page.locator("main :is(img, iframe, script, svg[onload])").count()).toBe(0);
+    expect(await page.evaluate(() => "pwned" in globalThis)).toBe(false);
+    expect(await page.locator("main").textContent()).not.toMatch(/[\u202E\u2066]/);
+    expect((await findTooWide(page)).filter((each) => !each.startsWith("Table"))).toEqual([]);
+  }
+});

@@ -1,0 +1,104 @@
+import type { CollectionReport } from "@mosaik/store/tools";
+import {
+  deleteEntry,
+  describeCollection,
+  listCollections,
+  openByName,
+  readEntries,
+  setEntries,
+  valueText,
+} from "@mosaik/store/tools";
+import * as v from "valibot";
+import { defineChange, defineRead } from "../procedure.ts";
+import { showValue } from "../show-value.ts";
+
+/** The most collections in one answer. A search finds the others. */
+const collectionsMax = 1_000;
+const entriesPerPage = 50;
+/** The most characters of a value in a table, and of the value of a single entry. */
+const rowLengthMax = 200;
+const valueLengthMax = 100_000;
+
+const name = v.string();
+/** A key as `parseKey` reads it, or an index of a list. A cell has no key. */
+const key = v.optional(v.string());
+
+/** True for maps, sets and the like, and false for queues, event logs and consumer groups, which have other screens. */
+export function hasEntries({ kind }: { readonly kind: string }): boolean {
+  return kind !== "queue" && kind !== "event-log" && kind !== "consumer-group";
+}
+
+/** Collections and their entries. */
+export const collectionProcedures = {
+  "collection.list": defineRead(
+    v.object({ search: v.string() }),
+    async ({ search }, { node, signal }) => {
+      const collections: CollectionReport[] = [];
+      for await (const page of listCollections(node.data, { signal })) {
+        for (const each of page) {
+          if (!hasEntries(each) || !each.name.toLowerCase().includes(search.toLowerCase()))
+            continue;
+          if (collections.length === collectionsMax) return { collections, hasMore: true };
+          collections.push(each);
+        }
+      }
+      return { collections, hasMore: false };
+    },
+    "list",
+  ),
+  "collection.describe": defineRead(
+    v.object({ name }),
+    async ({ name }, { node, signal }) => ({
+      collection: await describeCollection(node.data, name, { signal }),
+    }),
+    "list",
+  ),
+  "collection.entries": defineRead(
+    v.object({ name, prefix: v.optional(v.string()), start: v.optional(v.string()) }),
+    async ({ name, ...range }, { node, signal }) => {
+      const opened = await openByName(node.data, name, { signal });
+      const page = await readEntries(opened, { ...range, limit: entriesPerPage, signal });
+      const entries = page.entries.map((entry) => ({
+        ...entry,
+        value: opened.kind === "set" ? undefined : showValue(entry.value, rowLengthMax, "line"),
+      }));
+      return { entries, next: page.next };
+    },
+  ),
+  "collection.entry": defineRead(
+    v.object({ name, key }),
+    async ({ name, key }, { node, signal }) => {
+      const opened = await openByName(node.data, name, { signal });
+      const [found] = (await readEntries(opened, { key, limit: 1, signal })).entries;
+      if (found === undefined) return { entry: undefined };
+      const { value: json, shown } = valueText(found.value, valueLengthMax);
+      const value = opened.kind === "set" ? undefined : showValue(found.value, valueLengthMax);
+      // A text that was cut must not be offered for editing, because saving it would lose the rest.
+      return { entry: { ...found, value, json: shown === undefined ? json : undefined } };
+    },
+  ),
+  "collection.set": defineChange(
+    v.object({
+      name,
+      key,
+      value: v.optional(v.string()),
+      priority: v.optional(v.number("the priority must be a number")),
+      ttlMs: v.optional(v.number("the TTL must be a number")),
+    }),
+    async ({ name, ...entry }, { node, signal }) => {
+      const opened = await openByName(node.data, name, { signal });
+      return { isChanged: (await setEntries(opened, [entry], { signal })) > 0 };
+    },
+  ),
+  "collection.delete": defineChange(
+    v.object({ name, key }),
+    async ({ name, key }, { node, signal }) => {
+      const opened = await openByName(node.data, name, { signal });
+      return { isChanged: await deleteEntry(opened, key, { signal }) };
+    },
+  ),
+  /** It also drops a queue or an event log. */
+  "collection.drop": defineChange(v.object({ name }), async ({ name }, { node, signal }) => ({
+    isChanged: await node.data.drop(name, { signal }),
+  })),
+};

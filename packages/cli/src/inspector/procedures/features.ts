@@ -1,0 +1,27 @@
+import { listSchedules } from "@mosaik/store";
+import { listLocks } from "@mosaik/store/tools";
+import * as v from "valibot";
+import { defineRead } from "../procedure.ts";
+import { hasEntries } from "./collections.ts";
+
+/** Which kinds of stored data the network has, so that the navigation lists only their screens. */
+export const featureProcedures = {
+  "data.features": defineRead(
+    v.object({}),
+    async (_, { node, signal }) => {
+      const [collections, { locks }, firstSchedule] = await Promise.all([
+        node.data.list({ signal }),
+        listLocks(node.data, { signal }),
+        listSchedules(node.data.client, undefined, { signal }).next(),
+      ]);
+      return {
+        collections: collections.some(hasEntries),
+        queues: collections.some(({ kind, name }) => kind === "queue" && !name.includes("#")),
+        logs: collections.some(({ kind }) => kind === "event-log"),
+        locks: locks.length > 0,
+        schedules: firstSchedule.done !== true,
+      };
+    },
+    "list",
+  ),
+};

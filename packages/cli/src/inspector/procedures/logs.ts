@@ -1,0 +1,91 @@
+import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/tools";
+import { listCollections, openLogByName } from "@mosaik/store/tools";
+import * as v from "valibot";
+import { defineChange, defineRead } from "../procedure.ts";
+import { showValue } from "../show-value.ts";
+
+/** The most event logs and consumer groups in one answer. */
+const rowsMax = 1_000;
+const eventsPerPage = 25;
+/** The most characters of an event's value in a table, and of a single event. */
+const rowLengthMax = 200;
+const valueLengthMax = 100_000;
+
+const log = v.string();
+const group = v.string();
+const offset = v.pipe(v.number("an offset must be a number"), v.safeInteger(), v.minValue(0));
+
+/** An event log with its size. */
+type LogRow = Pick<CollectionReport, "name" | "bytes"> & NonNullable<CollectionReport["log"]>;
+
+/** Event logs, their events and their consumer groups. Dead letters are the failed jobs of the queue `LOG#GROUP`. */
+export const logProcedures = {
+  /** All event logs and consumer groups, or only one log and its groups. */
+  "log.list": defineRead(
+    v.object({ log: v.optional(log) }),
+    async (only, { node, signal }) => {
+      const logs: LogRow[] = [];
+      const groups: ConsumerGroupReport[] = [];
+      for await (const page of listCollections(node.data, { onlyQueuesAndLogs: true, signal })) {
+        for (const { name, bytes, log, group } of page) {
+          if (only.log !== undefined && only.log !== (group?.log ?? name)) continue;
+          if (logs.length + groups.length === rowsMax) return { logs, groups, hasMore: true };
+          if (log !== undefined) logs.push({ name, bytes, ...log });
+          if (group !== undefined) groups.push(group);
+        }
+      }
+      return { logs, groups, hasMore: false };
+    },
+    "list",
+  ),
+  /** A page of events, newest first. It begins at the offset `last`, or else at the end of the log. */
+  "log.events": defineRead(
+    v.object({ log, last: v.optional(offset) }),
+    async ({ log, last = Number.POSITIVE_INFINITY }, { node, signal }) => {
+      const handle = await openLogByName(node.data, log, { signal });
+      const { firstOffset, nextOffset } = await handle.status({ signal });
+      const end = Math.min(last + 1, nextOffset);
+      const from = Math.max(firstOffset, end - eventsPerPage);
+      const events = [];
+      if (from < end) {
+        // The retention may remove the first of these events at any moment.
+        const reading = { start: { offset: from }, follow: false, onGap: () => {}, signal };
+        for await (const { offset, atMs, id, key, value } of handle.read(reading)) {
+          if (offset >= end) break;
+          events.push({ offset, atMs, id, key, value: showValue(value, rowLengthMax, "line") });
+        }
+      }
+      return { events: events.reverse(), older: from > firstOffset ? from - 1 : undefined };
+    },
+  ),
+  /** The whole value of one event, unless the retention has removed it. */
+  "log.event": defineRead(v.object({ log, offset }), async ({ log, offset }, { node, signal }) => {
+    const handle = await openLogByName(node.data, log, { signal });
+    const reading = { start: { offset }, follow: false, onGap: () => {}, signal };
+    for await (const event of handle.read(reading)) {
+      if (event.offset !== offset) break;
+      return { value: showValue(event.value, valueLengthMax) };
+    }
+    return { value: undefined };
+  }),
+  "log.moveGroup": defineChange(
+    v.object({
+      log,
+      group,
+      to: v.union([v.picklist(["first", "latest"]), offset]),
+      discardDeadLetters: v.boolean(),
+    }),
+    async ({ log, group, to, discardDeadLetters }, { node, signal }) => {
+      const handle = await openLogByName(node.data, log, { signal });
+      const start = typeof to === "number" ? { offset: to } : to;
+      await handle.group(group).move(start, { discardDeadLetters, signal });
+    },
+  ),
+  "log.deleteGroup": defineChange(
+    v.object({ log, group }),
+    async ({ log, group }, { node, signal }) => {
+      const handle = await openLogByName(node.data, log, { signal });
+      await handle.group(group).delete({ signal });
+    },
+  ),
+};
