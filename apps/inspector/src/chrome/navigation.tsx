@@ -1,3 +1,4 @@
+import { useEffect, useRef } from "preact/hooks";
 import { dataNodesIn } from "../model/data.ts";
 import { Link } from "../parts/peer.tsx";
 import { useRead } from "../parts/use-read.ts";
@@ -19,8 +20,14 @@ export function Navigation({ current }: { readonly current: string }) {
   }
   const shown = hasBegun.value ? screens.filter(({ id }) => seen.has(id) || id === current) : [];
   const { problems } = view.value;
+  const nav = useRef<HTMLElement>(null);
+  useEffect(() => {
+    // On a phone the links form a row that is wider than the screen.
+    const link = nav.current?.querySelector("[aria-current]");
+    link?.scrollIntoView({ block: "nearest", inline: "nearest" });
+  }, [current, shown.length]);
   return (
-    <nav aria-label="Screens">
+    <nav ref={nav} aria-label="Screens">
       <ul>
         {shown.map(({ id, title, key, icon }) => (
           <li key={id}>

@@ -181,6 +181,7 @@ it("an event log shows its events and the lag of a group, which is moved and del
     .getByRole("region", { name: "The event at the offset 39" })
     .getByText("4900")
     .waitFor();
+  await page.getByText("40 events, and 1 consumer group with 1 dead letter").waitFor();
   await expectWellMade(page, "log");
   await page.getByRole("button", { name: "Older events" }).click();
   await row(page, /^0 .*customer-0/).waitFor();
@@ -193,6 +194,7 @@ it("an event log shows its events and the lag of a group, which is moved and del
   expect(await group.status()).toMatchObject({ nextOffset: 40, lag: 0, deadLetters: 0 });
 
   await confirm(page, "Delete the group", "the position of billing");
+  await page.getByText("Discards payments with its 40 events.").waitFor();
   await confirm(page, "Drop the event log", "payments with its 40 events");
   await page.getByRole("heading", { name: "Event logs", exact: true }).waitFor();
   expect(await payments.status()).toMatchObject({ nextOffset: 0, groups: [] });
@@ -260,6 +262,6 @@ it("whatever an application stores is only ever text, and stays in its place", a
     expect(await page.locator("main :is(img, iframe, script, svg[onload])").count()).toBe(0);
     expect(await page.evaluate(() => "pwned" in globalThis)).toBe(false);
     expect(await page.locator("main").textContent()).not.toMatch(/[\u202E\u2066]/);
-    expect((await findTooWide(page)).filter((each) => !each.startsWith("Table"))).toEqual([]);
+    expect(await findTooWide(page)).toEqual([]);
   }
 });

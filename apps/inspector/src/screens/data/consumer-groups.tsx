@@ -19,7 +19,8 @@ import { go } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { DataStatus } from "./states.tsx";
 
-type Group = OutputOf<"log.list">["groups"][number];
+/** A consumer group as the server describes it. */
+export type Group = OutputOf<"log.list">["groups"][number];
 
 /** A count that leads to a tab of the group's queue, whose jobs are the events that the group has taken. */
 function QueueLink(props: {
@@ -169,7 +170,7 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
 }
 
 function MoveGroup({ group }: { readonly group: Group }) {
-  const { log, name, lag, deadLetters, nextOffset } = group;
+  const { log, name, lag, deadLetters, running, pending } = group;
   const place = useSignal("first");
   const offset = useSignal("");
   const to =
@@ -177,7 +178,8 @@ function MoveGroup({ group }: { readonly group: Group }) {
   const lacksOffset = typeof to === "number" && !/^\d{1,15}$/.test(offset.value);
   const losses = ["its position"];
   if (to === "latest") losses.push(`${formatCountOf(lag, "event")} that it has not handled`);
-  else if (to === "first" || to <= nextOffset) losses.push("the attempts of its unfinished events");
+  else if (running + pending > 0)
+    losses.push(`its copies of ${formatCountOf(running + pending, "unfinished event")}`);
   if (typeof to === "number" && to > 0)
     losses.push(`every unhandled event before the offset ${to}`);
   if (deadLetters > 0) losses.push(formatCountOf(deadLetters, "dead letter"));

@@ -9,7 +9,7 @@ import { useRead } from "../../parts/use-read.ts";
 import { go, route } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { nameColumn } from "./columns.tsx";
-import { ConsumerGroups, GroupScreen } from "./consumer-groups.tsx";
+import { ConsumerGroups, type Group, GroupScreen } from "./consumer-groups.tsx";
 import { LogEvents } from "./log-events.tsx";
 import { DataStatus, MoreRows } from "./states.tsx";
 
@@ -73,9 +73,8 @@ function LogList() {
 function LogScreen({ name }: { readonly name: string }) {
   const list = useRead("log.list", { log: name });
   const { logs: [log] = [], groups = [] } = list.value ?? {};
-  const title = sanitize(name, 60);
   return (
-    <ScreenFrame title={title} tools={<Link screen="logs">All event logs</Link>}>
+    <ScreenFrame title={sanitize(name, 60)} tools={<Link screen="logs">All event logs</Link>}>
       <DataStatus of={list} />
       {list.value && !log && (
         <Empty title="No such event log">It was dropped, or it has not been created yet.</Empty>
@@ -88,19 +87,33 @@ function LogScreen({ name }: { readonly name: string }) {
           </p>
           <ConsumerGroups groups={groups} />
           <LogEvents log={name} />
-          <DangerZone>
-            <ActionButton
-              label="Drop the event log"
-              discards={`${title} with its ${formatCountOf(eventsIn(log), "event")}, including those that a group has not handled`}
-              disabledBecause={whyReadOnly.value}
-              run={async () => {
-                await change("collection.drop", { name });
-                go("logs");
-              }}
-            />
-          </DangerZone>
+          <DropLog log={log} groups={groups} />
         </>
       )}
     </ScreenFrame>
+  );
+}
+
+function DropLog({ log, groups }: { readonly log: Log; readonly groups: readonly Group[] }) {
+  const { name } = log;
+  const deadLetters = groups.reduce((sum, group) => sum + group.deadLetters, 0);
+  let discards = `${sanitize(name, 60)} with its ${formatCountOf(eventsIn(log), "event")}`;
+  if (log.groups > 0)
+    discards += `, and ${formatCountOf(log.groups, "consumer group")} with ${formatCountOf(deadLetters, "dead letter")}`;
+  const hasWorkers = groups.some(({ workers }) => workers > 0);
+  return (
+    <DangerZone>
+      <ActionButton
+        label="Drop the event log"
+        discards={discards}
+        disabledBecause={
+          whyReadOnly.value ?? (hasWorkers ? "Stop the workers of its groups first." : undefined)
+        }
+        run={async () => {
+          await change("collection.drop", { name });
+          go("logs");
+        }}
+      />
+    </DangerZone>
   );
 }

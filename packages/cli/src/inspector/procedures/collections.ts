@@ -48,9 +48,10 @@ export const collectionProcedures = {
   ),
   "collection.describe": defineRead(
     v.object({ name }),
-    async ({ name }, { node, signal }) => ({
-      collection: await describeCollection(node.data, name, { signal }),
-    }),
+    async ({ name }, { node, signal }) => {
+      const found = await describeCollection(node.data, name, { signal });
+      return { collection: found && hasEntries(found) ? found : undefined };
+    },
     "list",
   ),
   "collection.entries": defineRead(
