@@ -79,6 +79,9 @@ test("the data survives the loss of two of three disks, as the handbook says", a
     return out.includes("cannot commit");
   };
   await vi.waitUntil(hasLostQuorum, { timeout: 60_000, interval: 500 });
+  const exporting = await invoke(["collections", "export", "prices", ...read], { cwd: folder });
+  expect(exporting.err).toContain("error[NO_QUORUM]");
+  expect(await mosaik("data", "status", "--json", ...read)).toContain('"state":"missing"');
   const site = { nodes: [], join: [...write, "--timeout", "1m"] };
   const show = (out: string): string => out.replace(/position \d+/, "position LAST");
   const recover = { args: ["data", "recover"], cwd: folder, show };

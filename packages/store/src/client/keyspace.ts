@@ -6,8 +6,8 @@ import { ClientSection } from "../diagnostics/client-section.ts";
 import {
   catalogCollection,
   dropCollection,
-  listCollections,
   lookUpCollection,
+  readCatalog,
 } from "../engine/common-operations.ts";
 import { type CatalogQuery, type CollectionInfo, call } from "../engine/operation.ts";
 import { version } from "../version.ts";
@@ -117,7 +117,7 @@ export async function* catalogPages(
 ): AsyncGenerator<readonly CollectionInfo[], void> {
   for (let after = ""; ; ) {
     const query = { after, onlyQueuesAndLogs: options?.onlyQueuesAndLogs };
-    const page = await client.run(call(catalogCollection, listCollections, query), options);
+    const page = await client.run(call(catalogCollection, readCatalog, query), options);
     const last = page.at(-1);
     if (last === undefined) return;
     yield page;

@@ -138,7 +138,7 @@ export const commonOperations: readonly AnyOperation[] = [
 ];
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */
-export const listCollections: ReadOperation<
+export const readCatalog: ReadOperation<
   { readonly after: string; readonly onlyQueuesAndLogs?: boolean | undefined },
   readonly CollectionInfo[]
 > = defineRead({
@@ -187,5 +187,5 @@ export const catalogCollection: CollectionRef = {
 export const catalogKind: Kind = {
   name: "catalog",
   ownCollections: [catalogCollection],
-  operations: [listCollections, lookUpCollection, probe, reserveKeys, endReservation],
+  operations: [readCatalog, lookUpCollection, probe, reserveKeys, endReservation],
 };

@@ -7,7 +7,7 @@ import { isQueueOrLog } from "../engine/stored-collection.ts";
 import {
   type CollectionReport,
   findCollection,
-  readReport,
+  readCollectionReport,
   reportOfRecord,
   toolsCollection,
 } from "./operations.ts";
@@ -35,7 +35,7 @@ async function describeListed(
 ): Promise<CollectionReport | null> {
   if (!isQueueOrLog(collection)) return reportOfRecord(collection);
   try {
-    return await client.run(call(toolsCollection, readReport, collection), options);
+    return await client.run(call(toolsCollection, readCollectionReport, collection), options);
   } catch (error) {
     // These concern one collection, which must not hide the others.
     if (!isMosaikError(error, "NOT_ALLOWED") && !isMosaikError(error, "REJECTED")) throw error;
@@ -56,5 +56,7 @@ export async function describeCollection(
   checkCollectionName(name);
   const found = await client.run(call(toolsCollection, findCollection, name), options);
   if (found === undefined) return undefined;
-  return (await client.run(call(toolsCollection, readReport, found), options)) ?? undefined;
+  return (
+    (await client.run(call(toolsCollection, readCollectionReport, found), options)) ?? undefined
+  );
 }

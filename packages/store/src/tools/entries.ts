@@ -11,7 +11,7 @@ import { deleteEntry as deleteStored } from "../engine/entry-operations.ts";
 import { type Entry, type Key, keyAfter, keyRange, prefixRange } from "../engine/table.ts";
 import { sliceList } from "../list/operations.ts";
 import { decodeRankedItem, itemPrefix } from "../priority-queue/operations.ts";
-import { codecOf, type Opened, wrongKind } from "./open.ts";
+import { type Opened, storedCodec, wrongKind } from "./open.ts";
 
 /** The default number of entries in a page. */
 const pageEntriesDefault = 64;
@@ -59,7 +59,7 @@ export async function readEntries(
   if (isSingle(opened) && (key ?? prefix) !== undefined)
     throw new RangeError(`"${opened.name}" has one value, and no keys`);
 
-  const values = new Values(opened.name, anyValue, codecOf(opened));
+  const values = new Values(opened.name, anyValue, storedCodec(opened));
   const reportOf = ([stored, entry]: readonly [Key, Entry], index: number): EntryReport => {
     const { version, expiresAt } = entry;
     const facts = { ...(expiresAt !== 0 && { expiresAt }), version };

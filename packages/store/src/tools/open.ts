@@ -77,7 +77,7 @@ export async function openByName(
   }
   const { kind } = found;
   const stored = { name, codec: found.codec, client };
-  const codec = codecOf(found);
+  const codec = storedCodec(found);
   const key = anyValue as Schema<CollectionKey>; // handles check that a key has one of these types
   const values = { schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
   const logOf = (log: string) => {
@@ -156,7 +156,7 @@ export function wrongKind({ name, kind }: Opened, expected: string): MosaikError
 }
 
 /** The codec of a collection, or a stand-in for a custom codec. Numbers have a stored form that needs no codec. */
-export function codecOf({ codec: id }: CollectionRef): Codec {
+export function storedCodec({ codec: id }: CollectionRef): Codec {
   const known = findCodec(id);
   if (known !== undefined) return known;
   const error = () =>

@@ -95,17 +95,18 @@ export const findCollection: ReadOperation<string, CollectionRef | undefined> = 
 });
 
 /** Describes one collection. The output is `null` if there is none with this name and this kind. */
-export const readReport: ReadOperation<CollectionRef, CollectionReport | null> = defineRead({
-  name: "tools.report",
-  needs: (collection) => [need(collection, "read")],
-  input: collectionLayout,
-  output: layout.cbor(),
-  run: (_table, { name, kind }, context) => {
-    const [found] = context.collections({ start: name, limit: 1 });
-    // The grant was checked for this kind, so it must not reveal another kind that has the name.
-    return found?.name === name && found.kind === kind ? reportOf(found, context) : null;
-  },
-});
+export const readCollectionReport: ReadOperation<CollectionRef, CollectionReport | null> =
+  defineRead({
+    name: "tools.report",
+    needs: (collection) => [need(collection, "read")],
+    input: collectionLayout,
+    output: layout.cbor(),
+    run: (_table, { name, kind }, context) => {
+      const [found] = context.collections({ start: name, limit: 1 });
+      // The grant was checked for this kind, so it must not reveal another kind that has the name.
+      return found?.name === name && found.kind === kind ? reportOf(found, context) : null;
+    },
+  });
 
 /** The reads of tools span several collections. They are addressed to this one, which has no entries. */
 export const toolsCollection: CollectionRef = { name: "mosaik/tools", kind: "tools", codec: "" };
@@ -114,5 +115,5 @@ export const toolsCollection: CollectionRef = { name: "mosaik/tools", kind: "too
 export const toolsKind: Kind = {
   name: "tools",
   ownCollections: [toolsCollection],
-  operations: [findCollection, readReport, readLocks, findLeases],
+  operations: [findCollection, readCollectionReport, readLocks, findLeases],
 };
