@@ -1,7 +1,10 @@
 import type { Discovery } from "@mosaik/discovery";
-import { MosaikError } from "@mosaik/primitives";
-import { dataNodeOffer } from "@mosaik/store";
+import { MosaikError, waitAtMost } from "@mosaik/primitives";
+import { dataNodeOffer, type Keyspace } from "@mosaik/store";
 import type { DiagnosticsService } from "@mosaik/transport/advanced";
+
+/** How long the other data nodes get to answer after the first one, in milliseconds. */
+const stragglerMs = 1_000;
 
 /** What a tool may do with the stored data, in addition to listing it. */
 export interface DataAccess {
@@ -12,7 +15,7 @@ export interface DataAccess {
 }
 
 /**
- * Asks the data nodes what a tool may do. It works without a majority.
+ * Asks the data nodes what a tool may do, and returns the most that any of them allows. It works without a majority.
  *
  * Data nodes check the grants of every request, but a network without grants lets every program read and write. There,
  * a tool keeps to this answer, so that whoever was given only a read key cannot change anything with it.
@@ -21,7 +24,7 @@ export interface DataAccess {
  * @throws `NOT_ALLOWED` if the tool may not even list the data, and `UNAVAILABLE` if no data node is running.
  */
 export async function dataAccessOf(
-  node: { readonly discovery: Discovery; readonly diagnostics: DiagnosticsService },
+  node: { readonly discovery: Discovery; readonly diagnostics: DiagnosticsService; readonly data: Keyspace },
   { key, signal }: { readonly key?: string | undefined; readonly signal?: AbortSignal | undefined },
 ): Promise<DataAccess> {
   const dataNodes = node.discovery.catalog.value.offering(dataNodeOffer.kind, dataNodeOffer.id);
@@ -32,12 +35,18 @@ export async function dataAccessOf(
     signal: AbortSignal.any([answered.signal, ...(signal ? [signal] : [])]),
     ...(key !== undefined && { key }),
   };
-  const answers = dataNodes.map(async ({ peer }) => {
+  const answers: DataAccess[] = [];
+  const asking = dataNodes.map(async ({ peer }) => {
     await using inspection = await node.diagnostics.inspect(peer, options);
-    return { mayRead: inspection.mayReadData, mayAct: inspection.mayAct };
+    answers.push({ mayRead: inspection.mayReadData, mayAct: inspection.mayAct });
   });
+  const best = () => answers.find(({ mayAct }) => mayAct) ?? answers.find(({ mayRead }) => mayRead);
   try {
-    return await Promise.any(answers);
+    await Promise.any(asking);
+    // While an authority or a key is being rolled out, only some data nodes know it.
+    if (!best()?.mayAct)
+      await waitAtMost(node.data.client.context.clock, stragglerMs, Promise.allSettled(asking));
+    return best() ?? { mayRead: false, mayAct: false };
   } catch (error) {
     const { errors } = error as AggregateError; // the only error of Promise.any
     // A refusal says more than the failure to reach a data node that has just stopped.
