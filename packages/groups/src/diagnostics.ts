@@ -221,7 +221,7 @@ export function describeGroups(
   const addContent = <Value, Query extends { readonly group: string }>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
-  ) => diagnostics.addSection(section, describe, undefined, isPrivate);
+  ) => diagnostics.addSection(section, describe, isPrivate);
   const addAction = <Input extends { readonly group: string }, Output>(
     action: Action<Input, Output>,
     act: (input: Input) => Output | Promise<Output>,

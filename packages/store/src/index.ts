@@ -56,35 +56,7 @@ export { type Outlook, outlookOf } from "./data-node/outlook.ts";
 export { dataNode, keyspaceGroupKey } from "./data-node/service.ts";
 export { type ClientFlow, type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
 export { keyspaceMetrics, logMetrics, queueMetrics } from "./diagnostics/metrics.ts";
-export {
-  AddJobAction,
-  AppendEventAction,
-  ChangeQueueAction,
-  type CollectionReport,
-  CollectionsSection,
-  type ConsumerGroupReport,
-  type DataNodeReport,
-  DataNodeSection,
-  DropCollectionAction,
-  EditEntriesAction,
-  EndLeaseAction,
-  EntriesSection,
-  type EntryEdit,
-  type EntryReport,
-  type EventReport,
-  type JobReport,
-  JobsSection,
-  type LockReport,
-  LocksSection,
-  LogEventsSection,
-  MoveGroupAction,
-  RestartJobAction,
-  type ScheduleReport,
-  SchedulesSection,
-  SignalJobAction,
-  StepsSection,
-  type TimelineRow,
-} from "./diagnostics/sections.ts";
+export { type DataNodeReport, DataNodeSection } from "./diagnostics/sections.ts";
 export type { DataEngine } from "./disk/disk-machine.ts";
 export { describePlace } from "./encoding/errors.ts";
 export {
@@ -103,7 +75,6 @@ export {
   encodeNumberValue,
   encodeValue,
   findCodec,
-  showValue,
 } from "./encoding/value-format.ts";
 export { type Expected, Values } from "./encoding/values.ts";
 export {

@@ -434,7 +434,6 @@ export class Streams implements Service {
         }
         return source.sampler.describe();
       },
-      undefined,
       mayHaveRules,
     );
     diagnostics.addAction(

@@ -41,7 +41,6 @@ const Content = defineSection("content", {
   value: v.string(),
   isContent: true,
 });
-const Prices = defineSection("prices", { version: 1, value: v.string(), isContent: true });
 const Add = defineAction("tally.add", { version: 1, input: v.number(), output: v.number() });
 
 /** A service that tells a tally. */
@@ -62,11 +61,6 @@ class TallyService implements Service {
       return Array.from({ length: from > 1_000 ? 300_000 : 3 }, (_, at) => from + at);
     });
     context.diagnostics.addSection(Content, () => "private");
-    context.diagnostics.addSection(
-      Prices,
-      () => "shared",
-      () => "read:collection:prices",
-    );
     context.diagnostics.addAction(Add, (by) => {
       if (by < 0) throw new Error("only more");
       this.total += by;
@@ -390,7 +384,7 @@ describe("the entrance", () => {
     expect(await nodes.world.settle(own.read(Content))).toBe("private");
   });
 
-  it("gives a node with the same settings no actions, and only content that it could get directly", async () => {
+  it("gives a node with the same settings neither actions nor content", async () => {
     const nodes = new Nodes();
     const settings = { loopback: false, readKey };
     const [one, two] = [await nodes.node("one", settings), await nodes.node("two", settings)];
@@ -399,7 +393,6 @@ describe("the entrance", () => {
     const lacking = { code: "NOT_ALLOWED", detail: "diagnostics-grant" };
     await expect(nodes.world.settle(inspection.act(Add, 1))).rejects.toMatchObject(lacking);
     await expect(nodes.world.settle(inspection.read(Content))).rejects.toMatchObject(lacking);
-    expect(await nodes.world.settle(inspection.read(Prices))).toBe("shared");
     const wrong = one.diagnostics.inspect(two.peer, { key: "7c1e9a40b35fd8266e04c7f1a9b28d53" });
     await expect(nodes.world.settle(wrong)).rejects.toMatchObject(refused);
   });

@@ -15,7 +15,7 @@ import { readDeclinedAge } from "../jobs/queue/operations/declining.ts";
 import { jobStates } from "../jobs/queue/operations/job-record.ts";
 import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
 import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
-import { browseLimits } from "./limits.ts";
+import { reportLimits } from "./limits.ts";
 import { logMetrics, queueMetrics } from "./metrics.ts";
 import type { DataNodeReport } from "./sections.ts";
 
@@ -60,7 +60,7 @@ export class QueueSurvey implements Disposable {
     const queues = pages.flatMap((page) => page.collections);
     return [...new Map(queues.map((queue) => [queue.name, queue])).values()]
       .flatMap((queue) => this.#troubleOf(queue) ?? [])
-      .slice(0, browseLimits.troubledQueues);
+      .slice(0, reportLimits.troubledQueues);
   }
 
   #step(start: string): void {
@@ -74,9 +74,9 @@ export class QueueSurvey implements Disposable {
     const { collections, next } = this.#page(start);
     const { measured, troubled } = this.#current;
     for (const report of collections) {
-      if (troubled.size < browseLimits.troubledQueues && this.#troubleOf(report))
+      if (troubled.size < reportLimits.troubledQueues && this.#troubleOf(report))
         troubled.add(report.name);
-      if (measured.size >= browseLimits.measuredQueues) continue;
+      if (measured.size >= reportLimits.measuredQueues) continue;
       // The name may have had another kind, with other gauges.
       reset(this.#previous.measured.get(report.name));
       const readings = this.#readingsOf(report);
@@ -91,7 +91,7 @@ export class QueueSurvey implements Disposable {
     return undefined;
   }
 
-  #page(start: string, limit: number = browseLimits.surveyedQueues) {
+  #page(start: string, limit: number = reportLimits.surveyedQueues) {
     const { machine } = this.#node;
     const context = {
       now: this.#node.status().now,

@@ -7,7 +7,7 @@ import { schedulePage } from "../jobs/schedule/operations.ts";
 import { noNextMs, schedulesCollection, unplannedMs } from "../jobs/schedule/record-operations.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
 import type { DataNodeStatus } from "../wire.ts";
-import { browseLimits } from "./limits.ts";
+import { reportLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";
 import { QueueSurvey } from "./queue-survey.ts";
 import { type DataNodeReport, DataNodeSection } from "./sections.ts";
@@ -60,7 +60,7 @@ export class Reporter implements Disposable {
     return {
       group: group.id,
       role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
-      ...(problem !== undefined && { problem: problem.slice(0, browseLimits.textLength) }),
+      ...(problem !== undefined && { problem: problem.slice(0, reportLimits.textLength) }),
       durable: isDurable,
       origin,
       epoch,

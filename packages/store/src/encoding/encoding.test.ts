@@ -6,7 +6,7 @@ import { compareKeys, isInRange, isKey } from "../engine/table.ts";
 import { type CollectionKey, decodeKey, encodeKey } from "./key-format.ts";
 import { Keys } from "./keys.ts";
 import { formatKey, formatValue, parseKey, parseValue } from "./text.ts";
-import { decodeNumberValue, showValue } from "./value-format.ts";
+import { decodeNumberValue } from "./value-format.ts";
 import { Values } from "./values.ts";
 
 const units = fc.constantFrom(..."\0\x01\x02a\x7f\x80\u07ff\u0800\ufeff\uffff", "\ud83d", "\ude00");
@@ -84,7 +84,7 @@ test("a value is transformed once, and only a plain number can be incremented", 
   expect(decodeNumberValue(cents.encode(5))).toBeUndefined();
   expect(cents.expect(500).matches(cents.encode(5))).toBe(true);
   const bytes = new Values("prices", z.number(), jsonCodec).encode(5);
-  expect([decodeNumberValue(bytes), showValue("unknown/1", bytes)]).toEqual([5, 5]);
+  expect(decodeNumberValue(bytes)).toBe(5);
 });
 
 test("errors about values name the collection, the key and the field", () => {
@@ -99,7 +99,6 @@ test("errors about values name the collection, the key and the field", () => {
       data: { collection: "users", field: "value", key: "ann" },
     }),
   );
-  expect(showValue(users.codecId, older)).toBe("Ann");
 });
 
 test("decoded bytes share no memory with the stored bytes", () => {

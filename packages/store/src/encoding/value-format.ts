@@ -62,20 +62,7 @@ export function decodeValue(codec: Codec, bytes: Uint8Array): Result<unknown, Mo
   return codec.decode(codec === superjsonCodec ? encoded : new Uint8Array(encoded));
 }
 
-/** The codec with this id, among the `others` and those that mosaik always includes. */
-export function findCodec(id: string, others: readonly Codec[] = []): Codec | undefined {
-  return [...others, superjsonCodec, jsonCodec, cborCodec, rawCodec].find(
-    (codec) => codec.id === id,
-  );
-}
-
-/**
- * A stored value for tools, which have no schema and know only the id of the codec. Returns `undefined` if the codec
- * is unknown or cannot decode the bytes.
- */
-export function showValue(codecId: string, bytes: Uint8Array, others?: readonly Codec[]): unknown {
-  const codec = findCodec(codecId, others);
-  if (codec === undefined) return decodeNumberValue(bytes);
-  const decoded = decodeValue(codec, bytes);
-  return decoded.ok ? decoded.value : undefined;
+/** The codec with this id, among those that mosaik always includes. */
+export function findCodec(id: string): Codec | undefined {
+  return [superjsonCodec, jsonCodec, cborCodec, rawCodec].find((codec) => codec.id === id);
 }

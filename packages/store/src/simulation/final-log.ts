@@ -1,17 +1,13 @@
 import { KeyspaceMachine } from "../engine/machine.ts";
-import {
-  decodeKey,
-  decodeRankedItem,
-  type Entry,
-  itemPrefix,
-  type Key,
-  showValue,
-} from "../index.ts";
+import { decodeKey, decodeRankedItem, type Entry, itemPrefix, type Key, Values } from "../index.ts";
 import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../jobs/queue/operations/queue-keys.ts";
 import type { Step } from "./events.ts";
 import { Book, Cache, Syncs, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";
+
+/** All collections of the workload have the default codec. */
+const anyValues = new Values("any", undefined);
 
 /** A job that `queue.schedule` has added. */
 export interface ScheduledJob {
@@ -50,14 +46,14 @@ interface Format {
 const maps: readonly Format[] = [Book, Cache].map((collection) => ({
   collection,
   nameOf: decodeKey,
-  shownValue: ({ value }) => showValue(collection.codec, value),
+  shownValue: ({ value }) => anyValues.decode(value),
 }));
 
 const structures: readonly Format[] = [
   {
     collection: Line,
     nameOf: (position) => position,
-    shownValue: ({ value }) => showValue(Line.codec, value),
+    shownValue: ({ value }) => anyValues.decode(value),
   },
   { collection: Members, nameOf: decodeKey, shownValue: (_, key) => decodeKey(key) },
   {
@@ -67,7 +63,7 @@ const structures: readonly Format[] = [
     shownValue: (entry, key) => {
       const { priority, value } = decodeRankedItem(entry);
       const item = decodeKey(key.slice(itemPrefix.length));
-      return showRanked({ priority, key: item, value: showValue(Ranking.codec, value) });
+      return showRanked({ priority, key: item, value: anyValues.decode(value) });
     },
   },
 ];

@@ -7,7 +7,7 @@ import { decodeAnyKey } from "../encoding/keys.ts";
 import { formatKey, parseKey, parseValue } from "../encoding/text.ts";
 import { Values } from "../encoding/values.ts";
 import { readPage } from "../engine/common-operations.ts";
-import { deleteEntry as deleteStored } from "../engine/entry-operations.ts";
+import { deleteEntry } from "../engine/entry-operations.ts";
 import { type Entry, type Key, keyAfter, keyRange, prefixRange } from "../engine/table.ts";
 import { sliceList } from "../list/operations.ts";
 import { decodeRankedItem, itemPrefix } from "../priority-queue/operations.ts";
@@ -116,7 +116,7 @@ export interface EntryEdit {
  *
  * @throws `RangeError` before anything is written, if an entry does not suit the kind or its value is not JSON.
  */
-export async function setEntries(
+export async function writeEntries(
   opened: Opened,
   edits: readonly EntryEdit[],
   options?: WaitOptions,
@@ -179,7 +179,7 @@ function prepareWrite(
 }
 
 /** Deletes the entry with a key or an index, or the value of a cell, and returns whether it was there. */
-export async function deleteEntry(
+export async function removeEntry(
   opened: Opened,
   key: string | undefined,
   options?: WaitOptions,
@@ -192,7 +192,7 @@ export async function deleteEntry(
     case "once":
       refuse(opened, "key", key);
       // The handle of a `once` cannot delete, but an operator may have to take a wrong value back.
-      return collection.table.run(deleteStored, "", options);
+      return collection.table.run(deleteEntry, "", options);
     default:
       return collection.handle.delete(keyOf(opened, key), options);
   }

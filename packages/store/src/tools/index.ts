@@ -9,13 +9,13 @@ export type { ConsumerGroupReport } from "../event-log/operations/group-report.t
 export type { LockListing, LockReport } from "../lock/listing-operations.ts";
 export { describeCollection, listCollections } from "./collections.ts";
 export {
-  deleteEntry,
   type EntryEdit,
   type EntryQuery,
   type EntryReport,
   parseTypedValue,
   readEntries,
-  setEntries,
+  removeEntry,
+  writeEntries,
 } from "./entries.ts";
 export { endLeases, type LeaseChoice, listLocks } from "./locks.ts";
 export {

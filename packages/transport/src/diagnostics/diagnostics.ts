@@ -6,7 +6,6 @@ import {
   type Schema,
 } from "@mosaik/primitives";
 import * as v from "valibot";
-import type { Grant } from "../access/grants.ts";
 
 /** The value of one field of an event. */
 export type EventFact = string | number | boolean;
@@ -58,9 +57,6 @@ export interface Diagnostics {
    * expensive. It may return a promise if it has to wait for a disk, but clients can then only read
    * the section and cannot follow it.
    *
-   * @param grantOf - For a section with `isContent`, returns the grant that would let a peer get
-   * the same answer from the service itself. A peer with that grant may read the section too.
-   * Default: only operators may read it.
    * @param isRestricted - For a section with `isContent`, returns true if the answer is protected by
    * more than the network's secret, such as a rule or a group key. The secret alone then never opens it.
    * @throws `RangeError` if a section of that name already exists.
@@ -68,7 +64,6 @@ export interface Diagnostics {
   addSection<Value, Query>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
-    grantOf?: (query: Query) => Grant | undefined,
     isRestricted?: (query: Query) => boolean,
   ): Disposable;
   /**

@@ -13,7 +13,6 @@ import {
   validate,
   WatchSource,
 } from "@mosaik/primitives";
-import type { Grant } from "../access/grants.ts";
 import { diagnosticsLimits } from "../config.ts";
 import type { Plain } from "./delta.ts";
 import type {
@@ -39,7 +38,6 @@ type Restriction = ((request: unknown) => boolean) | undefined;
 
 interface RegisteredSection {
   readonly isRestricted: Restriction;
-  readonly grantOf: ((query: unknown) => Grant | undefined) | undefined;
   readonly section: Section<unknown, unknown>;
   readonly describe: (query: unknown) => unknown;
   /** The limit for reads without a query, whose value is kept in `made`. */
@@ -90,13 +88,11 @@ export class DiagnosticsRegistry implements Diagnostics {
   addSection<Value, Query>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
-    grantOf?: (query: Query) => Grant | undefined,
     isRestricted?: (query: Query) => boolean,
   ): Disposable {
     return add(this.#sections, section.name, {
       section,
       describe: describe as (query: unknown) => unknown, // a query is checked before it is given
-      grantOf: grantOf as RegisteredSection["grantOf"], // likewise
       isRestricted: isRestricted as Restriction, // likewise
       refresh: new RefreshLimit(diagnosticsLimits),
       queries: new RefreshLimit({ ...diagnosticsLimits, freshMs: 0 }),
@@ -146,17 +142,6 @@ export class DiagnosticsRegistry implements Diagnostics {
   /** True for a section that shows what users store or send. */
   isContent(name: string): boolean {
     return this.#sections.get(name)?.section.isContent === true;
-  }
-
-  /**
-   * Returns the grant that lets a peer other than an operator send this query to a section with
-   * application data, if there is such a grant.
-   */
-  grantFor(name: string, query: unknown): Grant | undefined {
-    const registered = this.#sections.get(name);
-    if (registered?.grantOf === undefined) return undefined;
-    const asked = validate(registered.section.query, query);
-    return asked.ok ? registered.grantOf(asked.value) : undefined;
   }
 
   /** True if the network's secret alone does not allow this query of a section. */
@@ -253,10 +238,9 @@ export class DiagnosticsScope implements Diagnostics {
   addSection<Value, Query>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,
-    grantOf?: (query: Query) => Grant | undefined,
     isRestricted?: (query: Query) => boolean,
   ): Disposable {
-    return this.registry.addSection(section, describe, grantOf, isRestricted);
+    return this.registry.addSection(section, describe, isRestricted);
   }
 
   addAction<Input, Output>(

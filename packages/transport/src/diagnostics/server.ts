@@ -26,9 +26,9 @@ function openRequest(): OpenRequest {
   return { timer: undefined, queued: undefined, listening: undefined, resume: () => {} };
 }
 
-function refusedWithout(grant: string, what: string): DiagnosticsResponse {
-  const text = `${what} through diagnostics needs the grant "${grant}"`;
-  return { ok: false, why: "refused", text: text.slice(0, 512) };
+function refused(what: string): DiagnosticsResponse {
+  const text = `${what} through diagnostics needs the grant "${operating.grant}"`;
+  return { ok: false, why: "refused", text };
 }
 
 type Request<Kind extends DiagnosticsMessage["kind"]> = Extract<DiagnosticsMessage, { kind: Kind }>;
@@ -199,17 +199,10 @@ export class DiagnosticsServer {
   #refusalOf({ name, query }: SectionRequest): DiagnosticsResponse | undefined {
     if (!this.#registry.isContent(name) || this.#isOperator()) return undefined;
     if (this.#isSecretEnough() && !this.#registry.isRestrictedQuery(name, query)) return undefined;
-    const { gate } = this.#context;
-    const grant = this.#registry.grantFor(name, query);
-    const isGranted = grant !== undefined && gate.allows({ peer: this.#link.peer }, { grant });
-    // Every node that has the read key could use it on the others. So it opens only content that the service would
-    // give to the peer too, and never content behind a rule or a group key. If grants are checked, no key counts.
-    const isAllowed = gate.checksGrants
-      ? isGranted
-      : this.#entrance === "same-user" || (this.#entrance === "read-key" && isGranted);
-    if (isAllowed) return undefined;
-    const missing = gate.checksGrants ? (grant ?? operating.grant) : operating.grant;
-    return refusedWithout(missing, "reading this data");
+    // Every node that has the read key could use it on the others, so it opens no content. If grants are checked, the
+    // key of this machine's user does not count either.
+    if (this.#entrance === "same-user" && !this.#context.gate.checksGrants) return undefined;
+    return refused("reading this data");
   }
 
   #read(request: Request<"read">): void {
@@ -244,7 +237,7 @@ export class DiagnosticsServer {
     const isAllowed =
       this.#isOperator() ||
       (this.#isSecretEnough() && !this.#registry.isRestrictedAction(name, input));
-    if (!isAllowed) return this.#answer(id, refusedWithout(operating.grant, "acting"));
+    if (!isAllowed) return this.#answer(id, refused("acting"));
     void this.#registry.act(name, version, input).then((answer) => this.#answer(id, answer));
   }
 

@@ -1,6 +1,6 @@
 import { createInterface } from "node:readline";
 import { isMosaikError } from "@mosaik/primitives";
-import { deleteEntry, describeCollection, type EntryEdit, setEntries } from "@mosaik/store/tools";
+import { describeCollection, type EntryEdit, removeEntry, writeEntries } from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import { readInput } from "../../config/secrets.ts";
 import type { Environment } from "../../environment.ts";
@@ -40,7 +40,7 @@ export async function setEntry(
       ...(options.priority !== undefined && { priority: options.priority }),
       ...(options.ttl !== undefined && { ttlMs: options.ttl }),
     };
-    if ((await setEntries(opened, [entry], { signal: session.deadline })) === 0)
+    if ((await writeEntries(opened, [entry], { signal: session.deadline })) === 0)
       throw new CliError(
         "ALREADY_EXISTS",
         `'${name}' can be set only once, and already has a value`,
@@ -62,7 +62,7 @@ export async function deleteCollectionEntry(
     const opened = await openCollection(session, name);
     const what = key === undefined ? "the value" : `'${key}'`;
     await confirm(environment, options, `delete ${what} from '${name}'?`);
-    if (!(await deleteEntry(opened, key, { signal: session.deadline })))
+    if (!(await removeEntry(opened, key, { signal: session.deadline })))
       throw new CliError(
         "NOT_FOUND",
         `'${name}' ${key === undefined ? "is empty" : `has no entry ${what}`}`,
@@ -115,7 +115,7 @@ export async function importEntries(
       )) {
         const entries =
           opened.kind === "list" ? batch.map(({ key: _index, ...entry }) => entry) : batch;
-        written += await setEntries(opened, entries, { signal: session.deadline });
+        written += await writeEntries(opened, entries, { signal: session.deadline });
       }
     } catch (error) {
       if (isMosaikError(error)) written += Number(error.data?.["written"] ?? 0);

@@ -1,12 +1,12 @@
 import type { CollectionReport } from "@mosaik/store/tools";
 import {
-  deleteEntry,
   describeCollection,
   listCollections,
   openByName,
   readEntries,
-  setEntries,
+  removeEntry,
   valueText,
+  writeEntries,
 } from "@mosaik/store/tools";
 import * as v from "valibot";
 import { defineChange, defineRead } from "../procedure.ts";
@@ -88,14 +88,14 @@ export const collectionProcedures = {
     }),
     async ({ name, ...entry }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
-      return { isChanged: (await setEntries(opened, [entry], { signal })) > 0 };
+      return { isChanged: (await writeEntries(opened, [entry], { signal })) > 0 };
     },
   ),
   "collection.delete": defineChange(
     v.object({ name, key }),
     async ({ name, key }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
-      return { isChanged: await deleteEntry(opened, key, { signal }) };
+      return { isChanged: await removeEntry(opened, key, { signal }) };
     },
   ),
   /** It also drops a queue or an event log. */

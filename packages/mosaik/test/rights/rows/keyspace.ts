@@ -7,7 +7,7 @@ import {
   openByName,
   openQueueByName,
   readEntries,
-  setEntries,
+  writeEntries,
 } from "@mosaik/store/tools";
 import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
@@ -104,7 +104,7 @@ export const rows: readonly Row[] = [
     return (await listLocks(visitor.data)).total === 0;
   }),
   row("edits entries and jobs as an operator", ["operate:node"], (visitor) => async () => {
-    await setEntries(await openByName(visitor.data, "prices"), [{ key: "nail", value: "0" }]);
+    await writeEntries(await openByName(visitor.data, "prices"), [{ key: "nail", value: "0" }]);
     return (await (await openQueueByName(visitor.data, "emails")).add(1)).isNew;
   }),
   row("ends the lease of another node", ["operate:node"], (visitor, db) => async () => {

@@ -18,7 +18,6 @@ import {
 import { defineQueue } from "../../jobs/index.ts";
 import { keyspaceClient } from "../../services.ts";
 import {
-  deleteEntry,
   describeCollection,
   type EntryEdit,
   type EntryQuery,
@@ -29,8 +28,9 @@ import {
   openLogByName,
   openQueueByName,
   readEntries,
-  setEntries,
+  removeEntry,
   valueText,
+  writeEntries,
 } from "../index.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
@@ -51,8 +51,8 @@ async function start(cluster: Cluster) {
     page,
     entries: async (name: string, query?: EntryQuery) => (await page(name, query)).entries,
     set: async (name: string, ...edits: EntryEdit[]) =>
-      setEntries(await openByName(data, name), edits),
-    remove: async (name: string, key?: string) => deleteEntry(await openByName(data, name), key),
+      writeEntries(await openByName(data, name), edits),
+    remove: async (name: string, key?: string) => removeEntry(await openByName(data, name), key),
     list: async (options?: { onlyQueuesAndLogs: boolean }) => {
       const all = [];
       for await (const reports of listCollections(data, options)) all.push(...reports);

@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../../test/cluster.ts";
 import { dataNode } from "../../../data-node/service.ts";
-import { browseLimits } from "../../../diagnostics/limits.ts";
+import { reportLimits } from "../../../diagnostics/limits.ts";
 import { queueMetrics } from "../../../diagnostics/metrics.ts";
 import { DataNodeSection } from "../../../diagnostics/sections.ts";
 import { keyspaceClient } from "../../../services.ts";
@@ -73,7 +73,7 @@ it("a data node reports dead letters, stuck handlers and jobs without a worker",
 it("a queue behind many others gets its metrics, and is reported while it is in trouble", () =>
   inCluster(async (cluster) => {
     const { client, queue, tool } = await start(cluster);
-    const names = Array.from({ length: browseLimits.surveyedQueues }, (_, at) => `a${at}`);
+    const names = Array.from({ length: reportLimits.surveyedQueues }, (_, at) => `a${at}`);
     await Promise.all(names.map((name) => client.open(defineQueue(name, { schema: z.number() }))));
     queue.work(() => Promise.reject(new Error("no")));
     await queue.waitFor(await queue.add(1, { id: "bad" })).catch(String);
