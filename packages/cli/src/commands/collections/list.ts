@@ -70,7 +70,7 @@ export async function printCollections(
   environment: Environment,
   options: ListFlags,
 ): Promise<void> {
-  await printListing(environment, options, {
+  await printListing<CollectionReport & Facts>(environment, options, {
     name: "collections",
     columns,
     rowOf: ({ name, kind, codec, size, ...rest }) => ({ name, kind, codec, size, ...rest }),
