@@ -70,19 +70,33 @@ export function ScreenFrame({
   title,
   children,
   tools,
+  path,
+  badge,
 }: {
   readonly title: string;
   readonly children: ComponentChildren;
   readonly tools?: ComponentChildren;
+  /** Links to the screens that lead to this one. */
+  readonly path?: readonly ComponentChildren[];
+  /** What stands beside the title, such as a state. */
+  readonly badge?: ComponentChildren;
 }) {
   const { snapshot } = view.value;
   const peers = peersOf(snapshot);
   return (
     <section class="screen" aria-labelledby="title">
       <header class="screen-head">
+        {path && (
+          <ol class="path" aria-label="Path">
+            {path.map((link, at) => (
+              <li key={at}>{link}</li>
+            ))}
+          </ol>
+        )}
         <h1 id="title" tabIndex={-1}>
           {title}
         </h1>
+        {badge}
         <div class="tools">{tools}</div>
       </header>
       <Notices />

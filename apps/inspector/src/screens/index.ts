@@ -143,7 +143,7 @@ const queuesScreen: Screen = {
   key: "q",
   icon: "M2 4.5v7M5 4.5v7M8 4.5v7M10.5 8h4M12.5 6l2 2-2 2",
   isInUse: (_, stored) => stored.queues === true,
-  component: lazy(async () => (await import("./queues.tsx")).Queues),
+  component: lazy(async () => (await import("./queues/queues.tsx")).Queues),
 };
 
 /** All events on a timeline. */

@@ -1,38 +1,53 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery";
-import { earliestStart, formatMargin, formatSpan, hasMargin, sumOf } from "mosaik/internal";
+import { keyspaceMachineName } from "@mosaik/store";
+import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
+import { dataNodesIn } from "../model/data.ts";
 import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
-import { nameIn, peersOf } from "../model/identity.ts";
+import { nameIn } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
 import { lostOf } from "../model/streams.ts";
 import { EventList } from "../parts/event-list.tsx";
-import { formatClock, formatCount, formatRate } from "../parts/format.ts";
+import { formatCount, formatDateTime, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Link, PeerLink, RoleMark } from "../parts/peer.tsx";
 import { Sparkline } from "../parts/sparkline.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
+import { Time } from "../parts/time.tsx";
+import { useRead } from "../parts/use-read.ts";
 import { clock, view } from "../shell/app.ts";
 import { mayActOn } from "../shell/nodes.ts";
-import { trends } from "../shell/trends.ts";
+import { figuresOf, trends } from "../shell/trends.ts";
+import { DataStatus } from "./data/states.tsx";
+import { ActivityCharts, chosenPeriod, PeriodSelect } from "./queues/activity.tsx";
+import { QueueLink } from "./queues/links.tsx";
+import { CommonFailures, ConsumerGroupTable, QueueTable } from "./queues/queue-list.tsx";
 
-const eventsShown = 20;
+const eventsShown = 8;
 
-/** The overview of the network: the verdict, problems, figures and last events. */
+/** The overview of the network: the verdict and the problems, and then a part for each feature that is in use. */
 export function Overview() {
-  const { problems, health, events, snapshot } = view.value;
-  const hasOthers = events.some(({ peer }) => peer !== snapshot.me);
+  const { problems, health, snapshot } = view.value;
   const { reach } = snapshot;
   const worst = reach === "connected" ? (problems[0]?.severity ?? "well") : "unknown";
   const since = earliestStart(problems);
+  const hasData = dataNodesIn(snapshot).length > 0;
+  const listing = useRead("queues.list", { minutes: chosenPeriod().minutes }, { isOn: hasData });
+  const { queues = [], consumerGroups = [] } = listing.value ?? {};
   return (
-    <ScreenFrame title="Overview">
+    <ScreenFrame title="Overview" tools={queues.length > 0 && <PeriodSelect />}>
       <p class={`verdict ${worst}`} data-testid="verdict">
         <span class="dot" aria-hidden="true" />
         {reach === "connected" ? health.summary : "The state of the network is unknown"}
         {since !== undefined && <small>for {formatSpan(clock.value - since)}</small>}
       </p>
       <Problems problems={problems} />
+      {listing.error && <DataStatus of={listing} />}
+      {queues.length > 0 && <ActivityCharts queues={queues} />}
+      {queues.length + consumerGroups.length > 0 && <CommonFailures />}
+      {queues.length > 0 && <QueueTable queues={queues} />}
+      {consumerGroups.length > 0 && <ConsumerGroupTable groups={consumerGroups} />}
       <Figures />
       <div class="columns">
         <div class="stack">
@@ -43,51 +58,83 @@ export function Overview() {
           <Groups />
           <LastHour />
         </div>
-        <section aria-labelledby="newest">
-          <h2 id="newest">Recent events</h2>
-          <EventList
-            eventGroups={groupEvents(
-              events,
-              eventsShown,
-              (event) => !isRoutine(event) && (!hasOthers || !isOwnEvent(event, snapshot.me)),
-            )}
-            snapshot={snapshot}
-            label="Recent events, newest first"
-          />
-        </section>
+        <RecentEvents />
       </div>
     </ScreenFrame>
   );
 }
-
-const screenOf = { node: "node", group: "groups", stream: "streams" } as const;
-
-const formatSecond = (at: number): string => formatClock(at).slice(0, 8);
 
 function Problems({ problems }: { readonly problems: readonly Problem[] }) {
   if (problems.length === 0) return null;
   return (
     <ul class="problems" aria-label="Problems, most severe first">
       {problems.map((problem) => {
-        const { id, severity, title, evidence, remedy, since, endedAt, subject } = problem;
+        const { id, severity, title, evidence, remedy, since, endedAt } = problem;
         return (
           <li key={id} class={severity}>
-            <Link screen={screenOf[subject.kind]} to={{ selected: subject.id }}>
-              <span class="badge">{severity}</span>
-              <strong>{title}</strong>
-              <span>{evidence}</span>
-              {since !== undefined && <span class="since">since {formatSecond(since)}</span>}
-              {endedAt !== undefined && <span class="since">over at {formatSecond(endedAt)}</span>}
-              <span class="remedy">→ {withCode(remedy)}</span>
-            </Link>
+            <span class="badge">{severity}</span>
+            <p>
+              <strong>{title}.</strong> {sentence(evidence)}.{" "}
+              <span class="hint">{withCode(sentence(remedy))}.</span>{" "}
+              {(endedAt ?? since) !== undefined && (
+                <small>
+                  {endedAt === undefined ? "Since" : "Over at"} {formatDateTime(endedAt ?? since)}
+                </small>
+              )}
+            </p>
             <div class="deeds">
               <Dismissals of={problem} />
+              <PlaceLink subject={problem.subject} />
             </div>
           </li>
         );
       })}
     </ul>
   );
+}
+
+/** The link to the screen on which a problem can be looked into and mended. */
+function PlaceLink({ subject }: Pick<Problem, "subject">) {
+  const to = { selected: subject.id };
+  switch (subject.kind) {
+    case "queue":
+      return (
+        <QueueLink queue={subject.id} show={{ tab: subject.jobs ?? "workers" }}>
+          See the {subject.jobs === undefined ? "workers" : `${subject.jobs} jobs`}
+        </QueueLink>
+      );
+    case "log":
+      return (
+        <Link screen="logs" to={to}>
+          See the event log
+        </Link>
+      );
+    case "data":
+      return <Link screen="data">See the collections</Link>;
+    case "group":
+      return (
+        <Link screen="groups" to={to}>
+          See the group
+        </Link>
+      );
+    case "stream":
+      return (
+        <Link screen="streams" to={to}>
+          See the stream
+        </Link>
+      );
+    case "node":
+      return (
+        <Link screen="node" to={to}>
+          See the {subject.id === "" ? "nodes" : "node"}
+        </Link>
+      );
+  }
+}
+
+/** Begins a text with a capital, unless its first word may be a name, such as `sensor-2` or `api@web`. */
+function sentence(text: string): string {
+  return text.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase());
 }
 
 /** Buttons that declare the nodes of a problem gone for good, for operators. */
@@ -120,29 +167,30 @@ function Dismissals({ of }: { readonly of: Problem }) {
   );
 }
 
+/** The figures of streams and functions, if the network has any. */
 function Figures() {
-  const { snapshot, streams, health } = view.value;
-  const subscriptions = streams.flatMap((stream) => stream.subscriptions);
-  const rate = sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond));
-  const commits = sumOf(health.groups.map(({ commitsPerSecond }) => commitsPerSecond));
+  const { streams, functions } = view.value;
+  const now = figuresOf(view.value);
   const lost = streams.reduce((sum, stream) => sum + lostOf(stream), 0);
-  const figures = [
-    {
-      name: "Nodes",
-      value: formatCount(peersOf(snapshot).length),
-      course: "nodes",
-      screen: "topology",
-    },
-    {
-      name: "Subscriptions",
-      value: formatCount(subscriptions.length),
-      course: "subscriptions",
-      screen: "streams",
-    },
-    { name: "Items", value: formatRate(rate), course: "items", screen: "streams" },
-    { name: "Lost in 1 h", value: formatCount(lost), course: "dropped", screen: "streams" },
-    { name: "Commits", value: formatRate(commits), course: "commits", screen: "groups" },
-  ] as const;
+  const figures = (
+    [
+      {
+        name: "Subscriptions",
+        value: formatCount(now.subscriptions),
+        course: "subscriptions",
+        screen: "streams",
+      },
+      { name: "Stream items", value: formatRate(now.items), course: "items", screen: "streams" },
+      { name: "Items lost in 1 h", value: formatCount(lost), course: "dropped", screen: "streams" },
+      {
+        name: "Function calls",
+        value: formatRate(now.calls),
+        course: "calls",
+        screen: "functions",
+      },
+    ] as const
+  ).filter(({ screen }) => ({ streams, functions })[screen].length > 0);
+  if (figures.length === 0) return null;
   return (
     <dl class="figures">
       {figures.map(({ name, value, course, screen }) => (
@@ -178,14 +226,16 @@ function Roles() {
   );
 }
 
+/** The application's own groups. The verdict speaks for the group of the data nodes. */
 function Groups() {
   const { health, snapshot } = view.value;
-  if (health.groups.length === 0) return null;
+  const groups = health.groups.filter(({ name }) => name !== keyspaceMachineName);
+  if (groups.length === 0) return null;
   return (
     <section class="card" aria-labelledby="margins">
       <h2 id="margins">Groups</h2>
       <ul class="margins">
-        {health.groups.map((group) => (
+        {groups.map((group) => (
           <li key={group.id}>
             <Link screen="groups" to={{ selected: group.id }}>
               <SafeText text={group.name} max={40} />
@@ -211,16 +261,30 @@ function LastHour() {
     <section class="card" aria-labelledby="past">
       <h2 id="past">Resolved in the last hour</h2>
       <ul class="margins">
-        {pastProblems.map(({ id, title, since, endedAt = 0 }) => (
+        {pastProblems.map(({ id, title, endedAt }) => (
           <li key={`${id} ${endedAt}`}>
             <span>{title}</span>
-            <small>
-              {since !== undefined && `${formatSecond(since)} – `}
-              {formatSecond(endedAt)}
-            </small>
+            <Time at={endedAt} />
           </li>
         ))}
       </ul>
+    </section>
+  );
+}
+
+function RecentEvents() {
+  const { events, snapshot } = view.value;
+  const hasOthers = events.some(({ peer }) => peer !== snapshot.me);
+  const groups = groupEvents(
+    events,
+    eventsShown,
+    (event) => !isRoutine(event) && (!hasOthers || !isOwnEvent(event, snapshot.me)),
+  );
+  if (groups.length === 0) return null;
+  return (
+    <section aria-labelledby="newest">
+      <h2 id="newest">Recent events</h2>
+      <EventList eventGroups={groups} snapshot={snapshot} label="Recent events, newest first" />
     </section>
   );
 }

@@ -1,36 +1,40 @@
 import { signal } from "@preact/signals";
 import { sumOf } from "mosaik/internal";
-import { peersOf } from "../model/identity.ts";
+import type { View } from "../model/view.ts";
 import { hasBegun, view } from "./app.ts";
 
 /** Sampling interval, ms, and number of samples that are kept: five minutes. */
 const sampleMs = 1_000;
 const samplesMax = 300;
 
-const names = ["nodes", "subscriptions", "items", "dropped", "commits"] as const;
+const names = ["subscriptions", "items", "dropped", "calls"] as const;
 type Trends = Readonly<Record<(typeof names)[number], readonly number[]>>;
 
-const none: Trends = { nodes: [], subscriptions: [], items: [], dropped: [], commits: [] };
+const none: Trends = { subscriptions: [], items: [], dropped: [], calls: [] };
 
 /** Recent values of the main figures, oldest first. */
 export const trends = signal<Trends>(none);
+
+/** The present figures of streams and functions. A rate is `undefined` until two reports have arrived. */
+export function figuresOf({ streams, functions }: View) {
+  const subscriptions = streams.flatMap((stream) => stream.subscriptions);
+  const handlers = functions.flatMap((each) => each.handlers);
+  return {
+    subscriptions: subscriptions.length,
+    items: sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond)),
+    dropped: sumOf(subscriptions.map(({ droppedPerSecond }) => droppedPerSecond)),
+    calls: sumOf(handlers.map(({ callsPerSecond }) => callsPerSecond)),
+  };
+}
 
 /** Starts sampling the live network. */
 export function startTrends(): void {
   setInterval(() => {
     if (!hasBegun.value) return;
-    const { snapshot, streams, health } = view.value;
-    const subscriptions = streams.flatMap((stream) => stream.subscriptions);
-    const sample = {
-      nodes: peersOf(snapshot).length,
-      subscriptions: subscriptions.length,
-      items: sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond)) ?? 0,
-      dropped: sumOf(subscriptions.map(({ droppedPerSecond }) => droppedPerSecond)) ?? 0,
-      commits: sumOf(health.groups.map(({ commitsPerSecond }) => commitsPerSecond)) ?? 0,
-    };
+    const sample = figuresOf(view.value);
     const next = names.map((name) => [
       name,
-      [...trends.value[name], sample[name]].slice(-samplesMax),
+      [...trends.value[name], sample[name] ?? 0].slice(-samplesMax),
     ]);
     trends.value = Object.fromEntries(next) as Trends; // has every name once
   }, sampleMs);

@@ -1,75 +1,33 @@
-import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { encodeHex } from "@mosaik/primitives";
-import { ed25519 } from "@mosaik/primitives/system";
 import type { Page } from "playwright";
-import { beforeAll, describe, expect, it } from "vitest";
-import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
-import { home, picture, type Server, startProgram, startServer, useRig } from "./rig.ts";
+import { describe, expect, it } from "vitest";
+import { act, flawsOf, untilState, useShop } from "./shop-rig.ts";
 
-const rig = useRig();
-let server: Server;
-let order: (id: string) => void;
+const shop = useShop();
 
-beforeAll(async () => {
-  const key = crypto.getRandomValues(new Uint8Array(32));
-  writeFileSync(join(home, "shop.key"), encodeHex(key));
-  const shop = startProgram(join(import.meta.dirname, "shop.ts"), [ed25519.identity(key).peer]);
-  const [seed] = await once(shop.lines, "line");
-  const joining = ["--network", "shop", "--seed", String(seed)];
-  server = await startServer([...joining, "--authority-key", "shop.key"]);
-  order = (id) => void shop.child.stdin.write(`${id}\n`);
-  return () => {
-    server.child.kill("SIGKILL");
-    shop.child.kill();
-  };
-});
-
-/** The rows of the timeline that match a pattern. */
-const step = (page: Page, pattern: RegExp) =>
-  page.getByRole("list", { name: "Timeline" }).getByRole("listitem").filter({ hasText: pattern });
-
-async function act(page: Page, name: string): Promise<void> {
-  await page.getByRole("button", { name, exact: true }).click();
-  await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
-}
-
-/** What is wrong with the look of the page, in both themes and on a phone. */
-async function flawsOf(page: Page, name: string): Promise<string[]> {
-  const flaws: string[] = [];
-  for (const [form, width] of Object.entries({ "-phone": 390, "": 1280 })) {
-    await page.setViewportSize({ width, height: 800 });
-    await page.getByRole("heading", { name: /^Job / }).evaluate((one) => one.scrollIntoView());
-    const timeline = page.getByRole("list", { name: "Timeline" });
-    if (await timeline.evaluate((list) => list.scrollWidth > list.clientWidth))
-      flaws.push(`the timeline is cut off at ${width} pixels`);
-    for (const theme of ["light", "dark"] as const) {
-      await page.emulateMedia({ colorScheme: theme });
-      await picture(page, `${name}${form}-${theme}`);
-      if (form === "") flaws.push(...(await findSerious(page, theme)));
-    }
-  }
-  return flaws;
-}
+/** The rows of a list that match a pattern. */
+const rows = (page: Page, name: string, pattern: RegExp) =>
+  page.getByRole("list", { name }).getByRole("listitem").filter({ hasText: pattern });
+const step = (page: Page, pattern: RegExp) => rows(page, "Timeline", pattern);
 
 describe("a workflow", () => {
   it("is shown as a timeline, leads to its child and back, and continues after a signal", async () => {
-    const { page, faults } = await rig.open(`${server.url}?s=queues&sel=orders`);
-    await page.getByRole("combobox", { name: "In the state" }).selectOption("sleeping");
-    order("order-7");
-    await page.getByRole("cell", { name: "customer of order-7" }).waitFor();
-    await page.getByRole("button", { name: "order-7" }).click();
+    await shop.tell("order order-7");
+    const page = await shop.open("?s=queues&sel=orders&tab=sleeping");
+    await page.getByRole("link", { name: "order-7" }).click();
     await step(page, /approval signalwaiting.*until/).waitFor();
     expect(await step(page, /./).allTextContents()).toEqual([
-      expect.stringMatching(/^charge stepcompleted.*"receipt":"R-4815"/),
+      expect.stringMatching(/^reserve stepcompleted/),
+      expect.stringMatching(/^charge stepcompleted.*receipt: "R-4815", cents: 4900n/),
       expect.stringMatching(/^mail stepfailed.*2 attempts.*the mailbox is full/),
       expect.stringMatching(/^cooling-off sleepcompleted/),
       expect.stringMatching(/^label childcompleted.* in labels"a label for the lamp"/),
       expect.stringMatching(/^approval signalwaiting/),
     ]);
+    await rows(page, "Signals", /^approvalawaited/).waitFor();
+    // The handler has caught the error of the step "mail", so it is not a reason for anything.
+    expect(await page.getByRole("region", { name: /^Why/ }).count()).toBe(0);
     expect(await flawsOf(page, "workflow")).toEqual([]);
-    await page.getByText("Error: the mailbox is full").click();
+    await step(page, /^mail/).locator("summary").first().click();
     await step(page, /^mail/)
       .getByText(/shop\.ts/)
       .first()
@@ -77,33 +35,65 @@ describe("a workflow", () => {
 
     await page.getByRole("link", { name: /in labels$/ }).click();
     await page.getByRole("link", { name: "order-7 in orders" }).click();
-    await page.getByRole("textbox", { name: "Value as JSON" }).fill("true");
+    const name = page.getByRole("textbox", { name: "Name of the signal" });
+    const value = page.getByRole("textbox", { name: "Value as JSON" });
+    await name.fill("aproval");
+    await value.fill("yes");
+    expect(await act(page, "Send signal")).toContain("never waited for “aproval”");
+    await page.getByText("the value is not JSON, so no signal was sent").waitFor();
+    await value.fill("true");
     await act(page, "Send signal");
+    await rows(page, "Signals", /^aprovalkepttrue/).waitFor();
+    await name.fill("approval");
+    expect(await act(page, "Send signal")).not.toContain("never waited");
     await step(page, /^ship stepcompleted.*parcel 42/).waitFor();
-    await page.getByText("It is completed").waitFor();
-    expect(faults).toEqual([]);
-    await page.context().close();
+    await untilState(page, "completed");
   });
 
   it("is shown again after a lost connection, is compensated when it is cancelled, and can then only be restarted", async () => {
-    order("order-8");
-    const { page, faults } = await rig.open(`${server.url}?s=queues&sel=orders&job=order-8`);
+    await shop.tell("order order-8");
+    const page = await shop.open("?s=queues&sel=orders&job=order-8");
     await step(page, /approval signalwaiting/).waitFor();
-    server.child.kill("SIGSTOP");
-    await step(page, /approval/).waitFor({ state: "detached" });
-    server.child.kill("SIGCONT");
+    shop.signalServer("SIGSTOP");
+    await page.getByText("This page has lost its server").waitFor();
+    shop.signalServer("SIGCONT");
+    await page.getByText("This page has lost its server").waitFor({ state: "detached" });
     await act(page, "Cancel job");
-    await page.getByText("It is cancelled").waitFor();
+    await untilState(page, "cancelled");
     await step(page, /charge compensationcompleted/).waitFor();
     await step(page, /approval signalabandoned/).waitFor();
     await page.getByText("It cannot be retried").waitFor();
     expect(await page.getByRole("button", { name: "Retry job" }).count()).toBe(0);
-    await act(page, "Restart job");
+    expect(await act(page, "Restart job")).toMatch(/discards \d steps: reserve, charge, mail/);
     await step(page, /approval signalwaiting/).waitFor();
     expect(await step(page, /compensation/).count()).toBe(0);
     await page.getByRole("checkbox", { name: /restarts have discarded/ }).check();
     await step(page, /charge compensationcompleted/).waitFor();
-    expect(faults).toEqual([]);
-    await page.context().close();
+  });
+
+  it("names the step, the worker and the root cause of its failure first", async () => {
+    await shop.tell("order order-1042 0002");
+    const page = await shop.open("?s=queues&sel=orders&job=order-1042");
+    await untilState(page, "failed");
+    await step(page, /reserve compensationcompleted/).waitFor();
+    expect(await page.getByRole("region", { name: "Why it failed" }).textContent()).toMatch(
+      /^Why it failed\s*in the step charge on worker-\d\s*Error: connect ECONNREFUSED 10.0.4.12:443\s*at .*shop\.ts.*fetch failed.*could not be charged/s,
+    );
+    await rows(page, "Log", /the gateway did not answer/)
+      .first()
+      .waitFor();
+    expect(await page.getByRole("region", { name: "Value" }).textContent()).toMatch(
+      /items: Map\(1\) \{ "lamp" => 1 \},\n {2}cents: 4900n,.*placedAt: Date\(20/s,
+    );
+    expect(await flawsOf(page, "failed-workflow")).toEqual([]);
+  });
+
+  it("leads to the child with which its failure began", async () => {
+    await shop.tell("order order-9 4242 anvil");
+    const page = await shop.open("?s=queues&sel=orders&job=order-9");
+    const why = page.getByRole("region", { name: "Why it failed" });
+    await why.getByRole("link", { name: /in labels$/ }).click();
+    await page.getByRole("link", { name: "order-9 in orders" }).waitFor();
+    await why.getByText("PermanentError: no carrier takes 80 kg").first().waitFor();
   });
 });

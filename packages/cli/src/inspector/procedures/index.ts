@@ -3,8 +3,10 @@ import type { Procedure } from "../procedure.ts";
 import { collectionProcedures } from "./collections.ts";
 import { coordinationProcedures } from "./coordination.ts";
 import { featureProcedures } from "./features.ts";
+import { jobProcedures } from "./jobs.ts";
 import { logProcedures } from "./logs.ts";
 import { nodeProcedures } from "./nodes.ts";
+import { queueProcedures } from "./queues.ts";
 
 /** Everything that the page can ask its server to do, by name. Each subject has a file in this folder. */
 export const procedures = {
@@ -12,6 +14,8 @@ export const procedures = {
   ...coordinationProcedures,
   ...featureProcedures,
   ...logProcedures,
+  ...queueProcedures,
+  ...jobProcedures,
   ...nodeProcedures,
 } satisfies Record<string, Procedure>;
 

@@ -1,0 +1,154 @@
+import { signal, useSignal } from "@preact/signals";
+import type { FailureGroup } from "mosaik/advanced";
+import { sanitize } from "../../model/sanitize.ts";
+import { ActionButton } from "../../parts/action-button.tsx";
+import { formatCount } from "../../parts/format.ts";
+import { change, whyReadOnly } from "../../shell/server.ts";
+import { FailureRow } from "./failure-row.tsx";
+import { counted } from "./links.tsx";
+
+/** The groups of failures that are listed until the reader asks for all. */
+const groupsShown = 6;
+
+/** The dead letters of a queue, or only those of the `chosen` group. */
+export interface DeadLetters {
+  readonly queue: string;
+  readonly groups: readonly FailureGroup[];
+  readonly chosen: FailureGroup | undefined;
+}
+
+/** A retry of many dead letters. It goes on while the user looks at other screens. */
+interface BulkRetry {
+  readonly queue: string;
+  readonly total: number;
+  readonly retried: number;
+  readonly leftOut: number;
+  readonly state: "running" | "stopping" | "stopped" | "done";
+  readonly error?: string;
+}
+
+/** The last retry of many dead letters that this page has started. */
+const bulk = signal<BulkRetry | undefined>(undefined);
+
+/** The dead letters of a queue, grouped by their error. */
+export function FailureGroups({ queue, groups, chosen }: DeadLetters) {
+  const showsAll = useSignal(false);
+  const shown = groups.filter(
+    (group, at) => showsAll.value || at < groupsShown || group === chosen,
+  );
+  const showAll = (): void => {
+    showsAll.value = true;
+  };
+  if (groups.length === 0) return null;
+  return (
+    <div class="part">
+      <ul class="failures" aria-label="Failures by error">
+        {shown.map((group) => (
+          <FailureRow key={group.id} queue={queue} group={group} isChosen={group === chosen} />
+        ))}
+      </ul>
+      {shown.length < groups.length && (
+        <button type="button" onClick={showAll}>
+          Show {counted(groups.length - shown.length, "rarer error")}
+        </button>
+      )}
+    </div>
+  );
+}
+
+/** Retries the dead letters. */
+export function RetryAll(props: DeadLetters) {
+  const { total, described } = selectionOf(props);
+  if (total === 0) return null;
+  return (
+    <ActionButton
+      label={props.chosen ? "Retry all of these" : "Retry all failed jobs"}
+      question={`This puts ${described} back into the queue, with all attempts. A workflow keeps its completed steps.`}
+      disabledBecause={whyDisabled()}
+      run={() => retryAll(props)}
+    />
+  );
+}
+
+/** Removes the dead letters. It belongs in a danger zone. */
+export function RemoveAll(props: DeadLetters) {
+  const { total, described } = selectionOf(props);
+  if (total === 0) return null;
+  return (
+    <ActionButton
+      label={props.chosen ? "Remove all of these" : "Remove all failed jobs"}
+      discards={`${described}, with all values, errors and logs`}
+      disabledBecause={whyReadOnly.value}
+      run={() => change("queue.removeFailed", { queue: props.queue, failure: props.chosen?.id })}
+    />
+  );
+}
+
+/** How far the last retry of many dead letters has come, if it is about this queue. */
+export function BulkProgress({ queue }: { readonly queue: string }) {
+  const now = bulk.value;
+  if (now?.queue !== queue) return null;
+  const { total, retried, leftOut, state, error } = now;
+  const isOver = state === "done" || state === "stopped";
+  const press = (): void => {
+    bulk.value = isOver ? undefined : { ...now, state: "stopping" };
+  };
+  return (
+    <div class={`notice bulk ${error === undefined ? "" : "error"}`}>
+      <span role="status">
+        Retried {formatCount(retried)}
+        {state === "done" ? ` job${retried === 1 ? "" : "s"}.` : ` of ${counted(total, "job")}.`}
+        {leftOut > 0 &&
+          ` Left out ${formatCount(leftOut)} that had changed or can only be restarted.`}
+        {state === "stopped" &&
+          (error === undefined ? " Stopped." : ` Stopped: ${sanitize(error, 300)}`)}
+        {!isOver && " Keep this page open."}
+      </span>
+      {!isOver && <progress aria-label="Progress" max={total} value={retried + leftOut} />}
+      <button type="button" disabled={state === "stopping"} onClick={press}>
+        {isOver ? "Hide this message" : "Stop"}
+      </button>
+    </div>
+  );
+}
+
+function selectionOf({ groups, chosen }: DeadLetters) {
+  const selected = chosen ? [chosen] : groups;
+  const total = selected.reduce((sum, { jobs }) => sum + jobs, 0);
+  const error = chosen ? ` with the error “${sanitize(chosen.cause ?? chosen.error, 100)}”` : "";
+  return {
+    total,
+    untilMs: Math.max(...selected.map(({ lastAtMs }) => lastAtMs)),
+    described: `${counted(total, "failed job")}${error}`,
+  };
+}
+
+function whyDisabled(): string | undefined {
+  const isBusy = bulk.value?.state === "running" || bulk.value?.state === "stopping";
+  return whyReadOnly.value ?? (isBusy ? "Other failed jobs are still being retried." : undefined);
+}
+
+async function retryAll(letters: DeadLetters): Promise<void> {
+  const { queue, chosen } = letters;
+  const { total, untilMs } = selectionOf(letters);
+  const request = { queue, failure: chosen?.id, untilMs };
+  let progress: BulkRetry = { queue, total, retried: 0, leftOut: 0, state: "running" };
+  bulk.value = progress;
+  try {
+    for (let cursor: string | undefined; progress.state === "running"; ) {
+      const done = await change("queue.retryFailed", { ...request, cursor });
+      cursor = done.cursor;
+      const ifMoreRemain = bulk.value?.state === "stopping" ? "stopped" : "running";
+      progress = {
+        ...progress,
+        retried: progress.retried + done.retried,
+        leftOut: progress.leftOut + done.leftOut,
+        state: cursor === undefined ? "done" : ifMoreRemain,
+      };
+      bulk.value = progress;
+    }
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    bulk.value = { ...progress, state: "stopped", error: message };
+  }
+}

@@ -1,0 +1,39 @@
+import type { FailureGroup } from "mosaik/advanced";
+import { formatAge, formatDateTime } from "../../parts/format.ts";
+import { SafeText } from "../../parts/text.tsx";
+import { clock } from "../../shell/app.ts";
+import { counted, QueueLink } from "./links.tsx";
+
+/** The dead letters that share an error, with the root cause first. It links to those jobs. */
+export function FailureRow(props: {
+  readonly queue: string;
+  readonly group: FailureGroup;
+  readonly namesQueue?: boolean;
+  readonly isChosen?: boolean;
+}) {
+  const { queue, group, namesQueue, isChosen = false } = props;
+  const { id, error, cause, jobs, lastAtMs } = group;
+  return (
+    <li>
+      <QueueLink queue={queue} show={{ tab: "failed", failure: id }} current={isChosen}>
+        <strong class="size">{counted(jobs, "job")}</strong>
+        <span class="cause">
+          <SafeText text={cause ?? error} max={300} />
+          {cause !== undefined && (
+            <small>
+              thrown as <SafeText text={error} max={300} />
+            </small>
+          )}
+        </span>
+        {namesQueue && (
+          <span class="tag">
+            <SafeText text={queue} max={40} />
+          </span>
+        )}
+        <small class="last" title={formatDateTime(lastAtMs)}>
+          last {formatAge(lastAtMs, clock.value).replace(/^now$/, "just now")}
+        </small>
+      </QueueLink>
+    </li>
+  );
+}

@@ -1,0 +1,250 @@
+import { useSignal } from "@preact/signals";
+import { sanitize } from "../../model/sanitize.ts";
+import { formatClock, formatCount } from "../../parts/format.ts";
+import { Empty, ScreenFrame } from "../../parts/states.tsx";
+import { SafeText } from "../../parts/text.tsx";
+import { Time } from "../../parts/time.tsx";
+import { useRead } from "../../parts/use-read.ts";
+import { ValueText } from "../../parts/value-text.tsx";
+import type { OutputOf } from "../../shell/server.ts";
+import { DataStatus } from "../data/states.tsx";
+import { ErrorView, firstLine, Message } from "./errors.tsx";
+import { HelpJob, hasEnded, JobDangerZone } from "./job-actions.tsx";
+import { counted, JobLink, type JobPlace, QueueLink, State } from "./links.tsx";
+import { ListLink } from "./queue.tsx";
+import { Signals } from "./signals.tsx";
+import { formatDuration, Timeline } from "./timeline.tsx";
+
+type Job = NonNullable<OutputOf<"job.get">>;
+
+/** One job: why it has failed, and then its timeline, attempts, log, value and signals. */
+export function JobScreen(place: JobPlace) {
+  const { queue, id } = place;
+  const read = useRead("job.get", { queue, id }, { everyMs: 1_000 });
+  const job = read.value;
+  return (
+    <ScreenFrame
+      title={sanitize(id, 256)}
+      path={[<ListLink key="list" queue={queue} />, <QueueLink key="queue" queue={queue} />]}
+      badge={
+        job && (
+          <span role="status" data-testid="state">
+            <State of={job.state} />
+          </span>
+        )
+      }
+      tools={job && <HelpJob place={place} job={job} />}
+    >
+      <DataStatus of={read} />
+      {job === null && (
+        <Empty title="The queue has no such job">
+          It was never added, or it has been removed by hand or by the retention.
+        </Empty>
+      )}
+      {job && (
+        <>
+          <Facts job={job} />
+          <Why job={job} />
+          {(job.stepCount > 0 || job.restarts !== undefined) && (
+            <Timeline
+              {...place}
+              restarts={job.restarts ?? 0}
+              endedAtMs={hasEnded(job) ? job.atMs : undefined}
+            />
+          )}
+          <div class="job-columns">
+            <div class="stack">
+              <Attempts attempts={job.attempts} />
+              <Log log={job.log} />
+            </div>
+            <div class="stack">
+              <Value place={place} job={job} part="value" title="Value" />
+              <Value place={place} job={job} part="progress" title="Progress" />
+              <Value place={place} job={job} part="result" title="Result" />
+              <Signals
+                place={place}
+                job={job}
+                isOpen={!hasEnded(job) && !job.compensating && !queue.includes("#")}
+              />
+            </div>
+          </div>
+          <JobDangerZone place={place} job={job} />
+        </>
+      )}
+    </ScreenFrame>
+  );
+}
+
+function Facts({ job }: { readonly job: Job }) {
+  const { state, atMs, key, priority, parent, restarts, postponements, endingAs, mustRestart } =
+    job;
+  const facts = [
+    [
+      state === "delayed" ? "Due" : hasEnded(job) ? "Ended" : "Since",
+      <Time key="time" at={atMs} />,
+    ],
+    ["Key", key !== undefined && <SafeText key="key" text={key} max={256} />],
+    ["Parent", parent !== undefined && <JobLink key="parent" {...parent} />],
+    ["Priority", priority !== 0 && formatCount(priority)],
+    ["Postponed", postponements > 0 && counted(postponements, "time")],
+    ["Restarted", restarts !== undefined && counted(restarts, "time")],
+  ] as const;
+  return (
+    <>
+      <dl class="job-facts">
+        {facts.map(
+          ([name, fact]) =>
+            fact && (
+              <div key={name}>
+                <dt>{name}</dt>
+                <dd>{fact}</dd>
+              </div>
+            ),
+        )}
+      </dl>
+      {endingAs !== undefined && (
+        <p class="notice warning">It is running its compensations, and will then be {endingAs}.</p>
+      )}
+      {mustRestart && (
+        <p class="notice">
+          It cannot be retried, because its steps were undone or discarded. It can only be
+          restarted.
+        </p>
+      )}
+    </>
+  );
+}
+
+/** Why a job has failed or does not get on. The old errors of a completed or cancelled job are only among its attempts. */
+function Why({ job }: { readonly job: Job }) {
+  const { state, error, declineReason, failingStep, attempts } = job;
+  if (declineReason !== undefined) {
+    return (
+      <section class="why-failed is-declined" aria-labelledby="why">
+        <h2 id="why">Why no worker can run it</h2>
+        <Message text={declineReason} />
+      </section>
+    );
+  }
+  if (error === undefined || state === "completed" || state === "cancelled") return null;
+  const worker = attempts.findLast((attempt) => failingStep?.isRetrying || attempt.error)?.worker;
+  return (
+    <section
+      class={`why-failed ${state === "failed" ? "is-failed" : "is-retrying"}`}
+      aria-labelledby="why"
+    >
+      <header class="part-head">
+        <h2 id="why">{state === "failed" ? "Why it failed" : "Why its last attempt failed"}</h2>
+        <small>
+          {failingStep !== undefined && (
+            <>
+              in the step{" "}
+              <strong>
+                <SafeText text={failingStep.name} max={100} />
+              </strong>{" "}
+            </>
+          )}
+          {worker !== undefined && (
+            <>
+              on{" "}
+              <strong>
+                <SafeText text={worker} max={60} />
+              </strong>
+            </>
+          )}
+        </small>
+      </header>
+      <ErrorView chain={error} />
+      {failingStep?.child !== undefined && (
+        <p>
+          The failure began in its child <JobLink {...failingStep.child} />.
+        </p>
+      )}
+    </section>
+  );
+}
+
+function Attempts({ attempts }: Pick<Job, "attempts">) {
+  const firstKept = attempts[0]?.attempt ?? 1;
+  return (
+    <section class="card part" aria-labelledby="attempts">
+      <h2 id="attempts">Attempts</h2>
+      {attempts.length === 0 && <p class="hint">No attempt has been recorded.</p>}
+      <ol class="attempts" aria-labelledby="attempts">
+        {attempts
+          .toReversed()
+          .map(({ attempt, outcome, worker, startedAtMs, endedAtMs, error }) => (
+            <li key={`${attempt} ${startedAtMs}`}>
+              <strong>#{attempt}</strong>
+              <State of={outcome} />
+              <span>
+                {worker === undefined ? "without a run" : <SafeText text={worker} max={60} />}{" "}
+                {startedAtMs !== undefined && endedAtMs !== undefined && (
+                  <small>in {formatDuration(endedAtMs - startedAtMs)}</small>
+                )}
+              </span>
+              <Time at={startedAtMs ?? endedAtMs} />
+              {error !== undefined && (
+                <details>
+                  <summary class="reason">
+                    <SafeText text={firstLine(error.root.title)} max={200} />
+                  </summary>
+                  <ErrorView chain={error} />
+                </details>
+              )}
+            </li>
+          ))}
+      </ol>
+      {firstKept > 1 && <p class="hint">Earlier attempts are not kept.</p>}
+    </section>
+  );
+}
+
+function Log({ log: { lines, dropped } }: Pick<Job, "log">) {
+  if (lines.length === 0) return null;
+  return (
+    <section class="card part" aria-labelledby="log">
+      <h2 id="log">Log</h2>
+      {dropped > 0 && <p class="hint">{counted(dropped, "line")} did not fit into the log.</p>}
+      <ol class="job-log" aria-labelledby="log" tabIndex={0}>
+        {lines.map(({ atMs, attempt, text }, at) => (
+          <li
+            key={at}
+            class={at > 0 && lines[at - 1]?.attempt !== attempt ? "next-attempt" : undefined}
+          >
+            <small>
+              #{attempt} {formatClock(atMs)}
+            </small>
+            <Message text={text} />
+          </li>
+        ))}
+      </ol>
+    </section>
+  );
+}
+
+function Value(props: {
+  readonly place: JobPlace;
+  readonly job: Job;
+  readonly part: "value" | "progress" | "result";
+  readonly title: string;
+}) {
+  const { place, job, part, title } = props;
+  const wantsAll = useSignal(false);
+  const shown = job[part];
+  const isOn = wantsAll.value && shown?.isCut === true;
+  // Only the progress changes while the job is shown.
+  const everyMs = part === "progress" ? 2_000 : Number.POSITIVE_INFINITY;
+  const whole = useRead("job.value", { ...place, part }, { isOn, everyMs });
+  const showAll = (): void => {
+    wantsAll.value = true;
+  };
+  if (shown === undefined) return null;
+  return (
+    <section class="card part" aria-labelledby={part}>
+      <h2 id={part}>{title}</h2>
+      {isOn && <DataStatus of={whole} />}
+      <ValueText value={(isOn && whole.value) || shown} name={part} onMore={showAll} />
+    </section>
+  );
+}

@@ -1,0 +1,303 @@
+import type { JobState } from "mosaik/advanced";
+import { formatSpan } from "mosaik/internal";
+import { useRef } from "preact/hooks";
+import { sanitize } from "../../model/sanitize.ts";
+import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
+import {
+  type Column,
+  countColumn,
+  DataTable,
+  textColumn,
+  troubleColumn,
+} from "../../parts/data-table.tsx";
+import { formatCount, formatDateTime } from "../../parts/format.ts";
+import { Link } from "../../parts/peer.tsx";
+import { ScreenFrame } from "../../parts/states.tsx";
+import { SafeText } from "../../parts/text.tsx";
+import { Time } from "../../parts/time.tsx";
+import { useRead } from "../../parts/use-read.ts";
+import { go, route, updateRoute } from "../../shell/route.ts";
+import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { DataStatus } from "../data/states.tsx";
+import { ActivityCharts, chosenPeriod, PeriodSelect } from "./activity.tsx";
+import { BulkProgress, FailureGroups, RemoveAll, RetryAll } from "./dead-letters.tsx";
+import { JobList } from "./job-list.tsx";
+import { counted, JobLink, QueueLink, State } from "./links.tsx";
+
+type Report = OutputOf<"queue.get">;
+type Tab = JobState | "workers" | "schedules";
+
+/** The tabs in their order. A rare tab is left out while it is empty. */
+const tabs: readonly { readonly id: Tab; readonly title: string; readonly isRare?: true }[] = [
+  { id: "failed", title: "Failed" },
+  { id: "declined", title: "Declined", isRare: true },
+  { id: "waiting", title: "Waiting" },
+  { id: "running", title: "Running" },
+  { id: "delayed", title: "Delayed" },
+  { id: "sleeping", title: "Sleeping", isRare: true },
+  { id: "completed", title: "Completed" },
+  { id: "cancelled", title: "Cancelled", isRare: true },
+  { id: "workers", title: "Workers" },
+  { id: "schedules", title: "Schedules", isRare: true },
+];
+
+/** The link to the screen that lists a queue. The jobs of a consumer group, `LOG#GROUP`, belong to its event log. */
+export function ListLink({ queue }: { readonly queue: string }) {
+  const [log = "", group] = queue.split("#");
+  if (group === undefined) return <Link screen="queues">Queues</Link>;
+  return (
+    <Link screen="logs" to={{ selected: log }}>
+      Event log <SafeText text={log} max={60} />
+    </Link>
+  );
+}
+
+/** One queue with its charts, its jobs by state, its workers and its schedules. */
+export function QueueScreen({ queue }: { readonly queue: string }) {
+  const read = useRead("queue.get", { queue, minutes: chosenPeriod().minutes });
+  const status = read.value?.status;
+  return (
+    <ScreenFrame
+      title={sanitize(queue, 100)}
+      path={[<ListLink key="list" queue={queue} />]}
+      badge={status !== undefined && status.mode !== "running" && <State of={status.mode} />}
+      tools={
+        <>
+          <PeriodSelect />
+          {status && <PauseButton queue={queue} status={status} />}
+        </>
+      }
+    >
+      <DataStatus of={read} />
+      {read.value && <Contents queue={queue} report={read.value} />}
+    </ScreenFrame>
+  );
+}
+
+function PauseButton({
+  queue,
+  status,
+}: {
+  readonly queue: string;
+  readonly status: Report["status"];
+}) {
+  const isRunning = status.mode === "running" && status.pausedUntilMs === undefined;
+  return (
+    <ActionButton
+      label={isRunning ? "Pause queue" : "Resume queue"}
+      question={
+        isRunning
+          ? "No job will start until the queue is resumed. Running jobs continue, and new jobs are still accepted."
+          : "The queue will accept and start jobs again."
+      }
+      disabledBecause={whyReadOnly.value}
+      run={() => change("queue.setMode", { queue, change: isRunning ? "pause" : "resume" })}
+    />
+  );
+}
+
+function Contents({ queue, report }: { readonly queue: string; readonly report: Report }) {
+  const { status, activity, workers, schedules } = report;
+  const { query, screenState } = route.value;
+  const counts = {
+    ...status.counts,
+    workers: workers.length,
+    schedules: schedules.schedules.length,
+  };
+  // The first tab with jobs is chosen once, so that the screen does not switch while someone reads it.
+  const firstTab = useRef(
+    tabs.find(({ id }) => id !== "workers" && counts[id] > 0)?.id ?? "waiting",
+  );
+  const tab = tabs.find(({ id }) => id === screenState["tab"])?.id ?? firstTab.current;
+  const failure = screenState["failure"];
+  const { groups = [], retrying } = useRead("queue.failures", { queue }).value ?? {};
+  const letters = { queue, groups, chosen: groups.find(({ id }) => id === failure) };
+  // Once a chosen group is empty, its buttons must not turn into those for all failed jobs.
+  const showsLetters =
+    tab === "failed" && query === "" && (failure === undefined || letters.chosen !== undefined);
+  const jobCount = Object.values(status.counts).reduce((a, b) => a + b);
+  return (
+    <>
+      {status.pausedUntilMs !== undefined && (
+        <p class="notice warning">
+          A job has asked the queue to start nothing until {formatDateTime(status.pausedUntilMs)}.
+        </p>
+      )}
+      {status.workers === 0 && counts.waiting > 0 && (
+        <p class="notice warning">No worker is running, so the waiting jobs cannot start.</p>
+      )}
+      {retrying && (
+        <p class="notice warning">
+          Attempts are failing:{" "}
+          <strong>
+            <SafeText text={retrying.cause} max={300} />
+          </strong>{" "}
+          <JobLink queue={queue} id={retrying.id}>
+            See a job that will run again
+          </JobLink>
+        </p>
+      )}
+      <ActivityCharts queues={[{ ...status, activity }]} />
+      <div class="tab-bar">
+        <ul aria-label="Tabs">
+          {tabs
+            .filter(({ id, isRare }) => !isRare || counts[id] > 0 || id === tab)
+            .map(({ id, title }) => (
+              <li key={id}>
+                <QueueLink
+                  queue={queue}
+                  show={{ tab: id, period: chosenPeriod().id }}
+                  current={id === tab && query === ""}
+                >
+                  {title}{" "}
+                  <span class={`count ${counts[id] > 0 ? `is-${id}` : ""}`}>
+                    {formatCount(counts[id])}
+                  </span>
+                </QueueLink>
+              </li>
+            ))}
+        </ul>
+        <input
+          type="search"
+          aria-label="Find a job by its id"
+          placeholder="Find a job by its id"
+          maxLength={256}
+          value={query}
+          onInput={({ currentTarget }) => updateRoute({ query: currentTarget.value }, "replace")}
+        />
+      </div>
+      <BulkProgress queue={queue} />
+      {query === "" && tab === "failed" && (
+        <>
+          <FailureGroups {...letters} />
+          <header class="part-head">
+            <h2>{failure === undefined ? "All failed jobs" : "The jobs with this error"}</h2>
+            {failure !== undefined && (
+              <QueueLink queue={queue} show={{ tab }}>
+                Show all failed jobs
+              </QueueLink>
+            )}
+            {showsLetters && <RetryAll {...letters} />}
+          </header>
+        </>
+      )}
+      <TabContents queue={queue} report={report} tab={tab} />
+      <DangerZone>
+        {showsLetters && <RemoveAll {...letters} />}
+        {!queue.includes("#") && (
+          <ActionButton
+            label="Drop this queue"
+            discards={`the queue with its ${counted(jobCount, "job")} and ${counted(counts.schedules, "schedule")}`}
+            disabledBecause={whyReadOnly.value}
+            run={() => change("collection.drop", { name: queue }).then(() => go("queues"))}
+          />
+        )}
+      </DangerZone>
+    </>
+  );
+}
+
+function TabContents(props: {
+  readonly queue: string;
+  readonly report: Report;
+  readonly tab: Tab;
+}) {
+  const { queue, report, tab } = props;
+  const { query, screenState } = route.value;
+  const failure = screenState["failure"];
+  if (query !== "") {
+    return (
+      <JobList key={`id ${query}`} queue={queue} filter={{ idPrefix: query.slice(0, 256) }}>
+        No job has an id that starts like this. The retention may have removed it.
+      </JobList>
+    );
+  }
+  if (tab === "workers") return <Workers workers={report.workers} />;
+  if (tab === "schedules") return <Schedules {...report.schedules} />;
+  if (tab === "failed" && failure !== undefined) {
+    return (
+      <JobList key={`failure ${failure}`} queue={queue} filter={{ failure }}>
+        No failed job has this error any more.
+      </JobList>
+    );
+  }
+  return (
+    <JobList key={tab} queue={queue} filter={{ state: tab }}>
+      There are no {tab} jobs.
+    </JobList>
+  );
+}
+
+const workerColumns: readonly Column<Report["workers"][number]>[] = [
+  {
+    name: "name",
+    title: "Worker",
+    by: ({ name }) => name,
+    cell: ({ name, peer }) => (
+      <Link screen="node" to={{ selected: peer }}>
+        <SafeText text={name} max={60} />
+      </Link>
+    ),
+  },
+  countColumn("running", "Jobs", ({ running }) => running),
+  countColumn("concurrency", "Concurrency", ({ concurrency }) => concurrency),
+  troubleColumn("stuck", "Stuck handlers", ({ stuck }) => stuck),
+  {
+    name: "since",
+    title: "Started",
+    by: ({ sinceMs }) => sinceMs,
+    cell: ({ sinceMs }) => <Time at={sinceMs} />,
+  },
+];
+
+function Workers({ workers }: Pick<Report, "workers">) {
+  if (workers.length === 0) return <p class="no-jobs">There are no workers.</p>;
+  return (
+    <div class="job-table">
+      <DataTable
+        name="workers"
+        caption="Table of workers"
+        columns={workerColumns}
+        rows={workers}
+        keyOf={(worker) => String(workers.indexOf(worker))}
+      />
+    </div>
+  );
+}
+
+const scheduleColumns: readonly Column<Report["schedules"]["schedules"][number]>[] = [
+  textColumn("name", "Schedule", ({ name }) => name),
+  textColumn("times", "Runs", ({ times, timeZone }) =>
+    typeof times === "string" ? `${times} in ${timeZone}` : `every ${formatSpan(times.everyMs)}`,
+  ),
+  {
+    name: "next",
+    title: "Next run",
+    by: ({ next }) => Number(next ?? 0),
+    cell: ({ next }) => <Time at={next?.getTime()} />,
+  },
+  {
+    name: "last",
+    title: "Last run",
+    by: ({ last }) => Number(last ?? 0),
+    cell: ({ last }) => <Time at={last?.getTime()} />,
+  },
+];
+
+function Schedules({ schedules, isCut }: Report["schedules"]) {
+  if (schedules.length === 0) return <p class="no-jobs">There are no schedules.</p>;
+  return (
+    <div class="job-table part">
+      <DataTable
+        name="schedules"
+        caption="Table of schedules"
+        columns={scheduleColumns}
+        rows={schedules}
+        keyOf={({ name }) => name}
+      />
+      {isCut && (
+        <p class="hint">Only the first {counted(schedules.length, "schedule")} are listed.</p>
+      )}
+    </div>
+  );
+}

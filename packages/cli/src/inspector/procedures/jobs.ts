@@ -1,0 +1,148 @@
+import { MosaikError } from "@mosaik/primitives";
+import { parseValue } from "@mosaik/store";
+import type { JobStep } from "mosaik/advanced";
+import { signalsOf } from "mosaik/internal";
+import * as v from "valibot";
+import { parseErrorChain } from "../error-chain.ts";
+import { defineChange, defineRead } from "../procedure.ts";
+import { showValue } from "../show-value.ts";
+import { openQueue } from "./queues.ts";
+
+/** The most characters of a value that the page keeps reading, and of a value that the user has asked to see in full. */
+const valueLengthMax = 4_000;
+const wholeValueLengthMax = 1_000_000;
+/** The most characters of the result of a step, or of the value of a signal. */
+const stepValueLengthMax = 2_000;
+const stepsPerPage = 100;
+/** The latest signals that are listed, and the latest steps from which a restart is offered. */
+const signalsMax = 100;
+const restartPointsMax = 200;
+
+const place = { queue: v.string(), id: v.string() };
+
+/** Single jobs, and what can be done to them. */
+export const jobProcedures = {
+  /** Returns `null` if the queue has no such job. */
+  "job.get": defineRead(v.object(place), async ({ queue: name, id }, context) => {
+    const options = { signal: context.signal };
+    const queue = await openQueue(context, name);
+    const [job, attempts, log, steps] = await Promise.all([
+      queue.get(id, options),
+      queue.attempts(id, options),
+      queue.logs(id, options),
+      queue.steps(id, options),
+    ]);
+    if (job === undefined) return null;
+    const { value, result, progress, error, ...facts } = job;
+    const show = (part: unknown) =>
+      part === undefined ? undefined : showValue(part, valueLengthMax);
+    const signals = signalsOf(steps);
+    const waits = signals.filter(({ state }) => state !== "kept" && state !== "dropped");
+    const discardable = steps.filter(isDiscardable).map(({ name }) => name);
+    const failing = steps.findLast(isFailing);
+    // A step is retried within its run, so its job has no error until the step gives up.
+    const lastError = failing?.state === "waiting" ? failing.error : error;
+    return {
+      ...facts,
+      value: showValue(value, valueLengthMax),
+      result: show(result),
+      progress: show(progress),
+      error: lastError ? parseErrorChain(lastError) : undefined,
+      failingStep:
+        failing && lastError?.includes(firstLineOf(failing.error))
+          ? { name: failing.name, child: failing.child, isRetrying: failing.state === "waiting" }
+          : undefined,
+      attempts: attempts.map((attempt) => ({
+        ...attempt,
+        error: attempt.error ? parseErrorChain(attempt.error) : undefined,
+      })),
+      log,
+      signals: signals.slice(-signalsMax).map((signal) => ({
+        ...signal,
+        value: showStepValue(signal.value),
+      })),
+      waitedFor: [...new Set(waits.map(({ name }) => name))].slice(-signalsMax),
+      signalCount: signals.length,
+      stepCount: steps.length,
+      restart: { count: discardable.length, points: discardable.slice(-restartPointsMax) },
+    };
+  }),
+
+  "job.value": defineRead(
+    v.object({ ...place, part: v.picklist(["value", "result", "progress"]) }),
+    async ({ queue, id, part }, context) => {
+      const job = await (await openQueue(context, queue)).get(id, { signal: context.signal });
+      if (job === undefined) throw new MosaikError("NOT_FOUND", "the queue no longer has this job");
+      return showValue(job[part], wholeValueLengthMax);
+    },
+  ),
+
+  "job.steps": defineRead(
+    v.object({
+      ...place,
+      earlier: v.boolean(),
+      start: v.pipe(v.number(), v.integer(), v.minValue(0)),
+    }),
+    async ({ queue, id, earlier, start }, context) => {
+      const options = { earlier, signal: context.signal };
+      const all = await (await openQueue(context, queue)).steps(id, options);
+      const end = start + stepsPerPage;
+      const steps = all.slice(start, end).map((step) => ({
+        ...step,
+        result: showStepValue(step.result),
+        error: step.error ? parseErrorChain(step.error) : undefined,
+      }));
+      return { steps, total: all.length, next: end < all.length ? end : undefined };
+    },
+  ),
+
+  /** Returns false if the job is no longer in a state that allows the change. */
+  "job.change": defineChange(
+    v.object({ ...place, change: v.picklist(["retry", "promote", "cancel", "remove"]) }),
+    async ({ queue, id, change }, context) =>
+      (await openQueue(context, queue))[change](id, { signal: context.signal }),
+  ),
+
+  "job.restart": defineChange(
+    v.object({ ...place, fromStep: v.optional(v.string()) }),
+    async ({ queue, id, fromStep }, context) => {
+      const options = { fromStep, signal: context.signal };
+      return (await (await openQueue(context, queue)).restart(id, options)) !== undefined;
+    },
+  ),
+
+  /** `value` is JSON or superjson, and is empty for a signal without a value. */
+  "job.signal": defineChange(
+    v.object({ ...place, name: v.string(), value: v.string() }),
+    async ({ queue, id, name, value }, context) => {
+      const parsed = parseSignalValue(value);
+      return (await openQueue(context, queue)).signal(id, name, parsed, { signal: context.signal });
+    },
+  ),
+};
+
+function showStepValue(value: unknown) {
+  return value === undefined ? undefined : showValue(value, stepValueLengthMax);
+}
+
+function isFailing({ kind, state, error }: JobStep): boolean {
+  return kind !== "signal" && error !== undefined && (state === "failed" || state === "waiting");
+}
+
+/** A restart keeps the signals that no wait has received. */
+function isDiscardable({ kind, state }: JobStep): boolean {
+  return kind !== "signal" || (state !== "unreceived" && state !== "failed");
+}
+
+function firstLineOf(text = ""): string {
+  return text.split("\n", 1).join();
+}
+
+function parseSignalValue(text: string): unknown {
+  try {
+    return text.trim() === "" ? undefined : parseValue(text);
+  } catch (cause) {
+    const message = "the value is not JSON, so no signal was sent; a string needs double quotes";
+    throw new MosaikError("INVALID_VALUE", message, { cause });
+  }
+}

@@ -1,0 +1,270 @@
+import { isMosaikError } from "@mosaik/primitives";
+import { listCollections, type NamedQueue, openQueueByName } from "@mosaik/store/tools";
+import type { JobState } from "mosaik/advanced";
+import type { QueueMinute } from "mosaik/advanced";
+import * as v from "valibot";
+import { summarizeError } from "../error-chain.ts";
+import { defineChange, defineRead, type ProcedureContext } from "../procedure.ts";
+import { showValue } from "../show-value.ts";
+
+/** The most queues and consumer groups that are listed. */
+const listedMax = 1_000;
+/** One call reads the history or the failures of at most this many queues, because each costs a few reads. */
+const detailedMax = 64;
+/** The list names this many of the largest groups of failures of each queue. */
+const listedFailuresMax = 6;
+/** A chart has this many bars, however many minutes it covers. */
+const barsPerChart = 60;
+const jobsPerPage = 25;
+/** The most characters of a value in a table. */
+const valueLengthMax = 160;
+const schedulesMax = 200;
+/** How many delayed jobs are searched for one that waits for its next attempt. */
+const delayedSampleSize = 16;
+/** One call retries this many pages of failed jobs, so that it ends soon and the page can show its progress. */
+const pagesPerRetry = 4;
+const jobsPerRetriedPage = 256;
+
+const minutes = v.picklist([60, 360, 1_440]);
+const cursor = v.optional(v.string());
+const states: readonly JobState[] = [
+  "waiting",
+  "delayed",
+  "running",
+  "sleeping",
+  "declined",
+  "completed",
+  "failed",
+  "cancelled",
+];
+const deadLetters = { queue: v.string(), failure: v.optional(v.string()) };
+
+/** Opens a queue, or the jobs of a consumer group. */
+export function openQueue({ node, signal }: ProcedureContext, name: string): Promise<NamedQueue> {
+  return openQueueByName(node.data, name, { signal });
+}
+
+/** The job queues, and what can be done to a queue as a whole. */
+export const queueProcedures = {
+  "queues.list": defineRead(
+    v.object({ minutes }),
+    async ({ minutes }, context) => {
+      const { queues, consumerGroups, isCut } = await listQueues(context);
+      const largest = queues.toSorted((a, b) => b.size - a.size);
+      const activities = await readEach(context, largest, (queue) =>
+        readActivity(queue, minutes, context.signal),
+      );
+      return {
+        queues: queues.map((queue) => ({ ...queue, activity: activities.get(queue.name) })),
+        consumerGroups,
+        isCut,
+      };
+    },
+    "list",
+  ),
+
+  /** The commonest failures of the queues and consumer groups that have the most. */
+  "queues.failures": defineRead(v.object({}), async (_, context) => {
+    const troubled = (await listQueues(context)).all
+      .filter(({ counts }) => counts.failed + counts.delayed > 0)
+      .sort((a, b) => b.counts.failed - a.counts.failed);
+    const found = await readEach(context, troubled, (queue) => readFailures(queue, context.signal));
+    return [...found].map(([queue, { groups, retrying }]) => ({
+      queue,
+      groups: groups.slice(0, listedFailuresMax),
+      retrying,
+    }));
+  }),
+
+  "queue.get": defineRead(
+    v.object({ queue: v.string(), minutes }),
+    async (input, context) => {
+      const { signal } = context;
+      const queue = await openQueue(context, input.queue);
+      const [status, activity, workers, schedules] = await Promise.all([
+        queue.status({ signal }),
+        readActivity(queue, input.minutes, signal),
+        queue.workers({ signal }),
+        readSchedules(queue, signal),
+      ]);
+      return { status, activity, workers, schedules };
+    },
+    "list",
+  ),
+
+  "queue.failures": defineRead(v.object({ queue: v.string() }), async ({ queue }, context) =>
+    readFailures(await openQueue(context, queue), context.signal),
+  ),
+
+  "queue.jobs": defineRead(
+    v.object({
+      queue: v.string(),
+      filter: v.union([
+        v.strictObject({ state: v.picklist(states) }),
+        v.strictObject({ failure: v.string() }),
+        v.strictObject({ idPrefix: v.string() }),
+      ]),
+      cursor,
+    }),
+    async ({ queue: name, filter, cursor }, context) => {
+      const queue = await openQueue(context, name);
+      const hasEnded =
+        "state" in filter && ["completed", "failed", "cancelled"].includes(filter.state);
+      const page = await queue.page(filter, {
+        limit: jobsPerPage,
+        cursor,
+        reverse: hasEnded || "failure" in filter,
+        signal: context.signal,
+      });
+      const jobs = page.jobs.map(
+        ({ id, state, key, atMs, attempt, value, error, declineReason }) => {
+          const reason = declineReason ?? (error && summarizeError(error));
+          const shown = showValue(value, valueLengthMax, "line");
+          return { id, state, key, atMs, attempt, value: shown, reason };
+        },
+      );
+      return { jobs, cursor: page.cursor };
+    },
+  ),
+
+  "queue.setMode": defineChange(
+    v.object({ queue: v.string(), change: v.picklist(["pause", "resume"]) }),
+    async ({ queue, change }, context) =>
+      (await openQueue(context, queue))[change]({ signal: context.signal }),
+  ),
+
+  /**
+   * Retries some of the dead letters, or of those of one failure group. The page repeats the call with the returned
+   * `cursor` until there is none. Jobs that have failed after `untilMs` are left alone, so a job that fails again at
+   * once is not retried for ever.
+   */
+  "queue.retryFailed": defineChange(
+    v.object({ ...deadLetters, untilMs: v.number(), cursor }),
+    async ({ queue: name, failure, untilMs, cursor }, context) => {
+      const { signal } = context;
+      const queue = await openQueue(context, name);
+      const done = { retried: 0, leftOut: 0, cursor };
+      for (let pages = 0; pages < pagesPerRetry; pages++) {
+        const options = { limit: jobsPerRetriedPage, cursor: done.cursor, signal };
+        const page = await queue.page(filterOf(failure), options);
+        const ids = page.jobs.filter(({ atMs }) => atMs <= untilMs).map(({ id }) => id);
+        const retried = await queue.retryMany(ids, { signal });
+        done.retried += retried;
+        done.leftOut += ids.length - retried;
+        // All dead letters are listed by the time of their failure, but those of a group are not.
+        const isPastEnd = failure === undefined && ids.length < page.jobs.length;
+        done.cursor = isPastEnd ? undefined : page.cursor;
+        if (done.cursor === undefined) break;
+      }
+      return done;
+    },
+  ),
+
+  /** Passes a filter instead of ids, so that a job which someone retries meanwhile is not removed. */
+  "queue.removeFailed": defineChange(v.object(deadLetters), async ({ queue, failure }, context) =>
+    (await openQueue(context, queue)).removeMany(filterOf(failure), { signal: context.signal }),
+  ),
+};
+
+function filterOf(failure: string | undefined) {
+  return failure === undefined ? ({ state: "failed" } as const) : { failure };
+}
+
+async function listQueues({ node, signal }: ProcedureContext) {
+  const reports = [];
+  for await (const page of listCollections(node.data, { onlyQueuesAndLogs: true, signal })) {
+    reports.push(
+      ...page.flatMap(({ name, size, queue, group }) =>
+        queue ? [{ name, size, group, ...queue }] : [],
+      ),
+    );
+    if (reports.length > listedMax) break;
+  }
+  const all = reports.slice(0, listedMax);
+  return {
+    all,
+    queues: all.filter(({ group }) => group === undefined),
+    consumerGroups: all.flatMap(({ name, group }) => (group ? [{ ...group, queue: name }] : [])),
+    isCut: reports.length > listedMax,
+  };
+}
+
+/** Reads something of each of the first queues, and returns it by the name of the queue. */
+async function readEach<Found>(
+  context: ProcedureContext,
+  queues: readonly { readonly name: string }[],
+  read: (queue: NamedQueue) => Promise<Found>,
+): Promise<Map<string, Found>> {
+  const entries = queues.slice(0, detailedMax).map(async ({ name }) => {
+    try {
+      return [[name, await read(await openQueue(context, name))] as const];
+    } catch (error) {
+      // A ticket may allow only some queues, and a queue may just have been dropped.
+      if (isMosaikError(error) && ["NOT_ALLOWED", "NOT_FOUND"].includes(error.code)) return [];
+      throw error;
+    }
+  });
+  return new Map((await Promise.all(entries)).flat());
+}
+
+async function readActivity(queue: NamedQueue, minutes: number, signal: AbortSignal) {
+  const history = await queue.history({ minutes, signal });
+  return {
+    bars: barsOf(history, minutes / barsPerChart),
+    completedPerMinute: completedPerMinute(history),
+  };
+}
+
+async function readFailures(queue: NamedQueue, signal: AbortSignal) {
+  const [groups, retrying] = await Promise.all([
+    queue.failures({ signal }),
+    findRetrying(queue, signal),
+  ]);
+  return { groups, retrying };
+}
+
+/**
+ * A job that waits for its next attempt. With the default backoff, an outage makes no dead letter for an hour, and
+ * until then only such a job says what is wrong.
+ */
+async function findRetrying(queue: NamedQueue, signal: AbortSignal) {
+  const { jobs } = await queue.page({ state: "delayed" }, { limit: delayedSampleSize, signal });
+  const job = jobs.find(({ failures }) => failures > 0);
+  return job?.error === undefined ? undefined : { id: job.id, cause: summarizeError(job.error) };
+}
+
+/** The jobs of the last 60 seconds. The minute before the present one counts as far as it lies within them. */
+function completedPerMinute(history: readonly QueueMinute[]): number {
+  const [present, before] = history.slice(-2).reverse();
+  if (present === undefined || before === undefined) return 0;
+  const elapsed = Math.min(1, Math.max(0, (Date.now() - present.atMs) / 60_000));
+  return Math.round(present.completed + (1 - elapsed) * before.completed);
+}
+
+/** Merges minutes. Counts are added up, and a bar has the highest backlog and age of its minutes. */
+function barsOf(history: readonly QueueMinute[], minutesPerBar: number) {
+  const bars = [];
+  for (let at = 0; at < history.length; at += minutesPerBar) {
+    const merged = history.slice(at, at + minutesPerBar);
+    const all = (field: keyof QueueMinute) => merged.map((minute) => minute[field]);
+    const sum = (field: keyof QueueMinute) => all(field).reduce((a, b) => a + b);
+    bars.push({
+      atMs: Math.min(...all("atMs")),
+      completed: sum("completed"),
+      failedAttempts: sum("failedAttempts"),
+      failed: sum("failed"),
+      waiting: Math.max(...all("waiting")),
+      oldestWaitingMs: Math.max(...all("oldestWaitingMs")),
+    });
+  }
+  return bars;
+}
+
+async function readSchedules(queue: NamedQueue, signal: AbortSignal) {
+  const schedules = [];
+  for await (const schedule of queue.schedules({ signal })) {
+    if (schedules.length === schedulesMax) return { schedules, isCut: true };
+    schedules.push(schedule);
+  }
+  return { schedules, isCut: false };
+}
