@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { createNode } from "mosaik";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
 
 const secret = "26c90f54122129a13d49bcea53849d72";
@@ -15,6 +15,10 @@ test("a bundle has the diagnostics of nodes, without secrets", async () => {
   const node = await createNode({ network: "bundle", secret, listen, diagnostics });
   const cwd = mkdtempSync(join(tmpdir(), "mosaik-bundle-"));
   const invite = node.invite({ withSecret: true, readKey });
+  const guest = await createNode({ network: "bundle", secret, listen, seeds: node.addresses });
+  await node.discovery.when.discovered();
+  await guest.close();
+  await vi.waitUntil(() => node.discovery.catalog.value.peers.size === 0, { timeout: 60_000 });
   const args = ["debug", "bundle", "--json", "--network", invite, "--read-key-env", "KEY"];
   const { exitCode, out } = await invoke(args, { cwd, env: { KEY: readKey } });
   expect(exitCode).toBe(0);

@@ -132,25 +132,30 @@ test("the verdict is served for Prometheus while the network changes", async () 
   await running;
 }, 300_000);
 
-test("events of all nodes are printed as they happen", async () => {
+test("events of all nodes are printed as they happen, and commands make none", async () => {
+  const guest = await createNode({
+    network: "metrics",
+    listen: ["127.0.0.1:0"],
+    seeds: join.slice(-1),
+  });
+  // A tag of the application, such as MOSAIK_TAGS gives it in a pod, does not turn a command into a node.
+  expect((await invoke(["peers", "ls", "--tag", "web", ...join])).exitCode).toBe(0);
   const stop = new AbortController();
   let heard = "";
   const running: Promise<Invoked> = invoke(["events", "--old", "--kind", "peer", ...join], {
     signal: stop.signal,
     onOut: (text) => (heard += text),
   });
-  await vi.waitUntil(() => heard.includes("peer.discovered"), { timeout: 60_000 });
-  const guest = await createNode({
-    network: "metrics",
-    listen: ["127.0.0.1:0"],
-    seeds: join.slice(-1),
-  });
-  await vi.waitUntil(() => heard.includes(guest.peer), { timeout: 60_000 });
+  await vi.waitUntil(() => heard.includes(`"facts":{"peer":"${guest.peer}"`), { timeout: 60_000 });
   await guest.close();
   await vi.waitUntil(() => heard.includes("peer.departed"), { timeout: 60_000 });
   stop.abort();
   await running;
   for (const line of heard.trim().split("\n")) {
-    expect(JSON.parse(line)).toMatchObject({ v: 1, event: expect.stringMatching(/^peer\./) });
+    expect(JSON.parse(line)).toMatchObject({
+      v: 1,
+      event: expect.stringMatching(/^peer\./),
+      facts: { peer: expect.toBeOneOf([guest.peer, station.peer]) },
+    });
   }
 });

@@ -62,7 +62,7 @@ export function groupEvents(
       subject,
       reports,
       reporters: by.size,
-      tone: toneOf(event.name),
+      tone: toneOf(event),
       leaderlessMs: leaderlessMs(event, events),
     }));
 }
@@ -92,10 +92,12 @@ function leaderlessMs(event: NodeEvent, events: readonly NodeEvent[]): number | 
   return lost && event.at - lost.at;
 }
 
-/** True for connections that come and go as they are needed. */
+/** True for connections that come and go as they are needed, and for the offers that nodes change as they work. */
 export function isRoutine({ name, facts }: NodeEvent): boolean {
   return (
-    name === "connection.opened" || (name === "connection.closed" && facts["reason"] === "idle")
+    name === "peer.updated" ||
+    name === "connection.opened" ||
+    (name === "connection.closed" && facts["reason"] === "idle")
   );
 }
 
@@ -132,7 +134,9 @@ function groupingKeyOf({ name, peer, sequence, facts }: NodeEvent, subject: stri
   return `${peer} ${sequence}`;
 }
 
-function toneOf(name: string): EventGroup["tone"] {
+/** Whether an event is good or bad news. A node that leaves gracefully, as in every deploy, is neither. */
+export function toneOf({ name, facts }: NodeEvent): EventGroup["tone"] {
+  if (name === "peer.departed" && facts["reason"] === "left") return "plain";
   if (/departed|refused|lost|halted|conflict|alarm|offline|failed/.test(name)) return "bad";
   return /discovered|subscribed|online|leader/.test(name) ? "good" : "plain";
 }

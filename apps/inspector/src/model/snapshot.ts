@@ -1,5 +1,11 @@
 import { type Infer, validate } from "@mosaik/primitives";
-import { applyDelta, difference, type Plain, type Section } from "@mosaik/transport/advanced";
+import {
+  applyDelta,
+  difference,
+  NodeSection,
+  type Plain,
+  type Section,
+} from "@mosaik/transport/advanced";
 import type { Access, Entry, Fact, Reach } from "./fact.ts";
 
 /** The value of a section, with an earlier one for computing rates. */
@@ -143,8 +149,13 @@ export function earlierOf<Value, Query>(
 ): { readonly value: Value; readonly elapsedMs: number } | undefined {
   const held = peer.sections.get(section.name);
   if (held?.before === undefined) return undefined;
-  const value = checkedValue(held.before.value, section);
-  const elapsedMs = held.at - held.before.at;
+  const spanMs = held.at - held.before.at;
+  // Only changes are sent, so the last rate would stand for ever. The node's clock always changes, and shows that the
+  // node is still reporting.
+  const quietMs = (peer.sections.get(NodeSection.name)?.at ?? held.at) - held.at;
+  const isQuiet = quietMs > 2 * spanMs;
+  const value = checkedValue(isQuiet ? held.value : held.before.value, section);
+  const elapsedMs = isQuiet ? quietMs : spanMs;
   return value === undefined || elapsedMs <= 0 ? undefined : { value, elapsedMs };
 }
 

@@ -1,6 +1,7 @@
-import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
+import { isTool } from "@mosaik/primitives";
+import { groupEvents, isOwnEvent, isRoutine, toneOf } from "../model/event-groups.ts";
 import type { NodeEvent } from "../model/fact.ts";
-import { nameIn, peersOf } from "../model/identity.ts";
+import { nameIn, peersOf, tagsOf } from "../model/identity.ts";
 import type { Snapshot } from "../model/snapshot.ts";
 import { EventList } from "../parts/event-list.tsx";
 import { formatClock, formatCount } from "../parts/format.ts";
@@ -17,10 +18,11 @@ export function Events() {
   const areas = [...new Set(events.map(areaOf))].sort();
   const wanted = query.toLowerCase();
   const hasOthers = events.some(({ peer }) => peer !== snapshot.me);
-  const isNews = (event: NodeEvent): boolean =>
-    !isRoutine(event) && (!hasOthers || !isOwnEvent(event, snapshot.me));
+  // An inspector that an application has mounted looks through one of the application's nodes, whose events count.
+  const hidesOwn = hasOthers && isTool(tagsOf(snapshot.peers.get(snapshot.me)));
   const matches = (event: NodeEvent): boolean =>
-    (screenState["area"] ? areaOf(event) === screenState["area"] : isNews(event)) &&
+    !(hidesOwn && isOwnEvent(event, snapshot.me)) &&
+    (screenState["area"] ? areaOf(event) === screenState["area"] : !isRoutine(event)) &&
     (wanted === "" ||
       [event.name, nameIn(snapshot, event.peer), ...Object.values(event.facts).map(String)].some(
         (text) => text.toLowerCase().includes(wanted),
@@ -137,16 +139,12 @@ function marksOf(
   to: number,
 ): string {
   let path = "";
-  for (const { at, peer, name } of events) {
+  for (const event of events) {
+    const { at, peer } = event;
     const lane = lanes.indexOf(peer);
-    if (lane < 0 || toneOf(name) !== tone) continue;
+    if (lane < 0 || toneOf(event) !== tone) continue;
     const x = ((at - from) / (to - from)) * width;
     path += `M${x.toFixed(1)},${lane * laneHeight + 4}v${laneHeight - 8}`;
   }
   return path;
-}
-
-function toneOf(name: string): string {
-  if (/departed|refused|lost|halted|alarm|disconnected/.test(name)) return "bad";
-  return /leader|discovered|subscribed/.test(name) ? "good" : "plain";
 }

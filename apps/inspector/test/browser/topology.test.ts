@@ -28,6 +28,7 @@ const flows = (): Locator => drawing("Jobs, events and messages");
 
 /** Opens the topology, and waits until every node of the shop is in it with its rates. */
 async function openTopology(): Promise<void> {
+  await page.setViewportSize({ width: 1440, height: 800 });
   await page.goto(`${url}?s=topology`);
   for (const text of ["web × 3", "worker × 2", "mailer-1", "receipts", "shipped"])
     await flows().getByText(text).waitFor();
@@ -38,7 +39,7 @@ async function openTopology(): Promise<void> {
 it("draws a shop in the order in which a job goes through it, with boxes that do not overlap", async () => {
   await openTopology();
   for (const [form, width] of Object.entries({ "": 1440, "-phone": 390 })) {
-    await page.setViewportSize({ width, height: 1500 });
+    await page.setViewportSize({ width, height: form === "" ? 740 : 1400 });
     for (const theme of ["light", "dark"] as const) {
       await page.emulateMedia({ colorScheme: theme });
       await picture(page, `shop-topology${form}-${theme}`);

@@ -120,6 +120,17 @@ it("500 nodes of two programs are two boxes, and their rates are added up", () =
   ]);
 });
 
+it("a rate falls to zero once the counters of a node have stopped changing", () => {
+  const rateAt = (at: number): number | undefined => {
+    const adds = [
+      client("web", [{ name: "orders", added: 10 }], 1_000),
+      client("web", [{ name: "orders", added: 14 }], 3_000),
+    ];
+    return messageFlows(viewOf(node("web"), ...adds, section("web", "node", {}, at)))[0]?.perSecond;
+  };
+  expect([rateAt(4_000), rateAt(8_000)]).toEqual([2, 0]);
+});
+
 it("a node that cannot be inspected is drawn from its offers and from the connections of its data node", () => {
   const protocols = {
     "/mosaik/keyspace/1": { links: 1, bytesSent: 1, bytesReceived: 1, backlogBytes: 0 },

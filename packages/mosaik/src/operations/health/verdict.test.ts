@@ -110,6 +110,24 @@ test("a node without a name is replaced by one with the same tags that started s
   expect(titles(assess([seed, worker(now - 30_000)]))).toEqual([]);
 });
 
+test("a voter that was replaced under its name is a problem for as long as it has a vote", () => {
+  const member = { kind: "data", voting: true, bonded: true };
+  const problemsWith = (old: object) => {
+    const members = {
+      "db-1#1": { ...member, peer: "db-1" },
+      "db-2#1": { ...member, peer: "db-2" },
+      "db-3#1": { ...member, peer: "db-3", name: "db-3", voting: false },
+      "old#1": { ...member, peer: "old", name: "db-3", bonded: false, ...old },
+    };
+    const nodes = ["db-1", "db-2", "db-3"].map((name) =>
+      node(name, { groups: { g: membership(name, ["db-1"], { members }) } }),
+    );
+    return assessNetwork({ at: now, nodes }).problems.map(({ title }) => title);
+  };
+  expect(problemsWith({ voting: true })).toEqual(["the former db-3 is missing from ledger"]);
+  expect(problemsWith({ voting: false })).toEqual([]);
+});
+
 test("a sibling that started shortly before a crash does not replace the crashed node", () => {
   // The clock of the seed is five seconds ahead of the reader's.
   const there = now + 5_000;

@@ -38,7 +38,7 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   for (const one of all) {
     departures.set(keyOf(one), [...(departures.get(keyOf(one)) ?? []), one.at]);
   }
-  const others = [...nodes];
+  const others = nodes.filter(({ tags }) => !isTool(tags));
   const aliveAt = lastSignsOfLife(nodes);
   const gone = [...distinct.values()].filter((one) => {
     // The replacement may have started before the disappearance was noticed.
