@@ -40,6 +40,8 @@ jobs:
             run: pnpm sim web-clients --planted
           - name: sessions and caches
             run: pnpm sim web-stores --seeds 2000 --from "$FROM" && pnpm sim web-stores --planted
+          - name: outbox
+            run: pnpm sim outbox --seeds 1000 --from "$FROM" && pnpm sim outbox --planted
           - name: workflows
             run: pnpm sim workflows --seeds 10000 --from "$FROM"
           - name: planted bugs in workflows

@@ -6,6 +6,7 @@ import { benchGroups } from "./groups/bench.ts";
 import { benchCases as groupCases } from "./groups/cases.ts";
 import { benchCases as jobCases } from "./jobs/bench.ts";
 import type { BenchOptions } from "./options.ts";
+import { benchCases as outboxCases } from "./outbox/bench.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
@@ -163,6 +164,17 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: { dbosQueue: "DBOS with a queue", dbosDirect: "DBOS without a queue" },
     packages: ["@dbos-inc/dbos-sdk"],
+  },
+  outbox: {
+    summary: "Jobs that are added in a PostgreSQL transaction, compared with graphile-worker",
+    ...eachOf(outboxCases),
+    quick: ["latency", "throughput"],
+    titles: {
+      latency: "From the commit to the start of the handler",
+      throughput: "Transactions with one job each",
+    },
+    sides: { graphile: "graphile-worker" },
+    packages: ["graphile-worker"],
   },
   functions: {
     summary: "Remote calls, compared with NATS, Moleculer, gRPC and node:http",

@@ -5,5 +5,6 @@ export default library({
   "express-session": "src/express-session/index.ts",
   gateway: "src/gateway/index.ts",
   keyv: "src/keyv/index.ts",
+  postgres: "src/postgres/index.ts",
   "socket.io": "src/socket.io/index.ts",
 });

@@ -8,6 +8,7 @@ const entries = {
   machine: "src/machine.ts",
   jobs: "src/jobs/index.ts",
   "event-log": "src/event-log/index.ts",
+  outbox: "src/outbox/index.ts",
   views: "src/view/index.ts",
   tools: "src/tools/index.ts",
   "threads-node": "src/jobs/thread/node/index.ts",

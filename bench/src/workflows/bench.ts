@@ -7,12 +7,12 @@ import { createProcessReaper } from "@mosaik/testing/processes";
 import { compareSides } from "../compare-sides.ts";
 import { dataNodesCount } from "../jobs/calls.ts";
 import type { BenchOptions } from "../options.ts";
+import { hasPostgres, type Postgres, startPostgres } from "../postgres.ts";
 import type { Child } from "../processes/child.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { inTurns } from "../turns.ts";
 import { type Calls, type SideName, stepNames } from "./calls.ts";
-import { hasPostgres, type Postgres, startPostgres } from "./postgres.ts";
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [

@@ -1,3 +1,4 @@
+import { outbox } from "../../../packages/adapters/src/postgres/simulation/workload.ts";
 import { webStores } from "../../../packages/adapters/src/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/src/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
@@ -34,6 +35,7 @@ const solitary: readonly Workload[] = [
   // Their models judge only the faults that they name.
   webClients,
   webStores,
+  outbox,
 ];
 
 /** What `pnpm sim` can run, by name. */

@@ -12,6 +12,7 @@ export const entryPoints = [
   "@mosaik/adapters/keyv",
   "@mosaik/adapters/socket.io",
   "@mosaik/adapters/gateway",
+  "@mosaik/adapters/postgres",
   "@mosaik/discovery/tickets/tdx",
   "@mosaik/transport/webrtc",
 ];
@@ -64,6 +65,7 @@ export const tasks: readonly Task[] = [
   task("functions", "Functions (RPC)", "guides/functions", /^functions\//),
   task("adapters", "Adapters", "guides/replace-redis", /^adapters\//),
   task("gateway", "HTTP gateway", "guides/http-gateway", /^adapters\/src\/gateway\//),
+  task("postgres", "PostgreSQL outbox", "guides/postgres", /^adapters\/src\/postgres\//),
   task("testing", "Testing", "guides/testing", /^mosaik\/src\/testing|^testing\//),
   task(
     "monitoring",

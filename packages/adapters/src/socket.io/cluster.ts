@@ -24,7 +24,7 @@ import {
   joinHoldMsMax,
 } from "./config.ts";
 import { MessageLog } from "./message-log.ts";
-import { Outbox } from "./outbox.ts";
+import { FrameOutbox } from "./outbox.ts";
 import { Servers, serverId } from "./servers.ts";
 import {
   decodeServerMessage,
@@ -109,7 +109,7 @@ export class Cluster {
   readonly #requests = new Map<number, Request>();
   /** The number of the latest message from each node and slot. */
   readonly #latest = new Map<PeerId, number[]>();
-  readonly #outbox = new Outbox();
+  readonly #outbox = new FrameOutbox();
   readonly #replies: Interest;
   readonly #questions: Interest;
   /** Subscriptions take effect in order, so none is pending if this one is not. */

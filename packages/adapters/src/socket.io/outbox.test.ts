@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { delayedBytesMax } from "./config.ts";
-import { Outbox } from "./outbox.ts";
+import { FrameOutbox } from "./outbox.ts";
 
 test("messages wait behind a delayed one, in order, until it is due or they take too many bytes", async () => {
-  const outbox = new Outbox();
+  const outbox = new FrameOutbox();
   const sent: number[] = [];
   const due = Promise.resolve();
   outbox.add(1, () => sent.push(1));

@@ -7,7 +7,7 @@ interface Delayed {
 }
 
 /** Keeps a server's messages in order if one of them has to wait. Usually none does, and they are sent at once. */
-export class Outbox {
+export class FrameOutbox {
   readonly #delayed: Delayed[] = [];
   #bytes = 0;
 

@@ -61,7 +61,7 @@ export interface Executor {
 /**
  * What the client knows about the key space, from the last status of a data node that was ready.
  */
-interface Known extends Pick<DataNodeStatus, "origin" | "epoch" | "now" | "wallMs"> {
+interface Known extends Pick<DataNodeStatus, "origin" | "isDurable" | "epoch" | "now" | "wallMs"> {
   version: number;
   /** When that status arrived, on the monotonic clock. */
   readonly monotonicMs: number;
@@ -188,6 +188,11 @@ export class KeyspaceClient implements Executor {
   /** The version at which the key space was last started, restored or recovered; 0 before the first contact. */
   get epoch(): Watch<number> {
     return this.#epoch;
+  }
+
+  /** Whether the data nodes keep the key space on disk; `undefined` before the first contact. */
+  get isDurable(): boolean | undefined {
+    return this.#known?.isDurable;
   }
 
   /**
@@ -492,12 +497,12 @@ export class KeyspaceClient implements Executor {
   }
 
   #learn(status: DataNodeStatus): void {
-    const { origin, epoch, version, now, wallMs, areWatchesCurrent, leader } = status;
+    const { origin, isDurable, epoch, version, now, wallMs, areWatchesCurrent, leader } = status;
     const before = this.#known;
     const isSameEpoch = before?.origin === origin && before.epoch === epoch;
     const monotonicMs = this.context.clock.monotonic();
     const latest = isSameEpoch ? Math.max(version, before.version) : version;
-    this.#known = { origin, epoch, version: latest, now, wallMs, monotonicMs };
+    this.#known = { origin, isDurable, epoch, version: latest, now, wallMs, monotonicMs };
     this.#firstVersion ??= version;
     this.#nextOrigin = undefined;
     // The former data nodes are back, or a backup of their key space was restored.

@@ -77,6 +77,12 @@ export type EventLogDefinition<Value, Input = Value> = CollectionDefinition<
   TransactionEventLog<Input>
 >;
 
+/** The format and the retention of each definition that `defineEventLog` has made. */
+export const logParts: WeakMap<
+  object,
+  { readonly format: EventFormat<unknown>; readonly retain: LogRetention }
+> = new WeakMap();
+
 const logOptions: OptionNames<EventLogOptions<never>> = {
   schema: true,
   codec: true,
@@ -120,7 +126,7 @@ export function defineEventLog<Value, Input = Value>(
   // Only the type of the schema's input is forgotten.
   const format = new EventFormat(name, schema as Schema<Value>, codec, duplicateWindowMs);
   const log = { name, kind: "event-log", codec: format.values.codecId };
-  return {
+  const definition: EventLogDefinition<Value, Input> = {
     ...log,
     schemas: { value: schema },
     prepare: (client, options) => storeRetention(client, log, retain, options),
@@ -136,6 +142,8 @@ export function defineEventLog<Value, Input = Value>(
       },
     }),
   };
+  logParts.set(definition, { format, retain });
+  return definition;
 }
 
 function readRetention(retain: LogRetention | undefined): LogRetention {

@@ -59,8 +59,8 @@ export interface Appended {
   readonly isNew: boolean;
 }
 
-// An event must fit into a job, which it becomes if its first run does not complete.
-const newEventLayout: Layout<NewEvent> = layout.struct({
+/** The layout of a {@link NewEvent}. An event must fit into a job, which it becomes if its first run does not complete. */
+export const newEventLayout: Layout<NewEvent> = layout.struct({
   id: layout.optional(encodedText(queueLimits.idLength)),
   key: layout.optional(encodedText(queueLimits.keyLength)),
   trace: layout.optional(layout.bytes(traceBytesMax)),

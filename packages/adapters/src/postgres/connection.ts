@@ -1,0 +1,129 @@
+import { abortable, type Clock, checkType, Deadline, MosaikError } from "@mosaik/primitives";
+import { answerTimeoutMs } from "./config.ts";
+
+/** What the relay needs of a `Pool` of `pg`, or of a pool that is compatible with it. */
+export interface PgPool {
+  readonly idleCount: number;
+  /** True once the pool has been told to end. */
+  readonly ending?: boolean;
+  readonly options?: { readonly max?: number | undefined };
+  /** Checks out a client. */
+  connect(): Promise<PgConnection>;
+}
+
+/** What the relay needs of a client from a {@link PgPool}. */
+export interface PgConnection {
+  /** Runs one or more statements. */
+  query(sql: string): Promise<unknown>;
+  /** Listens for the notifications of `LISTEN`, or for the error that ends the connection. */
+  on(event: "notification", listener: () => void): unknown;
+  on(event: "error", listener: (error: Error) => void): unknown;
+  /** Gives the client back to its pool, which closes it if `destroy` is true. */
+  release(destroy: boolean): void;
+}
+
+/** What the relay needs of a PGlite database. */
+export interface PGliteDatabase {
+  readonly closed: boolean;
+  /** Runs one or more statements. */
+  exec(sql: string): Promise<unknown>;
+  /** Listens for notifications, and resolves with a function that ends that. */
+  listen(channel: string, listener: () => void): Promise<() => Promise<void>>;
+}
+
+/** The database of a relay. */
+export type RelayDatabase = PgPool | PGliteDatabase;
+
+/** The one connection with which a relay both listens and queries, so that each query also shows that it is alive. */
+export interface RelayConnection extends Disposable {
+  /** Runs statements as one transaction, and resolves with the rows of the last statement. */
+  run(sql: string): Promise<readonly unknown[]>;
+  /** Calls `wake` for each notification, and when the connection breaks. */
+  listen(channel: string, wake: () => void): Promise<void>;
+}
+
+/** @throws `TypeError` or `RangeError` unless the relay can have a connection of its own. */
+export function checkRelayDatabase(database: RelayDatabase): void {
+  const has = (member: string): boolean => member in Object(database);
+  // On a client that the application shares, the relay would see rows that have not been committed.
+  const expected =
+    "a Pool of pg (not a client or a transaction; Drizzle has it as db.$client), or a PGlite database";
+  const isValid = (has("connect") && has("idleCount")) || (has("exec") && has("waitReady"));
+  checkType("the first argument of relay()", expected, database, isValid);
+  if ("connect" in database && database.options?.max === 1) {
+    throw new RangeError(
+      "the relay keeps one connection of its pool, so the pool must have a max of at least 2, got 1",
+    );
+  }
+}
+
+/** True if the application has closed the database. A pool then waits for the relay to give its connection back. */
+export function isDatabaseClosed(database: RelayDatabase): boolean {
+  return "connect" in database ? database.ending === true : database.closed;
+}
+
+/** Opens a connection. Everything on it ends when `signal` aborts, or with `TIMEOUT` if there is no answer. */
+export async function connect(
+  database: RelayDatabase,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<RelayConnection> {
+  const inTime = async <Value>(start: () => Promise<Value>): Promise<Value> => {
+    signal.throwIfAborted();
+    const reason = () =>
+      new MosaikError("TIMEOUT", `PostgreSQL did not answer within ${answerTimeoutMs} ms`);
+    using deadline = new Deadline(clock, answerTimeoutMs, { signal, reason });
+    return await abortable(start(), deadline.signal);
+  };
+  return "connect" in database ? connectToPool(database, inTime) : usePGlite(database, inTime);
+}
+
+type InTime = <Value>(start: () => Promise<Value>) => Promise<Value>;
+
+async function connectToPool(pool: PgPool, inTime: InTime): Promise<RelayConnection> {
+  const connecting = pool.connect();
+  // The connection is never returned for others to use, because it may be listening or in the middle of a query.
+  const destroy = (): void => void connecting.then((late) => late.release(true)).catch(() => {});
+  const client = await inTime(() => connecting).catch((error: unknown) => {
+    destroy();
+    throw error;
+  });
+  let broken: Error | undefined;
+  let onBroken = (): void => {};
+  // Without this listener, a restart of the server would end the process.
+  client.on("error", (error) => {
+    broken ??= error;
+    onBroken();
+  });
+  const run = async (sql: string): Promise<readonly unknown[]> => {
+    if (broken !== undefined) throw broken;
+    return lastRows(await inTime(() => client.query(sql)));
+  };
+  return {
+    run,
+    async listen(channel, wake) {
+      onBroken = wake;
+      client.on("notification", wake);
+      await run(`LISTEN "${channel}"`);
+    },
+    [Symbol.dispose]: destroy,
+  };
+}
+
+function usePGlite(database: PGliteDatabase, inTime: InTime): RelayConnection {
+  let listening: Promise<() => Promise<void>> | undefined;
+  return {
+    run: async (sql) => lastRows(await inTime(() => database.exec(sql))),
+    async listen(channel, wake) {
+      const started = database.listen(`"${channel}"`, wake);
+      listening = started;
+      await inTime(() => started);
+    },
+    [Symbol.dispose]: () => void listening?.then((stop) => stop()).catch(() => {}),
+  };
+}
+
+function lastRows(results: unknown): readonly unknown[] {
+  const last = [results].flat().at(-1) as { readonly rows: unknown[] }; // both libraries have this form
+  return last.rows;
+}

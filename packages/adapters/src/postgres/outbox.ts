@@ -1,0 +1,170 @@
+import { checkOptions, checkType, encodeHex, inSpan, type OptionNames } from "@mosaik/primitives";
+import type { KeyspaceServices } from "@mosaik/store";
+import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
+import type { JobOptions, QueueDefinition } from "@mosaik/store/jobs";
+import { type PreparedEntry, prepareEvent, prepareJob } from "@mosaik/store/outbox";
+import { tableDefault } from "./config.ts";
+import type { RelayDatabase } from "./connection.ts";
+import { driverOf, type Queryable, type RunQuery } from "./drivers.ts";
+import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
+import { createStatement, insertStatement, parseTableName, textToHex } from "./table.ts";
+
+/** What an outbox needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
+export type OutboxNode = Pick<KeyspaceServices, "data" | "elect">;
+
+/** Options of {@link createOutbox}. */
+export interface OutboxOptions {
+  /**
+   * The table, as `"name"` or `"schema.name"`, each with up to 48 lower-case letters, digits and
+   * underscores. Default: `"mosaik.outbox"`.
+   */
+  readonly table?: string | undefined;
+  /**
+   * Whether a commit wakes the relay with `NOTIFY`. PostgreSQL commits such transactions one at a
+   * time, and refuses to `PREPARE` them. With `false`, the relay only polls. Default: `true`.
+   */
+  readonly notify?: boolean | undefined;
+}
+
+const outboxOptions: OptionNames<OutboxOptions> = { table: true, notify: "boolean" };
+
+/** A table through which PostgreSQL transactions add jobs and append events. It is returned by {@link createOutbox}. */
+export interface Outbox {
+  /**
+   * Adds a job if, and only if, the PostgreSQL transaction commits. It needs no answer from the
+   * data nodes, so it also works while they are away.
+   *
+   * @param transaction - the open transaction: a `pg` client after `BEGIN`, or the `tx` of another library.
+   * @param options - as in `queue.add`. A `delayMs` counts from this call.
+   * @returns The id of the job. The queue has the job a moment after the commit, unless it is a duplicate.
+   * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad value, and `TypeError` or `RangeError` for a
+   * bad option, or for a pool in place of a transaction. Errors of PostgreSQL are passed on.
+   * @example
+   * ```ts
+   * await db.transaction(async (tx) => {
+   *   await tx.query("INSERT INTO users (email) VALUES ($1)", ["ann@example.com"]);
+   *   await outbox.add(tx, Mails, { to: "ann@example.com" });
+   * });
+   * ```
+   */
+  add<Value, Result, Input, Returned>(
+    transaction: Queryable,
+    queue: QueueDefinition<Value, Result, Input, Returned>,
+    value: NoInfer<Input>,
+    options?: JobOptions,
+  ): Promise<string>;
+  /**
+   * Appends an event if, and only if, the PostgreSQL transaction commits. Its arguments and errors
+   * are those of {@link add}, and its options are those of `log.append`.
+   *
+   * @example
+   * ```ts
+   * const Signups = defineEventLog("signups", { schema: z.object({ email: z.string() }) });
+   *
+   * await db.transaction(async (tx) => {
+   *   await tx.query("INSERT INTO users (email) VALUES ($1)", ["bob@example.com"]);
+   *   await outbox.append(tx, Signups, { email: "bob@example.com" }, { key: "bob" });
+   * });
+   * ```
+   */
+  append<Value, Input>(
+    transaction: Queryable,
+    log: EventLogDefinition<Value, Input>,
+    event: NoInfer<Input>,
+    options?: EventOptions,
+  ): Promise<void>;
+  /**
+   * Creates the table and its schema, unless they exist. Any number of processes may call it at
+   * once. If you use a migration tool, give it `outboxSql()` instead.
+   *
+   * @param database - a pool, a client or a transaction of any library.
+   * @throws The errors of PostgreSQL.
+   * @example
+   * ```ts
+   * await outbox.createTable(db);
+   * ```
+   */
+  createTable(database: Queryable): Promise<void>;
+  /**
+   * Starts the relay, which moves committed rows into their queues and logs. Call it in several
+   * processes: one relay is elected for each table, and keeps one connection of its pool. A relay
+   * needs no definitions. It retries after every failure, and reports the problems
+   * `outbox.stalled` and `outbox.held` in `node.status`.
+   *
+   * @param database - a `Pool` of `pg`, or a PGlite database.
+   * @throws `TypeError` for anything else, and `RangeError` for a pool with only one connection.
+   * @example
+   * ```ts
+   * const relay = outbox.relay(db);
+   * ```
+   */
+  relay(database: RelayDatabase, options?: RelayOptions): OutboxRelay;
+}
+
+/**
+ * Creates a transactional outbox. It starts nothing and needs no closing. At least one process must
+ * call `relay()`, or the rows stay in the table.
+ *
+ * @throws `TypeError` or `RangeError` for a bad option.
+ * @example
+ * ```ts
+ * import { PGlite } from "@electric-sql/pglite";
+ * import { createOutbox } from "@mosaik/adapters/postgres";
+ *
+ * const Mails = defineQueue("mails", { schema: z.object({ to: z.string() }) });
+ *
+ * const db = new PGlite(); // or a Pool of pg
+ * const outbox = createOutbox(node);
+ * await outbox.createTable(db);
+ * outbox.relay(db);
+ *
+ * await db.transaction((tx) => outbox.add(tx, Mails, { to: "ann@example.com" }));
+ * ```
+ */
+export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox {
+  const isNode = typeof node?.elect === "function";
+  checkType(
+    "the first argument of createOutbox()",
+    "a node from `await createNode()`",
+    node,
+    isNode,
+  );
+  checkOptions("createOutbox()", options, outboxOptions);
+  const { table: tableText = tableDefault, notify = true } = options ?? {};
+  const table = parseTableName(tableText);
+  const { client } = node.data;
+  const statement = insertStatement(table, notify);
+
+  // Nothing is awaited before the query, so calls in one transaction insert their rows in the order of the calls.
+  const insert = (run: RunQuery, target: string, { key = "", bytes, span }: PreparedEntry) =>
+    inSpan(span, async () => {
+      await run(statement, [textToHex(target), textToHex(key), encodeHex(bytes)]);
+    });
+
+  return {
+    async add(transaction, queue, value, jobOptions) {
+      const run = inTransaction("add()", transaction);
+      const job = prepareJob(client, queue, value, jobOptions);
+      await insert(run, queue.name, job);
+      return job.id;
+    },
+    async append(transaction, log, event, eventOptions) {
+      const run = inTransaction("append()", transaction);
+      const prepared = prepareEvent(client, log, event, eventOptions);
+      await insert(run, log.name, prepared);
+    },
+    async createTable(database) {
+      await driverOf("createTable()", database).run(createStatement(table), []);
+    },
+    relay: (database, relayOptions) =>
+      new ElectedRelay({ node, table, notify }, database, relayOptions),
+  };
+}
+
+function inTransaction(owner: string, transaction: Queryable): RunQuery {
+  const { run, remedy } = driverOf(owner, transaction);
+  if (remedy === undefined) return run;
+  throw new TypeError(
+    `the first argument of ${owner} is not an open transaction, so a rollback would not undo it; pass ${remedy}`,
+  );
+}

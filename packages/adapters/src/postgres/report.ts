@@ -1,0 +1,94 @@
+import { defineMetric, inspectable, type LogFacts } from "@mosaik/primitives";
+import type { KeyspaceClient } from "@mosaik/store";
+
+const metrics = {
+  delivered: defineMetric("mosaik_outbox_delivered_total", {
+    kind: "counter",
+    unit: "rows",
+    label: "table",
+    help: "Rows that the relay on this node has added as jobs or events.",
+  }),
+  held: defineMetric("mosaik_outbox_held_rows", {
+    kind: "gauge",
+    unit: "rows",
+    label: "table",
+    help: "Rows that were refused, or wait for a refused row. Only the leading relay counts them.",
+  }),
+  failures: defineMetric("mosaik_outbox_relay_failures_total", {
+    kind: "counter",
+    unit: "failures",
+    label: "table",
+    help: "Times that the relay on this node had to start again.",
+  }),
+};
+
+/** Tells the log, the metrics and `node.status` how a relay is doing. A lasting cause is logged once. */
+export class RelayReport implements Disposable {
+  readonly #context: KeyspaceClient["context"];
+  readonly #table: string;
+  readonly #problems = new Map<string, { readonly message: string; readonly shown: Disposable }>();
+  #hasWarnedOfMemory = false;
+
+  constructor(context: KeyspaceClient["context"], table: string) {
+    this.#context = context;
+    this.#table = table;
+  }
+
+  delivered(rows: number): void {
+    this.#context.meter.counter(metrics.delivered, this.#table).add(rows);
+  }
+
+  /** @param error - the error of one of the rows. */
+  held(rows: number, error: string | null = null): void {
+    this.#context.meter.gauge(metrics.held, this.#table).set(rows);
+    if (rows === 0) this.#end("outbox.held");
+    else {
+      const message =
+        `${this.#table} has rows that cannot be delivered, and they will be tried again. ` +
+        `See why with: SELECT target, key, error FROM ${this.#table} WHERE error IS NOT NULL`;
+      this.#show("outbox.held", message, { error });
+    }
+  }
+
+  failed(error: unknown): void {
+    this.#context.meter.counter(metrics.failures, this.#table).add();
+    // A connection that was refused at several addresses fails with an `AggregateError` that has no message.
+    const cause = error instanceof AggregateError ? error.errors[0] : error;
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const message = `the relay of ${this.#table} has failed and keeps trying, and the rows stay in the table: ${reason}`;
+    this.#show("outbox.stalled", message, { error: inspectable(error) });
+  }
+
+  recovered(): void {
+    if (this.#end("outbox.stalled"))
+      this.#context.log.info("the relay of the outbox has recovered", { table: this.#table });
+  }
+
+  inMemory(): void {
+    if (this.#hasWarnedOfMemory) return;
+    this.#hasWarnedOfMemory = true;
+    this.#context.log.warn(
+      "the outbox moves rows from PostgreSQL to data nodes that keep them only in memory, so the jobs and events are " +
+        "lost when those nodes stop; give the data nodes a dir",
+      { table: this.#table },
+    );
+  }
+
+  [Symbol.dispose](): void {
+    for (const name of [...this.#problems.keys()]) this.#end(name);
+  }
+
+  #show(name: string, message: string, facts: LogFacts): void {
+    if (this.#problems.get(name)?.message === message) return;
+    this.#end(name);
+    const { log, diagnostics } = this.#context;
+    const table = this.#table;
+    log.warn(message, { table, ...facts });
+    this.#problems.set(name, { message, shown: diagnostics.addProblem(name, message, { table }) });
+  }
+
+  #end(name: string): boolean {
+    this.#problems.get(name)?.shown[Symbol.dispose]();
+    return this.#problems.delete(name);
+  }
+}

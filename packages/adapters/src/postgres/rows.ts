@@ -1,0 +1,166 @@
+import { digest, MosaikError } from "@mosaik/primitives";
+import * as v from "valibot";
+import { errorLengthMax, heldCount, pageLimits, statementTimeoutMs } from "./config.ts";
+import type { RelayConnection } from "./connection.ts";
+import { type TableName, textFromHex, textToHex, waitForDisk } from "./table.ts";
+
+/** The id of a row. Ids are written into SQL, so nothing else may pass for an id. */
+export const RowId: v.GenericSchema<string> = v.pipe(v.string(), v.regex(/^[0-9a-f-]{36}$/));
+
+// Every column is read as text, so that the type parsers of the application make no difference.
+const Count = v.pipe(v.string(), v.transform(Number));
+
+/** A row that is new, or is due for another attempt. */
+export interface Row {
+  readonly id: string;
+  /** The id of the nearest earlier row with the same target and key, if the table has one. */
+  readonly previous: string | null;
+  /** Hexadecimal digits, or `null` if the payload is too large. */
+  readonly payload: string | null;
+  readonly ageMs: number;
+  readonly attempts: number;
+  readonly state: "new" | "held";
+}
+
+const Row: v.GenericSchema<unknown, Row> = v.object({
+  id: RowId,
+  previous: v.nullable(RowId),
+  payload: v.nullable(v.string()),
+  ageMs: Count,
+  attempts: Count,
+  state: v.picklist(["new", "held"]),
+});
+
+/** A row that stays in the table for now. */
+export interface Hold {
+  readonly id: string;
+  readonly error: string;
+  readonly retryMs: number;
+}
+
+/** What a round of the relay has done with its rows. */
+export interface Settlement {
+  readonly delivered: readonly string[];
+  readonly held: readonly Hold[];
+  /** The delivered rows that other rows of their keys may be waiting for. */
+  readonly unblocking: readonly string[];
+}
+
+/** The error of a row that is held only because an earlier row is. */
+export const waitsForKey = "it waits for an earlier row with its key";
+
+/**
+ * The start of each of the relay's transactions. The settings are local, so they are safe behind PgBouncer.
+ *
+ * - A standby refuses `READ WRITE`. It could show rows that were deleted long ago.
+ * - A policy that hides rows from `DELETE` must cause an error, or those rows would be added again and again.
+ * - The statistics of a table that is mostly empty would lead the planner to read all of a sudden backlog for each row.
+ */
+const preamble = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED, READ WRITE;
+SELECT set_config('statement_timeout', '${statementTimeoutMs}', true), set_config('row_security', 'off', true),
+  set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true),
+  ${waitForDisk};`;
+
+/** The relay's statements on one table. */
+export class OutboxRows {
+  readonly #connection: RelayConnection;
+  readonly #table: TableName;
+
+  constructor(connection: RelayConnection, table: TableName) {
+    this.#connection = connection;
+    this.#table = table;
+  }
+
+  /**
+   * Returns a name that differs from that of every other outbox, even if their tables have the same name. It stays the
+   * same if the table is created again, or if a standby takes over.
+   */
+  async identify(): Promise<string> {
+    const { sql, text } = this.#table;
+    const [row] = await this.#run(
+      "identify",
+      `SELECT concat_ws('/', (pg_control_system()).system_identifier, current_database(), relnamespace::regnamespace) AS place
+      FROM pg_class WHERE oid = to_regclass('${sql}')`,
+    );
+    if (row === undefined) {
+      const message = `the table ${text} does not exist; call outbox.createTable(), or add outboxSql() to your migrations`;
+      throw new MosaikError("NOT_FOUND", message);
+    }
+    const { place } = v.parse(v.object({ place: v.string() }), row);
+    return `${text}/${digest("mosaik/adapters/outbox", place).slice(0, 16)}`;
+  }
+
+  /**
+   * Reads the first new rows and the held rows that are due, in the order of their insertion. It always starts from the
+   * beginning, because a transaction can commit a low position at any time.
+   */
+  async read(): Promise<Row[]> {
+    const { sql } = this.#table;
+    const share = (where: string, order: string, rowsMax: number) => `SELECT * FROM (
+      SELECT *, sum(length(payload)) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) - length(payload) AS bytes_before
+      FROM (SELECT * FROM ${sql} WHERE ${where} ORDER BY ${order} LIMIT ${rowsMax}) AS first
+    ) AS counted WHERE bytes_before < ${pageLimits.bytes}`;
+    let isNew = "retry_at IS NULL";
+    PLANTED: if (globalThis.plantedBug === "high-water-mark") isNew += " AND position > last_read";
+    const rows = await this.#run(
+      "read",
+      `SELECT id::text, attempts::text,
+        CASE WHEN retry_at IS NULL THEN 'new' ELSE 'held' END AS state,
+        CASE WHEN length(payload) <= ${pageLimits.payloadBytes} THEN encode(payload, 'hex') END AS payload,
+        floor(1000 * greatest(0, extract(epoch FROM now()) - extract(epoch FROM created_at)))::text AS "ageMs",
+        (SELECT earlier.id::text FROM ${sql} AS earlier
+          WHERE earlier.target = page.target AND earlier.key = page.key AND earlier.position < page.position
+          ORDER BY earlier.position DESC LIMIT 1) AS previous
+      FROM (
+        ${share(isNew, "position", pageLimits.newRows)}
+        UNION ALL ${share("retry_at <= now()", "retry_at, position", pageLimits.heldRows)}
+      ) AS page ORDER BY page.position`,
+    );
+    return rows.map((row) => v.parse(Row, row));
+  }
+
+  /** Deletes the delivered rows and marks the held rows. When it resolves, the deletion is on the disk. */
+  async settle({ delivered, held, unblocking }: Settlement): Promise<void> {
+    const { sql } = this.#table;
+    const statements: string[] = [];
+    if (held.length > 0) {
+      const values = held.map(
+        ({ id, retryMs, error }) =>
+          `('${id}'::uuid, ${Math.ceil(retryMs)}, '${textToHex(error.slice(0, errorLengthMax))}')`,
+      );
+      statements.push(`UPDATE ${sql} AS outbox
+        SET attempts = least(attempts, 1e9) + 1, error = ${textFromHex("held.error")}, retry_at = now() + held.ms * interval '1 ms'
+        FROM (VALUES ${values}) AS held (id, ms, error)
+        WHERE outbox.id = held.id AND outbox.id = ANY (${idArray(held.map(({ id }) => id))})`);
+    }
+    if (unblocking.length > 0) {
+      // The next rows of those keys are due at once, and will do the same for the rows behind them.
+      statements.push(`UPDATE ${sql} SET attempts = 0, retry_at = now() WHERE id = ANY (ARRAY(
+        SELECT later.id FROM ${sql} AS done, LATERAL (
+          SELECT id, retry_at FROM ${sql} WHERE target = done.target AND key = done.key AND position > done.position
+          ORDER BY position LIMIT ${pageLimits.heldRows}
+        ) AS later WHERE later.retry_at IS NOT NULL AND done.id = ANY (${idArray(unblocking)})))`);
+    }
+    statements.push(`DELETE FROM ${sql} WHERE id = ANY (${idArray(delivered)})`);
+    await this.#run("settle", statements.join(";\n"));
+  }
+
+  /** Counts the held rows, and returns the error of one of them that does not merely wait for another. */
+  async countHeld(): Promise<{ readonly rows: number; readonly error: string | null }> {
+    const [row] = await this.#run(
+      "count",
+      `SELECT count(*)::text AS rows, min(error) FILTER (WHERE error <> '${waitsForKey}') AS error
+      FROM (SELECT error FROM ${this.#table.sql} WHERE retry_at IS NOT NULL LIMIT ${heldCount.rowsMax}) AS held`,
+    );
+    return v.parse(v.object({ rows: Count, error: v.nullable(v.string()) }), row);
+  }
+
+  /** @param purpose - names the statement in `pg_stat_activity` and in the server's log. */
+  #run(purpose: string, sql: string): Promise<readonly unknown[]> {
+    return this.#connection.run(`/* outbox ${purpose} */ ${preamble}\n${sql}`);
+  }
+}
+
+function idArray(ids: readonly string[]): string {
+  return `'{${ids}}'::uuid[]`;
+}

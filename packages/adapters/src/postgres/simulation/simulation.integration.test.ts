@@ -1,0 +1,14 @@
+import { simulate } from "@mosaik/simulator";
+import { expect, it } from "vitest";
+import { outbox } from "./workload.ts";
+
+it.each([1, 2, 3])(
+  "exactly the committed rows arrive, once and in the order of their keys (seed %i)",
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([outbox], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    for (const name of ["arrivals", "rollbacks", "lateCommits", "heldRows"]) {
+      expect(counts[name], name).toBeGreaterThan(0);
+    }
+  },
+);

@@ -1,0 +1,114 @@
+// A real PostgreSQL server, for the integration tests and the benchmarks.
+import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, chownSync, existsSync, globSync, mkdirSync, realpathSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { freePort, type ProcessReaper } from "@mosaik/testing/processes";
+
+const startTimeoutMs = 120_000;
+
+/** A running PostgreSQL server. */
+export interface Postgres {
+  readonly url: string;
+  /** Sends SIGKILL to all its processes. */
+  kill(): Promise<void>;
+  /** Starts it again after `kill`, with the same data and port. */
+  start(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** The version of the PostgreSQL server, if it is installed. */
+export function postgresVersion(): string | undefined {
+  const programs = findPostgres();
+  if (programs === undefined) return undefined;
+  const version = execFileSync(join(programs, "postgres"), ["--version"], { encoding: "utf8" });
+  return /\d[\d.]*/.exec(version)?.[0];
+}
+
+/** The folder with the programs of the PostgreSQL server, if it is installed. Debian keeps them off the PATH. */
+function findPostgres(): string | undefined {
+  const path = (process.env["PATH"] ?? "").split(delimiter);
+  const initdb = [...path, ...globSync("/usr/lib/postgresql/*/bin")]
+    .map((folder) => join(folder, "initdb"))
+    .find(existsSync);
+  return initdb && dirname(realpathSync(initdb));
+}
+
+/** Starts a server on loopback, with a new database in a folder. It syncs each commit, as it does by default. */
+export async function startPostgres(folder: string, reaper: ProcessReaper): Promise<Postgres> {
+  const programs = findPostgres() ?? "";
+  if (programs === "") throw new Error("PostgreSQL is not installed");
+  const data = join(folder, "postgres");
+  mkdirSync(data);
+  // PostgreSQL refuses to run as root.
+  const user = process.getuid?.() === 0 ? { uid: idOf("-u"), gid: idOf("-g") } : undefined;
+  if (user !== undefined) {
+    chmodSync(folder, 0o755);
+    chownSync(data, user.uid, user.gid);
+  }
+  const options = { ...user, cwd: data };
+  const initOptions = ["--username=admin", "--auth=trust", "--encoding=UTF8", "--no-locale"];
+  execFileSync(join(programs, "initdb"), ["--pgdata", data, ...initOptions, "--no-sync"], options);
+  const port = await freePort();
+  const url = `postgresql://admin:unused@127.0.0.1:${port}/postgres`;
+  const settings = Object.entries({
+    port,
+    listen_addresses: "127.0.0.1",
+    unix_socket_directories: "",
+    max_connections: 200,
+    shared_buffers: "256MB",
+  }).map(([name, value]) => `--${name}=${value}`);
+
+  let log = "";
+  let server: ChildProcess | undefined;
+  function launch(): ChildProcess {
+    const child = spawn(join(programs, "postgres"), ["-D", data, ...settings], {
+      ...options,
+      stdio: ["ignore", "ignore", "pipe"],
+    });
+    child.stderr.on("data", (text) => {
+      log = (log + text).slice(-2_000);
+    });
+    reaper.add(child.pid ?? 0);
+    child.once("exit", () => {
+      reaper.remove(child.pid ?? 0);
+      server = undefined;
+    });
+    return child;
+  }
+
+  async function start(): Promise<void> {
+    for (const deadline = Date.now() + startTimeoutMs; Date.now() < deadline; await sleep(50)) {
+      // After a kill, the server exits at once until the last of the former processes has gone.
+      server ??= launch();
+      if (spawnSync(join(programs, "pg_isready"), ["--dbname", url]).status === 0) return;
+    }
+    throw new Error(`PostgreSQL did not start: ${log}`);
+  }
+
+  async function end(signal: "SIGKILL" | "SIGQUIT"): Promise<void> {
+    if (server === undefined) return;
+    const ended = once(server, "exit");
+    server.kill(signal);
+    await ended;
+  }
+
+  await start();
+  return {
+    url,
+    start,
+    // Unlike SIGKILL, this signal also ends its other processes and frees its shared memory.
+    stop: () => end("SIGQUIT"),
+    kill() {
+      server?.kill("SIGSTOP"); // so that it starts no further process
+      const { stdout } = spawnSync("pgrep", ["-P", `${server?.pid}`], { encoding: "utf8" });
+      for (const pid of stdout.match(/\d+/g) ?? []) process.kill(Number(pid), "SIGKILL");
+      return end("SIGKILL");
+    },
+  };
+}
+
+function idOf(flag: "-u" | "-g"): number {
+  return Number(execFileSync("id", [flag, "postgres"], { encoding: "utf8" }));
+}
