@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import type { Job, JobState, QueueStatus } from "@mosaik/store/jobs";
-import { type NamedQueue, openQueueByName, valueText } from "@mosaik/store/tools";
+import { type NamedQueue, openQueueByName, type ValueText, valueText } from "@mosaik/store/tools";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -14,7 +14,7 @@ export type AnyJob = Job<unknown>;
 
 /** A job as it is printed, with its value, progress and result as text. */
 type JobFacts = Omit<AnyJob, "value" | "progress" | "result"> &
-  ReturnType<typeof valueText> & {
+  Readonly<ValueText> & {
     readonly progress: string | undefined;
     readonly result: string | undefined;
   };

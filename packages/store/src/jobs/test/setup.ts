@@ -1,7 +1,11 @@
 import { type LogFacts, type Logger, silentLogger } from "@mosaik/primitives";
 import { z } from "zod";
-import { type Cluster, inCluster } from "../../../test/cluster.ts";
+import { type Client, type Cluster, inCluster } from "../../../test/cluster.ts";
+import { readPage } from "../../engine/common-operations.ts";
+import { call } from "../../engine/operation.ts";
+import { prefixRange } from "../../engine/table.ts";
 import { defineQueue, type JobWorker, type Queue, type QueueOptions } from "../index.ts";
+import { queueKeys } from "../queue/operations/queue-keys.ts";
 
 /** The options of a queue of numbers. */
 export type NumberOptions = Partial<QueueOptions<number, unknown>>;
@@ -20,6 +24,16 @@ export function withQueue(
     await cluster.dataNodes(1);
     await test(await (await cluster.client()).open(numbers(options)), cluster);
   });
+}
+
+/** The number of entries of a queue, without its history and the names of its workers, which are meant to stay. */
+export async function entriesOf({ data }: Client, name: string): Promise<number | undefined> {
+  const queue = (await data.list()).find((collection) => collection.name === name);
+  if (queue === undefined) return undefined;
+  let { entries } = queue;
+  for (const prefix of [queueKeys.sample, queueKeys.profile, queueKeys.formerWorkers])
+    entries -= (await data.client.run(call(queue, readPage, prefixRange(prefix)))).entries.length;
+  return entries;
 }
 
 /** A handler that never returns. */

@@ -1,8 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import type { Cluster } from "../../../../test/cluster.ts";
 import { defineQueue, PermanentError, type Queue } from "../../index.ts";
-import { hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
+import { entriesOf, hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
 
 const forgetful = { retain: { jobs: 0 }, retainFailed: { jobs: 0 } };
 
@@ -14,10 +13,6 @@ function echo(value: number): number {
 
 async function run(queue: Queue<number>, value: number, id: string): Promise<void> {
   await queue.waitFor(await queue.add(value, { id })).catch(() => {});
-}
-
-async function entriesOf(cluster: Cluster): Promise<number | undefined> {
-  return (await (await cluster.client()).data.list()).find(({ name }) => name === "jobs")?.entries;
 }
 
 describe("the duplicate window", () => {
@@ -60,9 +55,9 @@ describe("the duplicate window", () => {
       await queue.waitFor(await queue.add(1));
       await run(queue, 1, "a");
       await worker.close();
-      expect(await entriesOf(cluster)).toBe(3); // with the head and the timer
+      expect(await entriesOf(await cluster.client(), "jobs")).toBe(3); // with the head and the timer
       await cluster.sleep(6_000);
-      expect(await entriesOf(cluster)).toBe(2);
+      expect(await entriesOf(await cluster.client(), "jobs")).toBe(2);
     }));
 
   it("is ended by remove and drop, and started again by replace", () =>

@@ -1,10 +1,7 @@
 import { expect, it } from "vitest";
 import type { Cluster } from "../../../../test/cluster.ts";
-import { readPage } from "../../../engine/common-operations.ts";
-import { call } from "../../../engine/operation.ts";
 import { type JobOptions, PermanentError, type Queue } from "../../index.ts";
-import { collect, hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
-import { queueKeys } from "../operations/queue-keys.ts";
+import { collect, entriesOf, hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
 
 const range = (count: number, first = 0): number[] =>
   Array.from({ length: count }, (_, at) => first + at);
@@ -221,9 +218,7 @@ it("an idle key takes no space, once its starts no longer count", () => {
     await untilIdle(queue, cluster);
     await worker.close();
     await cluster.sleep(3_500);
-    const { client } = (await cluster.client()).data;
-    const { entries } = await client.run(call(numbers(), readPage, {}));
-    expect(entries.map(([key]) => key)).toEqual([queueKeys.head]);
+    expect(await entriesOf(await cluster.client(), "jobs")).toBe(1); // the head
   });
 });
 

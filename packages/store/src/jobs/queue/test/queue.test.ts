@@ -3,7 +3,7 @@ import { z } from "zod";
 import { inCluster } from "../../../../test/cluster.ts";
 import { KeyspaceClient } from "../../../client/client.ts";
 import { defineQueue, type QueueEvent } from "../../index.ts";
-import { collect, hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
+import { collect, entriesOf, hang, numbers, untilWorkers, withQueue } from "../../test/setup.ts";
 
 it("a job runs once on one of the workers, which take turns, and its result reaches any client", () =>
   withQueue({}, async (queue, cluster) => {
@@ -33,6 +33,7 @@ it("a job runs once on one of the workers, which take turns, and its result reac
       mode: "running",
       workers: 2,
       counts,
+      totals: { completed: 4, failedAttempts: 0, failed: 0 },
       stuck: 0,
       oldestWaitingMs: 0,
     });
@@ -341,8 +342,6 @@ it("dead letters and cancelled jobs are kept up to a number and a time, and leav
     },
     async (queue, cluster) => {
       const node = await cluster.client();
-      const entries = async () =>
-        (await node.data.list()).find(({ name }) => name === "jobs")?.entries;
       queue.work(() => Promise.reject(new Error("broken")));
       for (const value of [1, 2, 3]) {
         await queue.waitFor(await queue.add(value)).catch(() => {});
@@ -354,7 +353,7 @@ it("dead letters and cancelled jobs are kept up to a number and a time, and leav
       expect(await queue.counts()).toMatchObject({ failed: 2, cancelled: 0 });
       await cluster.sleep(4_000);
       // The head of the queue, and the five entries of its worker.
-      expect(await entries()).toBe(6);
+      expect(await entriesOf(node, "jobs")).toBe(6);
     },
   ));
 

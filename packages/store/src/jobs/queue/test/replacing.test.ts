@@ -9,7 +9,7 @@ import {
   type Queue,
   queueLimits,
 } from "../../index.ts";
-import { hang, numbers, withQueue } from "../../test/setup.ts";
+import { entriesOf, hang, numbers, withQueue } from "../../test/setup.ts";
 
 const same = { id: "same", replace: true };
 
@@ -170,7 +170,7 @@ describe("a replacement", () => {
       expect(await result).toBe(code);
       await worker.close();
       expect(ran).toEqual([`${large}1`, `${large}3`]);
-      expect((await node.data.list()).find(({ name }) => name === "texts")?.entries).toBe(2); // the head and the timer
+      expect(await entriesOf(node, "texts")).toBe(2); // the head and the timer
     }),
   );
 });

@@ -5,16 +5,12 @@ import { readPage } from "../../../engine/common-operations.ts";
 import { call } from "../../../engine/operation.ts";
 import { prefixRange } from "../../../engine/table.ts";
 import { defineQueue, defineSignal, queueLimits } from "../../index.ts";
-import { collect, numbers, withQueue } from "../../test/setup.ts";
+import { collect, entriesOf, numbers, withQueue } from "../../test/setup.ts";
 import { encodeJobId } from "../job-format.ts";
 import { reportRuns } from "../operations/completing.ts";
 import { decodeMail } from "../operations/mailbox.ts";
 import { removeJobs } from "../operations/managing.ts";
 import { outputKey, queueKeys } from "../operations/queue-keys.ts";
-
-async function entriesOf({ data }: Client, name: string): Promise<number | undefined> {
-  return (await data.list()).find((collection) => collection.name === name)?.entries;
-}
 
 async function kindsOfMail({ data }: Client): Promise<string[]> {
   const { entries } = await data.client.run(
@@ -82,7 +78,7 @@ it("large outputs reach watchers and waiters, even if the job is removed at once
       { kind: "removed" },
     ]);
     await worker.close();
-    expect(await entriesOf(await cluster.client(), "jobs")).toBe(4); // the head, the timer, and two for the name of the worker
+    expect(await entriesOf(await cluster.client(), "jobs")).toBe(2); // the head and the timer
   }));
 
 it("a watch is told to read again if one write changes many jobs with a large progress", () =>

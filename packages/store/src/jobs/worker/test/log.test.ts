@@ -4,7 +4,7 @@ import { inCluster } from "../../../../test/cluster.ts";
 import { defineMap } from "../../../map/map.ts";
 import { defineSignal, PermanentError, type Queue } from "../../index.ts";
 import { reportRuns } from "../../queue/operations/completing.ts";
-import { hang, numbers, withQueue } from "../../test/setup.ts";
+import { entriesOf, hang, numbers, withQueue } from "../../test/setup.ts";
 
 async function linesOf(queue: Queue<number>, id: string): Promise<string[]> {
   return (await queue.logs(id)).lines.map(({ attempt, text }) => `${attempt} ${text}`);
@@ -62,7 +62,6 @@ it.each([
   ({ width, least, most }) =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
-      const entries = async () => (await node.data.list())[0]?.entries;
       const jobs = await queue.addMany([1, 2, 3, 4].map((value) => ({ value })));
       queue.work(
         async (_, run) => {
@@ -82,7 +81,7 @@ it.each([
         expect(dropped + lines.length).toBe(5_000);
       }
       await queue.removeMany({ state: "completed" });
-      expect(await entries()).toBeLessThan(16);
+      expect(await entriesOf(node, "jobs")).toBe(7); // the head, the timer, and five of the worker
     }),
 );
 

@@ -462,8 +462,10 @@ class Story implements WorkloadRun {
     await Promise.all(removals);
   }
 
-  /** This alone looks inside a data node: an empty queue may keep only its head and its timer. */
+  /** This alone looks inside a data node: an empty queue may keep only its head, its timer, its history and the names of workers. */
   async #checkLeftovers(): Promise<void> {
+    const { head, timer, sample, profile, formerWorkers } = queueKeys;
+    const lasting: readonly string[] = [head, timer, sample, profile, formerWorkers];
     const leftovers = (): string[] =>
       this.#sim.dataNodes.flatMap(({ process }) => {
         const dataNode = process?.node.dataNode;
@@ -472,7 +474,7 @@ class Story implements WorkloadRun {
         return queueNames
           .flatMap((name) => [...machine.view(defineWorkflows(name, this.#plan)).scan({})])
           .map(([key]) => key)
-          .filter((key) => key !== queueKeys.head && key !== queueKeys.timer);
+          .filter((key) => !lasting.includes(key.charAt(0)));
       });
     await this.#sim.until(() => leftovers().length === 0, 20_000);
     const prefixes = new Set(leftovers().map((key) => key.charAt(0)));

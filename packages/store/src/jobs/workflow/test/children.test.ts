@@ -4,7 +4,7 @@ import { z } from "zod";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../../../test/cluster.ts";
 import { budgets } from "../../../config.ts";
 import { defineQueue, type JobRun, PermanentError, type Queue } from "../../index.ts";
-import { hang, type NumberOptions, numbers, withQueue } from "../../test/setup.ts";
+import { entriesOf, hang, type NumberOptions, numbers, withQueue } from "../../test/setup.ts";
 
 interface Family {
   readonly cluster: Cluster;
@@ -384,7 +384,6 @@ it("the child of a completed parent goes on, also after the parent is removed", 
 
 it("parents and children leave no entries behind", () =>
   withFamily(forgetful, async ({ cluster, node, parents, children, Children, until }) => {
-    const entries = async () => (await node.data.list()).map(({ entries }) => entries);
     const workers = [
       children.work((n) => n),
       parents.work(async (n, run) => {
@@ -399,7 +398,8 @@ it("parents and children leave no entries behind", () =>
     for (const worker of workers) await worker.close();
     await cluster.sleep(1_000);
     // What is left of each queue is its head and, at most, its timer.
-    for (const count of await entries()) expect(count).toBeLessThanOrEqual(2);
+    for (const { name } of await node.data.list())
+      expect(await entriesOf(node, name)).toBeLessThanOrEqual(2);
   }));
 
 it("a parent outlasts its worker and the leader while it waits", () =>

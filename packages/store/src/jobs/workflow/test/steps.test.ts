@@ -4,6 +4,7 @@ import { z } from "zod";
 import { defineSignal, type JobRun, PermanentError, type Step } from "../../index.ts";
 import {
   collect,
+  entriesOf,
   hang,
   nextDecline,
   numbers,
@@ -607,8 +608,7 @@ describe("a journal", () => {
 
   it("is removed with its job, even if that takes several writes", () =>
     withQueue({}, async (queue, cluster) => {
-      const { data } = await cluster.client();
-      const entries = async () => (await data.list()).find(({ name }) => name === "jobs")?.entries;
+      const node = await cluster.client();
       queue.work((count, run) =>
         Promise.all(
           Array.from({ length: count }, (_, at) =>
@@ -624,7 +624,7 @@ describe("a journal", () => {
       await queue.remove(job.id);
       await cluster.sleep(2_000);
       // The head, the timer, and the four entries of the worker.
-      expect(await entries()).toBeLessThanOrEqual(6);
+      expect(await entriesOf(node, "jobs")).toBeLessThanOrEqual(6);
     }));
 });
 
