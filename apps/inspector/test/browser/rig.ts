@@ -6,7 +6,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
-import { encodeHex, superjsonText } from "@mosaik/primitives";
+import { encodeHex, isMosaikError, superjsonText } from "@mosaik/primitives";
 import { chromium, type Page } from "playwright";
 import { beforeAll, onTestFailed, onTestFinished } from "vitest";
 import { readPageFile } from "../../../../packages/cli/src/inspector/page-files.ts";
@@ -171,8 +171,14 @@ async function show(facts: readonly Fact[], query = ""): Promise<ShownPage> {
   let at = 0;
   const tell = (told: readonly Fact[]): void => {
     at = told.reduce((latest, fact) => Math.max(latest, fact.at), at);
-    for (const fact of [...told, { at, kind: "reach", reach: "connected" }])
-      feed?.write(`data: ${superjsonText(fact)}\n\n`);
+    for (const fact of [...told, { at, kind: "reach", reach: "connected" }]) {
+      try {
+        feed?.write(`data: ${superjsonText(fact)}\n\n`);
+      } catch (error) {
+        // The real server leaves out a fact with a key such as "__proto__", too.
+        if (!isMosaikError(error, "INVALID_VALUE", "forbidden-key")) throw error;
+      }
+    }
   };
   const server = createServer(async ({ url = "", method }, response) => {
     if (url === "/api/feed") {

@@ -1,5 +1,7 @@
 import { spawn } from "node:child_process";
 import { resolve } from "node:path";
+import { every } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -18,6 +20,7 @@ export type InspectorOptions = ActFlags & {
 };
 
 const portDefault = 4_181;
+const acceptLossEveryMs = 1_000;
 
 /** Joins the network like every other command, and serves the inspector until interrupted. */
 export async function inspect(environment: Environment, options: InspectorOptions): Promise<void> {
@@ -35,7 +38,9 @@ export async function inspect(environment: Environment, options: InspectorOption
     if (options.open && environment.stdout.isTTY === true) {
       open(environment, options, server.oneTimeUrl());
     }
-    await whenAborted(signal);
+    // The command outlives data nodes that keep their data in memory. It holds nothing of the old data, so it goes on.
+    const stopAccepting = every(systemClock, acceptLossEveryMs, () => node.data.acceptDataLoss());
+    await whenAborted(signal).finally(stopAccepting);
   });
 }
 

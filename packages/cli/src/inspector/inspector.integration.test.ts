@@ -36,7 +36,7 @@ const node = await createNode({ ...shop, listen: [], seeds, log });
 await node.discovery.when.discovered({ atLeast: 1 });
 afterAll(() => Promise.all([node.close(), station.close()]));
 
-const readNode = { peer: station.peer, name: "node", version: 1 };
+const readNode = { peer: station.peer, name: "logs", version: 1 };
 const { name, version } = LogNamespacesAction;
 const switchLogs = { peer: station.peer, version, name, input: { namespaces: "" } };
 const isStationOpen = (message: FeedMessage): boolean =>
@@ -176,6 +176,17 @@ describe("who may do what", () => {
     expect(changes.length).toBeGreaterThan(0);
     for (const [name] of changes) {
       expect(await page.call(name, switchLogs), name).toMatchObject({ code: "NOT_ALLOWED" });
+    }
+  });
+
+  test("not even a user who may change can make or restore a backup", async () => {
+    const page = pageAt((await serveFetch(byCookie)).url, as("ann"));
+    const asked = { "node.read": "groups.snapshot", "node.act": "groups.restore" };
+    for (const [procedure, name] of Object.entries(asked)) {
+      expect(await page.call(procedure, { ...readNode, name })).toMatchObject({
+        code: "INVALID_VALUE",
+        message: expect.stringContaining(`but received "${name}"`),
+      });
     }
   });
 

@@ -89,12 +89,11 @@ test("nothing outside of the folder is served", async () => {
   }
 });
 
-const readNode = { peer: station.peer, name: "node", version: 1 };
+const readNode = { peer: station.peer, name: "logs", version: 1 };
 
 test("a page learns the catalog, and reads a node that listens only on TCP", async () => {
   const page = pageAt(server.url);
-  const tags = ["station", expect.stringMatching(/^process=/)];
-  expect(await page.call("node.read", readNode)).toMatchObject({ value: { tags } });
+  expect(await page.call("node.read", readNode)).toMatchObject({ value: { namespaces: "" } });
   using feed = await page.feed();
   expect(await feed.until(({ kind }) => kind === "reach")).toMatchObject({ reach: "connected" });
   expect(feed.heard.filter(({ kind }) => kind === "began" || kind === "entry")).toMatchObject([
