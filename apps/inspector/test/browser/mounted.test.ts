@@ -65,8 +65,17 @@ it("works at /admin/jobs behind a login, and behind a proxy that adds a prefix a
   const button = page.getByRole("button", { name: "Change log level", exact: true });
   expect(await button.isDisabled()).toBe(true);
 
-  // The next feed brings the new rights, and the same goes for a logout.
+  // A hidden tab gives up its connection, and the feed that it gets when it is shown again brings the new rights.
+  const setHidden = (value: boolean) =>
+    page.evaluate((value) => {
+      Object.defineProperty(document, "hidden", { value, configurable: true });
+      document.dispatchEvent(new Event("visibilitychange"));
+    }, value);
+  const hungUp = page.waitForEvent("requestfailed", (sent) => sent.url().endsWith("/api/feed"));
+  await setHidden(true);
+  await hungUp;
   await signIn("change");
+  await setHidden(false);
   await button.click();
   await page.getByRole("button", { name: /^Yes, / }).click();
   await page.getByText("logs nothing").waitFor();

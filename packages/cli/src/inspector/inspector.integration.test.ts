@@ -13,7 +13,8 @@ import express from "express";
 import session from "express-session";
 import Fastify, { type FastifyRequest } from "fastify";
 import { type Context, Hono } from "hono";
-import { createLogger, createNode } from "mosaik";
+import { createLogger, createNode, defineMap } from "mosaik";
+import * as v from "valibot";
 import { afterAll, describe, expect, onTestFinished, test } from "vitest";
 import { pageAt } from "../../test/page.ts";
 import { inspectorLimits } from "./config.ts";
@@ -251,6 +252,53 @@ describe("who may do what", () => {
     expect(await feed.until(never)).toBeUndefined();
     await expect(page.feed()).rejects.toThrow("status 403");
   }, 60_000);
+});
+
+describe("a user can do no more than the application's node", () => {
+  const Prices = defineMap("prices", { schema: v.number() });
+  const nail = { name: "prices", key: "nail" };
+  const otherKey = randomBytes(32).toString("hex");
+
+  /** What a user with full access gets when listing, reading and deleting, and whether the page is told that it may act. */
+  async function tryAll(on: typeof node, key?: string) {
+    using inspector = createInspectorFrom(() => folder, on, { authorize: () => users["ann"], key });
+    const options = { overrideGlobalObjects: false };
+    const { url } = await listen(
+      getRequestListener((request) => inspector.fetch(request), options),
+    );
+    const page = pageAt(url);
+    const prices = await on.open(Prices);
+    await prices.set("nail", 7);
+    using feed = await page.feed();
+    const rights = await feed.until(({ kind }) => kind === "rights");
+    const outcome = async (name: string, input: object) => {
+      const answer = await page.call(name, input);
+      return answer.ok ? "ok" : answer.code;
+    };
+    return {
+      list: await outcome("collection.list", { search: "" }),
+      read: await outcome("collection.entry", nail),
+      change: await outcome("collection.delete", nail),
+      isDeleted: (await prices.get("nail")) === undefined,
+      isToldItMayAct: rights?.kind === "rights" && rights.whyReadOnly === undefined,
+    };
+  }
+
+  test("with the secret of the network it may do everything, as a client and as the only node", async () => {
+    const all = { list: "ok", read: "ok", change: "ok", isDeleted: true, isToldItMayAct: true };
+    expect(await tryAll(node)).toEqual(all);
+    await using alone = await createNode({ ...shop, network: "one", data: "memory", founders: 1 });
+    expect(await tryAll(alone)).toEqual(all);
+  });
+
+  test("without a secret it may only read, and without the read key only list", async () => {
+    const open = { network: "open", mdns: false };
+    await using data = await createNode({ ...open, listen: ["127.0.0.1:0"], data: "memory" });
+    await using client = await createNode({ ...open, listen: [], seeds: data.addresses });
+    const noChange = { list: "ok", change: "NOT_ALLOWED", isDeleted: false, isToldItMayAct: false };
+    expect(await tryAll(client)).toEqual({ ...noChange, read: "ok" });
+    expect(await tryAll(client, otherKey)).toEqual({ ...noChange, read: "NOT_ALLOWED" });
+  });
 });
 
 describe("the feed", () => {

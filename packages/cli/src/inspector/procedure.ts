@@ -42,8 +42,11 @@ export interface Procedure<
   run(input: v.InferOutput<Input>, context: ProcedureContext): Promise<Output>;
 }
 
-/** Declares a procedure that changes nothing. Everyone who may enter the inspector can call it. */
-export function defineRead<Input extends v.GenericSchema, Output>(
+/**
+ * Declares a procedure that changes nothing. Everyone who may enter the inspector can call it, if
+ * the server's node has the right that it `needs`.
+ */
+export function defineQuery<Input extends v.GenericSchema, Output>(
   input: Input,
   run: (input: v.InferOutput<Input>, context: ProcedureContext) => Promise<Output>,
   needs: Exclude<DataRight, "act"> = "read",
@@ -55,7 +58,7 @@ export function defineRead<Input extends v.GenericSchema, Output>(
  * Declares a procedure that changes something. Before it runs, the server checks that both the user
  * and its own node may act, and it logs who made the call.
  */
-export function defineChange<Input extends v.GenericSchema, Output>(
+export function defineMutation<Input extends v.GenericSchema, Output>(
   input: Input,
   run: (input: v.InferOutput<Input>, context: ProcedureContext) => Promise<Output>,
   needs: "none" | "act" = "act",

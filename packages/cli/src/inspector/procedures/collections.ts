@@ -9,7 +9,7 @@ import {
   writeEntries,
 } from "@mosaik/store/tools";
 import * as v from "valibot";
-import { defineChange, defineRead } from "../procedure.ts";
+import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 
 /** The most collections in one answer. A search finds the others. */
@@ -30,7 +30,7 @@ export function hasEntries({ kind }: { readonly kind: string }): boolean {
 
 /** Collections and their entries. */
 export const collectionProcedures = {
-  "collection.list": defineRead(
+  "collection.list": defineQuery(
     v.object({ search: v.string() }),
     async ({ search }, { node, signal }) => {
       const collections: CollectionReport[] = [];
@@ -46,7 +46,7 @@ export const collectionProcedures = {
     },
     "list",
   ),
-  "collection.describe": defineRead(
+  "collection.describe": defineQuery(
     v.object({ name }),
     async ({ name }, { node, signal }) => {
       const found = await describeCollection(node.data, name, { signal });
@@ -54,7 +54,7 @@ export const collectionProcedures = {
     },
     "list",
   ),
-  "collection.entries": defineRead(
+  "collection.entries": defineQuery(
     v.object({ name, prefix: v.optional(v.string()), start: v.optional(v.string()) }),
     async ({ name, ...range }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
@@ -66,7 +66,7 @@ export const collectionProcedures = {
       return { entries, next: page.next };
     },
   ),
-  "collection.entry": defineRead(
+  "collection.entry": defineQuery(
     v.object({ name, key }),
     async ({ name, key }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
@@ -78,7 +78,7 @@ export const collectionProcedures = {
       return { entry: { ...found, value, json: shown === undefined ? json : undefined } };
     },
   ),
-  "collection.set": defineChange(
+  "collection.set": defineMutation(
     v.object({
       name,
       key,
@@ -91,7 +91,7 @@ export const collectionProcedures = {
       return { isChanged: (await writeEntries(opened, [entry], { signal })) > 0 };
     },
   ),
-  "collection.delete": defineChange(
+  "collection.delete": defineMutation(
     v.object({ name, key }),
     async ({ name, key }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
@@ -99,7 +99,7 @@ export const collectionProcedures = {
     },
   ),
   /** It also drops a queue or an event log. */
-  "collection.drop": defineChange(v.object({ name }), async ({ name }, { node, signal }) => ({
+  "collection.drop": defineMutation(v.object({ name }), async ({ name }, { node, signal }) => ({
     isChanged: await node.data.drop(name, { signal }),
   })),
 };

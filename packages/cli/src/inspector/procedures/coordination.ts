@@ -1,16 +1,16 @@
 import { listSchedules, type ScheduleInfo } from "@mosaik/store";
 import { endLeases, listLocks } from "@mosaik/store/tools";
 import * as v from "valibot";
-import { defineChange, defineRead } from "../procedure.ts";
+import { defineMutation, defineQuery } from "../procedure.ts";
 
 /** The most schedules in one answer. A search finds the others. */
 const schedulesMax = 1_000;
 
 /** Locks, elections and schedules. */
 export const coordinationProcedures = {
-  "lock.list": defineRead(v.object({}), (_, { node, signal }) => listLocks(node.data, { signal })),
+  "lock.list": defineQuery(v.object({}), (_, { node, signal }) => listLocks(node.data, { signal })),
   /** The fencing token names the holder that the operator has seen, so that its successor is never hit. */
-  "lock.endLease": defineChange(
+  "lock.endLease": defineMutation(
     v.object({
       kind: v.picklist(["lock", "election", "schedule"]),
       name: v.string(),
@@ -20,7 +20,7 @@ export const coordinationProcedures = {
       isEnded: (await endLeases(node.data, holder, { signal })) > 0,
     }),
   ),
-  "schedule.list": defineRead(
+  "schedule.list": defineQuery(
     v.object({ search: v.string() }),
     async ({ search }, { node, signal }) => {
       const schedules: ScheduleInfo[] = [];

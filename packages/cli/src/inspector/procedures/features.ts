@@ -1,12 +1,12 @@
 import { listSchedules } from "@mosaik/store";
 import { listLocks } from "@mosaik/store/tools";
 import * as v from "valibot";
-import { defineRead } from "../procedure.ts";
+import { defineQuery } from "../procedure.ts";
 import { hasEntries } from "./collections.ts";
 
 /** Which kinds of stored data the network has, so that the navigation lists only their screens. */
 export const featureProcedures = {
-  "data.features": defineRead(
+  "data.features": defineQuery(
     v.object({}),
     async (_, { node, signal }) => {
       const [collections, { locks }, firstSchedule] = await Promise.all([

@@ -4,7 +4,7 @@ import type { JobStep } from "mosaik/advanced";
 import { signalsOf } from "mosaik/internal";
 import * as v from "valibot";
 import { parseErrorChain } from "../error-chain.ts";
-import { defineChange, defineRead } from "../procedure.ts";
+import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { openQueue } from "./queues.ts";
 
@@ -23,7 +23,7 @@ const place = { queue: v.string(), id: v.string() };
 /** Single jobs, and what can be done to them. */
 export const jobProcedures = {
   /** Returns `null` if the queue has no such job. */
-  "job.get": defineRead(v.object(place), async ({ queue: name, id }, context) => {
+  "job.get": defineQuery(v.object(place), async ({ queue: name, id }, context) => {
     const options = { signal: context.signal };
     const queue = await openQueue(context, name);
     const [job, attempts, log, steps] = await Promise.all([
@@ -68,7 +68,7 @@ export const jobProcedures = {
     };
   }),
 
-  "job.value": defineRead(
+  "job.value": defineQuery(
     v.object({ ...place, part: v.picklist(["value", "result", "progress"]) }),
     async ({ queue, id, part }, context) => {
       const job = await (await openQueue(context, queue)).get(id, { signal: context.signal });
@@ -77,7 +77,7 @@ export const jobProcedures = {
     },
   ),
 
-  "job.steps": defineRead(
+  "job.steps": defineQuery(
     v.object({
       ...place,
       earlier: v.boolean(),
@@ -97,13 +97,13 @@ export const jobProcedures = {
   ),
 
   /** Returns false if the job is no longer in a state that allows the change. */
-  "job.change": defineChange(
+  "job.change": defineMutation(
     v.object({ ...place, change: v.picklist(["retry", "promote", "cancel", "remove"]) }),
     async ({ queue, id, change }, context) =>
       (await openQueue(context, queue))[change](id, { signal: context.signal }),
   ),
 
-  "job.restart": defineChange(
+  "job.restart": defineMutation(
     v.object({ ...place, fromStep: v.optional(v.string()) }),
     async ({ queue, id, fromStep }, context) => {
       const options = { fromStep, signal: context.signal };
@@ -112,7 +112,7 @@ export const jobProcedures = {
   ),
 
   /** `value` is JSON or superjson, and is empty for a signal without a value. */
-  "job.signal": defineChange(
+  "job.signal": defineMutation(
     v.object({ ...place, name: v.string(), value: v.string() }),
     async ({ queue, id, name, value }, context) => {
       const parsed = parseSignalValue(value);

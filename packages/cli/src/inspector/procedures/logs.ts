@@ -1,7 +1,7 @@
 import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/tools";
 import { listCollections, openLogByName } from "@mosaik/store/tools";
 import * as v from "valibot";
-import { defineChange, defineRead } from "../procedure.ts";
+import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 
 /** The most event logs and consumer groups in one answer. */
@@ -21,7 +21,7 @@ type LogRow = Pick<CollectionReport, "name" | "bytes"> & NonNullable<CollectionR
 /** Event logs, their events and their consumer groups. Dead letters are the failed jobs of the queue `LOG#GROUP`. */
 export const logProcedures = {
   /** All event logs and consumer groups, or only one log and its groups. */
-  "log.list": defineRead(
+  "log.list": defineQuery(
     v.object({ log: v.optional(log) }),
     async (only, { node, signal }) => {
       const logs: LogRow[] = [];
@@ -39,7 +39,7 @@ export const logProcedures = {
     "list",
   ),
   /** A page of events, newest first. It begins at the offset `last`, or else at the end of the log. */
-  "log.events": defineRead(
+  "log.events": defineQuery(
     v.object({ log, last: v.optional(offset) }),
     async ({ log, last = Number.POSITIVE_INFINITY }, { node, signal }) => {
       const handle = await openLogByName(node.data, log, { signal });
@@ -59,7 +59,7 @@ export const logProcedures = {
     },
   ),
   /** The whole value of one event, unless the retention has removed it. */
-  "log.event": defineRead(v.object({ log, offset }), async ({ log, offset }, { node, signal }) => {
+  "log.event": defineQuery(v.object({ log, offset }), async ({ log, offset }, { node, signal }) => {
     const handle = await openLogByName(node.data, log, { signal });
     const reading = { start: { offset }, follow: false, onGap: () => {}, signal };
     for await (const event of handle.read(reading)) {
@@ -68,7 +68,7 @@ export const logProcedures = {
     }
     return { value: undefined };
   }),
-  "log.moveGroup": defineChange(
+  "log.moveGroup": defineMutation(
     v.object({
       log,
       group,
@@ -81,7 +81,7 @@ export const logProcedures = {
       await handle.group(group).move(start, { discardDeadLetters, signal });
     },
   ),
-  "log.deleteGroup": defineChange(
+  "log.deleteGroup": defineMutation(
     v.object({ log, group }),
     async ({ log, group }, { node, signal }) => {
       const handle = await openLogByName(node.data, log, { signal });

@@ -1,17 +1,27 @@
 import { CatalogEntrySection, CatalogSection, DismissAction } from "@mosaik/discovery";
 import { GroupLogSection, StepDownAction } from "@mosaik/groups";
-import { PublishAction, StreamSampleSection } from "@mosaik/streams";
 import { isId, type PeerId } from "@mosaik/primitives";
-import { type DiagnosticsClient, LogNamespacesAction, LogsSection } from "@mosaik/transport/advanced";
+import { PublishAction, StreamSampleSection } from "@mosaik/streams";
+import {
+  type DiagnosticsClient,
+  LogNamespacesAction,
+  LogsSection,
+} from "@mosaik/transport/advanced";
 import * as v from "valibot";
-import { defineChange, defineRead, type ProcedureContext } from "../procedure.ts";
+import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 
 /** The page validates values and the inspected node validates queries, so the server passes on both as they are. */
 const anything = v.unknown();
 
 // Only what the screens offer is passed on. The server's node may be an operator, and a user of the page must not
 // download a backup or restore one with a handmade request.
-const sections = [CatalogEntrySection, CatalogSection, GroupLogSection, LogsSection, StreamSampleSection];
+const sections = [
+  CatalogEntrySection,
+  CatalogSection,
+  GroupLogSection,
+  LogsSection,
+  StreamSampleSection,
+];
 const actions = [DismissAction, LogNamespacesAction, PublishAction, StepDownAction];
 const nameOf = (each: { readonly name: string }): string => each.name;
 
@@ -42,7 +52,7 @@ async function withInspection(
 
 /** The diagnostics of single nodes. Each node decides what to allow by the identity and tickets of the server's node. */
 export const nodeProcedures = {
-  "node.read": defineRead(
+  "node.read": defineQuery(
     v.object({ ...target, name: v.picklist(sections.map(nameOf)), query: v.optional(anything) }),
     ({ peer, name, version, query }, context) => {
       const section = { name, version, value: anything, query: anything, isContent: false };
@@ -51,7 +61,7 @@ export const nodeProcedures = {
     },
     "none",
   ),
-  "node.act": defineChange(
+  "node.act": defineMutation(
     v.object({ ...target, name: v.picklist(actions.map(nameOf)), input: v.optional(anything) }),
     ({ peer, name, version, input }, context) => {
       const action = { name, version, input: anything, output: anything };

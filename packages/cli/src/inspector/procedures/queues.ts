@@ -1,10 +1,9 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { listCollections, type NamedQueue, openQueueByName } from "@mosaik/store/tools";
-import type { JobState } from "mosaik/advanced";
-import type { QueueMinute } from "mosaik/advanced";
+import type { JobState, QueueMinute } from "mosaik/advanced";
 import * as v from "valibot";
 import { summarizeError } from "../error-chain.ts";
-import { defineChange, defineRead, type ProcedureContext } from "../procedure.ts";
+import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 
 /** The most queues and consumer groups that are listed. */
@@ -46,7 +45,7 @@ export function openQueue({ node, signal }: ProcedureContext, name: string): Pro
 
 /** The job queues, and what can be done to a queue as a whole. */
 export const queueProcedures = {
-  "queues.list": defineRead(
+  "queues.list": defineQuery(
     v.object({ minutes }),
     async ({ minutes }, context) => {
       const { queues, consumerGroups, isCut } = await listQueues(context);
@@ -64,7 +63,7 @@ export const queueProcedures = {
   ),
 
   /** The commonest failures of the queues and consumer groups that have the most. */
-  "queues.failures": defineRead(v.object({}), async (_, context) => {
+  "queues.failures": defineQuery(v.object({}), async (_, context) => {
     const troubled = (await listQueues(context)).all
       .filter(({ counts }) => counts.failed + counts.delayed > 0)
       .sort((a, b) => b.counts.failed - a.counts.failed);
@@ -76,7 +75,7 @@ export const queueProcedures = {
     }));
   }),
 
-  "queue.get": defineRead(
+  "queue.get": defineQuery(
     v.object({ queue: v.string(), minutes }),
     async (input, context) => {
       const { signal } = context;
@@ -92,11 +91,11 @@ export const queueProcedures = {
     "list",
   ),
 
-  "queue.failures": defineRead(v.object({ queue: v.string() }), async ({ queue }, context) =>
+  "queue.failures": defineQuery(v.object({ queue: v.string() }), async ({ queue }, context) =>
     readFailures(await openQueue(context, queue), context.signal),
   ),
 
-  "queue.jobs": defineRead(
+  "queue.jobs": defineQuery(
     v.object({
       queue: v.string(),
       filter: v.union([
@@ -127,7 +126,7 @@ export const queueProcedures = {
     },
   ),
 
-  "queue.setMode": defineChange(
+  "queue.setMode": defineMutation(
     v.object({ queue: v.string(), change: v.picklist(["pause", "resume"]) }),
     async ({ queue, change }, context) =>
       (await openQueue(context, queue))[change]({ signal: context.signal }),
@@ -138,7 +137,7 @@ export const queueProcedures = {
    * `cursor` until there is none. Jobs that have failed after `untilMs` are left alone, so a job that fails again at
    * once is not retried for ever.
    */
-  "queue.retryFailed": defineChange(
+  "queue.retryFailed": defineMutation(
     v.object({ ...deadLetters, untilMs: v.number(), cursor }),
     async ({ queue: name, failure, untilMs, cursor }, context) => {
       const { signal } = context;
@@ -161,7 +160,7 @@ export const queueProcedures = {
   ),
 
   /** Passes a filter instead of ids, so that a job which someone retries meanwhile is not removed. */
-  "queue.removeFailed": defineChange(v.object(deadLetters), async ({ queue, failure }, context) =>
+  "queue.removeFailed": defineMutation(v.object(deadLetters), async ({ queue, failure }, context) =>
     (await openQueue(context, queue)).removeMany(filterOf(failure), { signal: context.signal }),
   ),
 };
