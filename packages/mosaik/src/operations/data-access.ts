@@ -24,10 +24,18 @@ export interface DataAccess {
  * @throws `NOT_ALLOWED` if the tool may not even list the data, and `UNAVAILABLE` if no data node is running.
  */
 export async function dataAccessOf(
-  node: { readonly discovery: Discovery; readonly diagnostics: DiagnosticsService; readonly data: Keyspace },
+  node: {
+    readonly discovery: Discovery;
+    readonly diagnostics: DiagnosticsService;
+    readonly data: Keyspace;
+  },
   { key, signal }: { readonly key?: string | undefined; readonly signal?: AbortSignal | undefined },
 ): Promise<DataAccess> {
-  const dataNodes = node.discovery.catalog.value.offering(dataNodeOffer.kind, dataNodeOffer.id);
+  const catalog = node.discovery.catalog.value;
+  // An application that mounts the inspector may be a data node itself. It holds the data, and is its own operator.
+  if (catalog.me.offers.get(dataNodeOffer.kind)?.has(dataNodeOffer.id))
+    return { mayRead: true, mayAct: true };
+  const dataNodes = catalog.offering(dataNodeOffer.kind, dataNodeOffer.id);
   if (dataNodes.length === 0)
     throw new MosaikError("UNAVAILABLE", "the network has no running data node");
   const answered = new AbortController();
