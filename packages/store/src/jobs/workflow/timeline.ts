@@ -67,7 +67,7 @@ export async function readTimeline(
 }
 
 /** The name under which a record is listed. A signal that no wait has received has only the name of its definition. */
-export function timelineName(key: Key, { signals }: StepRecord): string {
+function timelineName(key: Key, { signals }: StepRecord): string {
   const name = decodeKey(key);
   return typeof name === "string" ? name : signals.join("");
 }

@@ -49,7 +49,7 @@ export type StepState =
   | "unreceived";
 
 /** All states of records. */
-export const stepStates: readonly StepState[] = [
+const stepStates: readonly StepState[] = [
   "waiting",
   "completed",
   "failed",
