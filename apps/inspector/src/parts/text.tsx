@@ -5,21 +5,6 @@ export function SafeText({ text, max }: { readonly text: string; readonly max?: 
   return <bdi class="safe-text">{sanitize(text, max)}</bdi>;
 }
 
-/** A text of several lines, such as a stack. Each line is sanitised by itself, so that the breaks survive. */
-export function TextLines({ text }: { readonly text: string }) {
-  return (
-    <>
-      {text.split("\n", 100).map((line, at) => (
-        <div key={at}>
-          <code>
-            <SafeText text={line} max={4_096} />
-          </code>
-        </div>
-      ))}
-    </>
-  );
-}
-
 /** A shortened id with the full id as its tooltip, and a copy button. */
 export function Id({ id, letters = 8 }: { readonly id: string; readonly letters?: number }) {
   const copy = (): void => void navigator.clipboard.writeText(id).catch(() => {});

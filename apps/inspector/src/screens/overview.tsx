@@ -25,6 +25,7 @@ import { QueueLink } from "./queues/links.tsx";
 import { CommonFailures, ConsumerGroupTable, QueueTable } from "./queues/queue-list.tsx";
 
 const eventsShown = 8;
+const queuesShown = 12;
 
 /** The overview of the network: the verdict and the problems, and then a part for each feature that is in use. */
 export function Overview() {
@@ -46,7 +47,7 @@ export function Overview() {
       {listing.error && <DataStatus of={listing} />}
       {queues.length > 0 && <ActivityCharts queues={queues} />}
       {queues.length + consumerGroups.length > 0 && <CommonFailures />}
-      {queues.length > 0 && <QueueTable queues={queues} />}
+      {queues.length > 0 && <BusiestQueues queues={queues} />}
       {consumerGroups.length > 0 && <ConsumerGroupTable groups={consumerGroups} />}
       <Figures />
       <div class="columns">
@@ -61,6 +62,25 @@ export function Overview() {
         <RecentEvents />
       </div>
     </ScreenFrame>
+  );
+}
+
+/** The queues with the most dead letters, and then those with the longest wait and the most jobs. */
+function BusiestQueues({ queues }: Parameters<typeof QueueTable>[0]) {
+  const busiest = queues.toSorted(
+    (a, b) =>
+      b.counts.failed - a.counts.failed || b.oldestWaitingMs - a.oldestWaitingMs || b.size - a.size,
+  );
+  return (
+    <section class="part" aria-labelledby="queues">
+      <header class="part-head">
+        <h2 id="queues">Queues</h2>
+        {queues.length > queuesShown && (
+          <Link screen="queues">See all {formatCount(queues.length)}</Link>
+        )}
+      </header>
+      <QueueTable queues={busiest.slice(0, queuesShown)} />
+    </section>
   );
 }
 
@@ -110,7 +130,7 @@ function PlaceLink({ subject }: Pick<Problem, "subject">) {
         </Link>
       );
     case "data":
-      return <Link screen="data">See the collections</Link>;
+      return <Link screen="storage">See the storage</Link>;
     case "group":
       return (
         <Link screen="groups" to={to}>

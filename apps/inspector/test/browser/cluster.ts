@@ -33,11 +33,8 @@ const Forecast = defineFunction("weather.forecast", {
   output: z.number(),
   errors: { TooFar: z.object({ days: z.number() }) },
 });
-// Each queue gets one job that fails. All test files share this network and run in any order, so
-// the job in "chores" is there to be retried, and the job in "repairs" must stay failed.
-const queues = ["chores", "repairs"].map((name) =>
-  defineQueue(name, { schema: z.string(), retry: { attempts: 1 } }),
-);
+// All test files share this network and run in any order, so the job of this queue must stay failed.
+const Repairs = defineQueue("repairs", { schema: z.string(), retry: { attempts: 1 } });
 const Ledger = defineMachine("ledger", {
   command: z.object({ add: z.number() }),
   create: () => {
@@ -118,14 +115,11 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     });
   },
   async recorder(node) {
-    for (const definition of queues) {
-      const queue = await open(node, definition);
-      queue.work((_, { attempt }) => {
-        if (attempt === 1) throw new Error("the paint is empty");
-      });
-      await queue.add("the fence", { id: "paint" });
-      await queue.add("the door", { id: "sand", delayMs: 3_600_000 });
-    }
+    const repairs = await open(node, Repairs);
+    repairs.work(() => {
+      throw new Error("the paint is empty");
+    });
+    await repairs.add("the fence", { id: "paint" });
     void each(node.streams.consume(Summaries), () => {});
     node.streams.work(Readings, () => {}, { group: "climate" });
     await (await open(node, Latest)).replica();

@@ -18,7 +18,7 @@ it(`${count(jobs)} failed jobs are grouped, searched and retried, and each is re
   });
   await refused.waitFor();
   await page
-    .getByRole("link", { name: `${count(withoutPrice)} jobs RangeError: row # has no price` })
+    .getByRole("link", { name: `${count(withoutPrice)} jobs RangeError: row … has no price` })
     .waitFor();
 
   const search = page.getByRole("searchbox", { name: "Find a job by its id" });

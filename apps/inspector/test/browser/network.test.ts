@@ -29,35 +29,17 @@ describe("what happens in the network", () => {
     await page.context().close();
   });
 
-  it("a failed job is shown with its error, and completes after it was sent back", async () => {
-    const { page, faults } = await network.join("?s=data");
-    await page.getByRole("link", { name: "chores" }).click();
-    await page.getByText("Error: the paint is empty").waitFor();
-    await page.getByRole("button", { name: "Retry failed jobs" }).click();
-    await page.getByRole("button", { name: /^Yes, / }).click();
-    await page.getByRole("status").filter({ hasText: "1 sent back" }).waitFor();
-    await page.getByRole("combobox", { name: "In the state" }).selectOption("completed");
-    await page.getByRole("cell", { name: "paint" }).first().waitFor();
-    expect(faults).toEqual([]);
-    await page.context().close();
-  });
-
-  it("a job is found by its id, shown with the stack of its error, and another job is cancelled", async () => {
-    const { page, faults } = await network.join("?s=queues");
-    await page.getByRole("link", { name: "repairs" }).click();
-    const search = page.getByRole("textbox", { name: "Ids that start with" });
-    await search.fill("pai");
-    await page.getByRole("button", { name: "paint" }).click();
-    const detail = page.getByRole("region", { name: /^Job / });
-    await detail
+  it("a job is shown with the stack of its error to an onlooker, who cannot change it", async () => {
+    const { page, faults } = await network.join("?s=queues&sel=repairs&job=paint", "onlooker");
+    const why = page.getByRole("region", { name: "Why it failed" });
+    await why.getByText("Stack", { exact: true }).click();
+    await why
+      .locator(".frames")
       .getByText(/cluster\.ts/)
       .first()
       .waitFor();
-    await search.fill("sa");
-    await page.getByRole("button", { name: "sand" }).click();
-    await detail.getByRole("button", { name: "Cancel job" }).click();
-    await page.getByRole("button", { name: /^Yes, / }).click();
-    await detail.getByText("It is cancelled").waitFor();
+    for (const name of ["Retry job", "Remove job"])
+      expect(await page.getByRole("button", { name }).isDisabled()).toBe(true);
     expect(faults).toEqual([]);
     await page.context().close();
   });

@@ -4,6 +4,7 @@
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
+  createLogger,
   createNode,
   defineEventLog,
   defineQueue,
@@ -32,9 +33,10 @@ const Payments = defineEventLog("payments", { schema: z.number() });
 const Approval = defineSignal("approval", { schema: z.boolean() });
 
 /** The services that are down. The command `mend` brings one back. */
-const broken = new Set(["smtp", "catalog", "ledger"]);
+const broken = new Set(["smtp", "catalog", "ledger", "carrier"]);
 
-function refused(address: string): Error {
+/** Returns the error of a request that nobody answers. */
+function post(address: string): Error {
   return new TypeError("fetch failed", { cause: new Error(`connect ECONNREFUSED ${address}`) });
 }
 
@@ -43,7 +45,7 @@ async function chargeCard({ card, cents }: z.infer<typeof Order>, run: JobRun) {
   await sleep(200);
   if (card !== "0002") return { receipt: "R-4815", cents };
   run.log("the gateway did not answer");
-  throw new Error("the card could not be charged", { cause: refused("10.0.4.12:443") });
+  throw new Error("the card could not be charged", { cause: post("10.0.4.12:443") });
 }
 
 async function fulfil(order: z.infer<typeof Order>, run: JobRun): Promise<void> {
@@ -69,13 +71,13 @@ function sendMail({ to, template }: { to: string; template: string }, run: JobRu
   run.log(`sending ${template} to ${to}`);
   if (template === "recipt") throw new PermanentError('there is no template "recipt"');
   if (to.endsWith(".org") && broken.has("smtp"))
-    throw new Error("the mail was not sent", { cause: refused("10.0.7.3:587") });
+    throw new Error("the mail was not sent", { cause: post("10.0.7.3:587") });
 }
 
 function importRow(row: unknown, run: JobRun): void {
   if (typeof row === "number") {
     if (!broken.has("catalog") && row % 10 !== 0) return;
-    throw row % 10 === 0 ? new RangeError(`row ${row} has no price`) : refused("10.0.9.1:5432");
+    throw row % 10 === 0 ? new RangeError(`row ${row} has no price`) : post("10.0.9.1:5432");
   }
   run.log(row);
   throw new Error(String(row).slice(0, 200), { cause: new Error(String(row).slice(0, 200)) });
@@ -86,7 +88,12 @@ let minutesBehind = Number(process.env["SHOP_MINUTES_BEHIND"] ?? 0);
 const realNow = Date.now;
 Date.now = () => realNow() - minutesBehind * 60_000;
 
-const network = { network: "shop", listen: ["127.0.0.1:0"], authorities: process.argv.slice(2) };
+const network = {
+  log: createLogger(() => {}),
+  network: "shop",
+  listen: ["127.0.0.1:0"],
+  authorities: process.argv.slice(2),
+};
 const dataNode = await createNode({ ...network, tags: ["data", "name=data-1"], data: "memory" });
 const join = (role: string, name: string) =>
   createNode({ ...network, tags: [role, `name=${name}`], seeds: dataNode.addresses, data: false });
@@ -96,8 +103,12 @@ for (const name of ["worker-1", "worker-2"]) {
   (await node.open(Orders)).work(fulfil, { concurrency: 4 });
   (await node.open(Mails)).work(sendMail, { concurrency: 8 });
   (await node.open(Imports)).work(importRow, { concurrency: 256 });
-  (await node.open(Labels)).work((items) => {
-    if (items === "anvil") throw new PermanentError("no carrier takes 80 kg");
+  (await node.open(Labels)).work(async (items, run) => {
+    await run.step("weigh", () => run.log("weighing"));
+    await run.step("book", () => {
+      if (items === "anvil" && broken.has("carrier"))
+        throw new PermanentError("no carrier takes 80 kg");
+    });
     return sleep(600, `a label for the ${items}`);
   });
   (await node.open(Webhooks)).work((url) => {
@@ -159,6 +170,8 @@ const commands: Record<string, (...words: string[]) => unknown> = {
   /** Adds a job that fails, and whose id, value, log and error are a text that is given as a URI component. */
   text: (text = "", times = "1") =>
     imports.add(decodeURIComponent(text).repeat(Number(times)), { id: decodeURIComponent(text) }),
+  pause: () => mails.pause(),
+  resume: () => mails.resume(),
   minute: () => minutesBehind--,
   mend: (service = "") => broken.delete(service),
 };

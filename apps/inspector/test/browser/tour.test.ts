@@ -42,8 +42,9 @@ const stops: readonly Stop[] = [
   at("h", "schedules", "cleanup", "Europe/Berlin"),
   at("k", "collections", "latest"),
   one("latest", "collection", "aggregator-2", "Changes seen", "TTL in seconds"),
-  at("q", "queues", "repairs", "Longest wait", "Schedules"),
-  one("repairs", "queue", "the paint is empty", "Retry failed jobs"),
+  at("q", "queues", "repairs", "Longest wait", "Why jobs fail"),
+  one("repairs", "queue", "the paint is empty", "Retry all failed jobs"),
+  one("paint", "job", "Why it failed", "the fence", "recorder"),
   at("e", "events", "joined the network"),
   at("m", "metrics", "Copy PromQL", "by node"),
 ];

@@ -86,14 +86,26 @@ describe("a workflow", () => {
       /items: Map\(1\) \{ "lamp" => 1 \},\n {2}cents: 4900n,.*placedAt: Date\(20/s,
     );
     expect(await flawsOf(page, "failed-workflow")).toEqual([]);
+
+    await page.getByRole("link", { name: "orders", exact: true }).click();
+    await page.getByRole("link", { name: /^1 job Error: connect/ }).click();
+    await act(page, "Retry all of these");
+    await page
+      .getByText("Retried 0 jobs. Left out 1 that had changed or can only be restarted")
+      .waitFor();
   });
 
-  it("leads to the child with which its failure began", async () => {
+  it("leads to the child with which its failure began, which can be restarted from a step", async () => {
     await shop.tell("order order-9 4242 anvil");
     const page = await shop.open("?s=queues&sel=orders&job=order-9");
     const why = page.getByRole("region", { name: "Why it failed" });
     await why.getByRole("link", { name: /in labels$/ }).click();
     await page.getByRole("link", { name: "order-9 in orders" }).waitFor();
     await why.getByText("PermanentError: no carrier takes 80 kg").first().waitFor();
+    await shop.tell("mend carrier");
+    await page.getByRole("combobox", { name: "Restart from" }).selectOption("book");
+    expect(await act(page, "Restart job")).toContain("discards 1 step: book.");
+    await untilState(page, "completed");
+    expect(await rows(page, "Log", /weighing/).count()).toBe(1);
   });
 });

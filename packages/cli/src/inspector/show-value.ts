@@ -6,7 +6,7 @@ export interface ShownValue {
 }
 
 /** An object or a list stays on one line if that line has at most this many characters. */
-const lineLengthMax = 56;
+const lineLengthMax = 40;
 /** Deeper levels are left out, so that no value can overflow the stack. */
 const depthMax = 32;
 

@@ -1,9 +1,8 @@
 import { useSignal } from "@preact/signals";
 import { formatSpan } from "mosaik/internal";
-import { formatCount, formatTick, formatZone } from "../../parts/format.ts";
+import { formatCount, formatCountOf, formatTick, formatZone } from "../../parts/format.ts";
 import { route, setScreenState } from "../../shell/route.ts";
 import type { OutputOf } from "../../shell/server.ts";
-import { counted } from "./links.tsx";
 import "../../styles/queues.css";
 
 /** What a queue has done lately. */
@@ -81,7 +80,7 @@ export function ActivityCharts(props: {
       field: "failedAttempts",
       figure: formatCount(bar?.failedAttempts ?? total("failedAttempts")),
       unit: "failed attempts",
-      note: counted(bar?.failed ?? total("failed"), "dead letter"),
+      note: formatCountOf(bar?.failed ?? total("failed"), "dead letter"),
     },
   ] as const;
   const point = ({ currentTarget, clientX }: PointerEvent & { currentTarget: Element }): void => {
@@ -131,6 +130,11 @@ export function ActivityCharts(props: {
           </figure>
         );
       })}
+      {activities.length < queues.length && (
+        <p class="hint">
+          The charts cover {activities.length} of {formatCountOf(queues.length, "queue")}.
+        </p>
+      )}
     </div>
   );
 }

@@ -2,10 +2,9 @@ import { signal, useSignal } from "@preact/signals";
 import type { FailureGroup } from "mosaik/advanced";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton } from "../../parts/action-button.tsx";
-import { formatCount } from "../../parts/format.ts";
+import { formatCount, formatCountOf } from "../../parts/format.ts";
 import { change, whyReadOnly } from "../../shell/server.ts";
-import { FailureRow } from "./failure-row.tsx";
-import { counted } from "./links.tsx";
+import { FailureRow, patternOf } from "./failure-row.tsx";
 
 /** The groups of failures that are listed until the reader asks for all. */
 const groupsShown = 6;
@@ -49,7 +48,7 @@ export function FailureGroups({ queue, groups, chosen }: DeadLetters) {
       </ul>
       {shown.length < groups.length && (
         <button type="button" onClick={showAll}>
-          Show {counted(groups.length - shown.length, "rarer error")}
+          Show {formatCountOf(groups.length - shown.length, "rarer error")}
         </button>
       )}
     </div>
@@ -97,7 +96,9 @@ export function BulkProgress({ queue }: { readonly queue: string }) {
     <div class={`notice bulk ${error === undefined ? "" : "error"}`}>
       <span role="status">
         Retried {formatCount(retried)}
-        {state === "done" ? ` job${retried === 1 ? "" : "s"}.` : ` of ${counted(total, "job")}.`}
+        {state === "done"
+          ? ` job${retried === 1 ? "" : "s"}.`
+          : ` of ${formatCountOf(total, "job")}.`}
         {leftOut > 0 &&
           ` Left out ${formatCount(leftOut)} that had changed or can only be restarted.`}
         {state === "stopped" &&
@@ -115,11 +116,13 @@ export function BulkProgress({ queue }: { readonly queue: string }) {
 function selectionOf({ groups, chosen }: DeadLetters) {
   const selected = chosen ? [chosen] : groups;
   const total = selected.reduce((sum, { jobs }) => sum + jobs, 0);
-  const error = chosen ? ` with the error “${sanitize(chosen.cause ?? chosen.error, 100)}”` : "";
+  const error = chosen
+    ? ` with the error “${sanitize(patternOf(chosen.cause ?? chosen.error), 100)}”`
+    : "";
   return {
     total,
     untilMs: Math.max(...selected.map(({ lastAtMs }) => lastAtMs)),
-    described: `${counted(total, "failed job")}${error}`,
+    described: `${formatCountOf(total, "failed job")}${error}`,
   };
 }
 

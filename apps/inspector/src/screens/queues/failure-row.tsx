@@ -1,8 +1,13 @@
 import type { FailureGroup } from "mosaik/advanced";
-import { formatAge, formatDateTime } from "../../parts/format.ts";
+import { formatAge, formatCountOf, formatDateTime } from "../../parts/format.ts";
 import { SafeText } from "../../parts/text.tsx";
 import { clock } from "../../shell/app.ts";
-import { counted, QueueLink } from "./links.tsx";
+import { QueueLink } from "./links.tsx";
+
+/** A group writes `#` for each word that may differ from job to job, which would look like a part of the message. */
+export function patternOf(error: string): string {
+  return error.replace(/#(?!\w)/g, "…");
+}
 
 /** The dead letters that share an error, with the root cause first. It links to those jobs. */
 export function FailureRow(props: {
@@ -16,12 +21,12 @@ export function FailureRow(props: {
   return (
     <li>
       <QueueLink queue={queue} show={{ tab: "failed", failure: id }} current={isChosen}>
-        <strong class="size">{counted(jobs, "job")}</strong>
+        <strong class="size">{formatCountOf(jobs, "job")}</strong>
         <span class="cause">
-          <SafeText text={cause ?? error} max={300} />
+          <SafeText text={patternOf(cause ?? error)} max={300} />
           {cause !== undefined && (
             <small>
-              thrown as <SafeText text={error} max={300} />
+              thrown as <SafeText text={patternOf(error)} max={300} />
             </small>
           )}
         </span>

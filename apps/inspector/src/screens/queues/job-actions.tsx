@@ -1,9 +1,10 @@
 import { useSignal } from "@preact/signals";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
+import { formatCountOf } from "../../parts/format.ts";
 import { go } from "../../shell/route.ts";
 import { change, type InputOf, type OutputOf, whyReadOnly } from "../../shell/server.ts";
-import { counted, type JobPlace } from "./links.tsx";
+import type { JobPlace } from "./links.tsx";
 
 type Job = NonNullable<OutputOf<"job.get">>;
 
@@ -67,7 +68,7 @@ export function JobDangerZone({ place, job }: Props) {
         <ActionButton
           key="remove"
           label="Remove job"
-          discards={`the job with its value, attempts and log${stepCount > 0 ? `, and its ${counted(stepCount, "step")}` : ""}`}
+          discards={`the job with its value, attempts and log${stepCount > 0 ? `, and its ${formatCountOf(stepCount, "step")}` : ""}`}
           disabledBecause={whyReadOnly.value}
           run={remove}
         />
@@ -100,7 +101,7 @@ function RestartJob({ place, job: { restart, mustRestart } }: Props) {
     <ActionButton
       label="Restart job"
       question="The discarded steps run again with new idempotency keys, so a payment among them is made again."
-      discards={count === 0 ? "its progress" : `${counted(count, "step")}: ${listed}`}
+      discards={count === 0 ? "its progress" : `${formatCountOf(count, "step")}: ${listed}`}
       disabledBecause={whyReadOnly.value}
       run={async () => ((await change("job.restart", { ...place, fromStep })) ? "" : tooLate)}
     >

@@ -1,6 +1,6 @@
 import { useSignal } from "@preact/signals";
 import { sanitize } from "../../model/sanitize.ts";
-import { formatClock, formatCount } from "../../parts/format.ts";
+import { formatClock, formatCount, formatCountOf } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { Time } from "../../parts/time.tsx";
@@ -10,7 +10,7 @@ import type { OutputOf } from "../../shell/server.ts";
 import { DataStatus } from "../data/states.tsx";
 import { ErrorView, firstLine, Message } from "./errors.tsx";
 import { HelpJob, hasEnded, JobDangerZone } from "./job-actions.tsx";
-import { counted, JobLink, type JobPlace, QueueLink, State } from "./links.tsx";
+import { JobLink, type JobPlace, QueueLink, State } from "./links.tsx";
 import { ListLink } from "./queue.tsx";
 import { Signals } from "./signals.tsx";
 import { formatDuration, Timeline } from "./timeline.tsx";
@@ -45,6 +45,17 @@ export function JobScreen(place: JobPlace) {
         <>
           <Facts job={job} />
           <Why job={job} />
+          {job.endingAs !== undefined && (
+            <p class="notice warning">
+              It is running its compensations, and will then be {job.endingAs}.
+            </p>
+          )}
+          {job.mustRestart && (
+            <p class="notice">
+              It cannot be retried, because its steps were undone or discarded. It can only be
+              restarted.
+            </p>
+          )}
           {(job.stepCount > 0 || job.restarts !== undefined) && (
             <Timeline
               {...place}
@@ -76,8 +87,7 @@ export function JobScreen(place: JobPlace) {
 }
 
 function Facts({ job }: { readonly job: Job }) {
-  const { state, atMs, key, priority, parent, restarts, postponements, endingAs, mustRestart } =
-    job;
+  const { state, atMs, key, priority, parent, restarts, postponements } = job;
   const facts = [
     [
       state === "delayed" ? "Due" : hasEnded(job) ? "Ended" : "Since",
@@ -86,32 +96,21 @@ function Facts({ job }: { readonly job: Job }) {
     ["Key", key !== undefined && <SafeText key="key" text={key} max={256} />],
     ["Parent", parent !== undefined && <JobLink key="parent" {...parent} />],
     ["Priority", priority !== 0 && formatCount(priority)],
-    ["Postponed", postponements > 0 && counted(postponements, "time")],
-    ["Restarted", restarts !== undefined && counted(restarts, "time")],
+    ["Postponed", postponements > 0 && formatCountOf(postponements, "time")],
+    ["Restarted", restarts !== undefined && formatCountOf(restarts, "time")],
   ] as const;
   return (
-    <>
-      <dl class="job-facts">
-        {facts.map(
-          ([name, fact]) =>
-            fact && (
-              <div key={name}>
-                <dt>{name}</dt>
-                <dd>{fact}</dd>
-              </div>
-            ),
-        )}
-      </dl>
-      {endingAs !== undefined && (
-        <p class="notice warning">It is running its compensations, and will then be {endingAs}.</p>
+    <dl class="job-facts">
+      {facts.map(
+        ([name, fact]) =>
+          fact && (
+            <div key={name}>
+              <dt>{name}</dt>
+              <dd>{fact}</dd>
+            </div>
+          ),
       )}
-      {mustRestart && (
-        <p class="notice">
-          It cannot be retried, because its steps were undone or discarded. It can only be
-          restarted.
-        </p>
-      )}
-    </>
+    </dl>
   );
 }
 
@@ -205,7 +204,9 @@ function Log({ log: { lines, dropped } }: Pick<Job, "log">) {
   return (
     <section class="card part" aria-labelledby="log">
       <h2 id="log">Log</h2>
-      {dropped > 0 && <p class="hint">{counted(dropped, "line")} did not fit into the log.</p>}
+      {dropped > 0 && (
+        <p class="hint">{formatCountOf(dropped, "line")} did not fit into the log.</p>
+      )}
       <ol class="job-log" aria-labelledby="log" tabIndex={0}>
         {lines.map(({ atMs, attempt, text }, at) => (
           <li

@@ -1,5 +1,4 @@
 import type { ComponentChildren } from "preact";
-import { formatCount } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { SafeText } from "../../parts/text.tsx";
 
@@ -44,9 +43,4 @@ export function JobLink({
 /** The state of a job, a step, an attempt or a queue, in its colour. */
 export function State({ of }: { readonly of: string }) {
   return <span class={`standing is-${of}`}>{of}</span>;
-}
-
-/** Formats a count with its noun: `1 job`, `1,200 jobs`. */
-export function counted(count: number, noun: string): string {
-  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 }

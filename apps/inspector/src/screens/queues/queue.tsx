@@ -10,7 +10,7 @@ import {
   textColumn,
   troubleColumn,
 } from "../../parts/data-table.tsx";
-import { formatCount, formatDateTime } from "../../parts/format.ts";
+import { formatCount, formatCountOf, formatDateTime } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
@@ -22,7 +22,7 @@ import { DataStatus } from "../data/states.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./activity.tsx";
 import { BulkProgress, FailureGroups, RemoveAll, RetryAll } from "./dead-letters.tsx";
 import { JobList } from "./job-list.tsx";
-import { counted, JobLink, QueueLink, State } from "./links.tsx";
+import { JobLink, QueueLink, State } from "./links.tsx";
 
 type Report = OutputOf<"queue.get">;
 type Tab = JobState | "workers" | "schedules";
@@ -187,7 +187,7 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
         {!queue.includes("#") && (
           <ActionButton
             label="Drop this queue"
-            discards={`the queue with its ${counted(jobCount, "job")} and ${counted(counts.schedules, "schedule")}`}
+            discards={`the queue with its ${formatCountOf(jobCount, "job")} and ${formatCountOf(counts.schedules, "schedule")}`}
             disabledBecause={whyReadOnly.value}
             run={() => change("collection.drop", { name: queue }).then(() => go("queues"))}
           />
@@ -296,7 +296,7 @@ function Schedules({ schedules, isCut }: Report["schedules"]) {
         keyOf={({ name }) => name}
       />
       {isCut && (
-        <p class="hint">Only the first {counted(schedules.length, "schedule")} are listed.</p>
+        <p class="hint">Only the first {formatCountOf(schedules.length, "schedule")} are listed.</p>
       )}
     </div>
   );

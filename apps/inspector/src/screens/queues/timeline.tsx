@@ -105,7 +105,8 @@ export function Timeline(
 
 /** Formats a duration that may be shorter than a second. */
 export function formatDuration(ms: number): string {
-  return ms < 1_000 ? `${Math.round(ms)} ms` : formatSpan(ms);
+  if (ms < 1_000) return `${Math.round(ms)} ms`;
+  return ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : formatSpan(ms);
 }
 
 /** What a step waits for, and what has come of it. */
