@@ -660,7 +660,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", logText)
         .option("--from <position>", "first, latest or an offset (default: first)", parsePosition)
         .option("--follow", "keep printing new events (Ctrl-C to stop)")
-        .action(run(async () => (await import("./log/show.ts")).readLog)),
+        .action(run(async () => (await import("./log/show.ts")).printLogEvents)),
       command("append", acting, "append an event; only its readers check it against the schema")
         .argument("<name>", logText)
         .argument("<value>", "value of the event as JSON")

@@ -67,7 +67,7 @@ export async function showLog(
 }
 
 /** Prints the events of a log up to its present end, or until it is interrupted. */
-export async function readLog(
+export async function printLogEvents(
   environment: Environment,
   name: string,
   options: InspectFlags & {
