@@ -5,7 +5,7 @@ import { Store } from "../../../engine/store.ts";
 import { counterKey, type Key } from "../../../engine/table.ts";
 import { WritableTable } from "../../../engine/tables.ts";
 import { numbers } from "../../test/setup.ts";
-import { JobIndex } from "../operations/job-index.ts";
+import { JobIndex, readIndexBackwards } from "../operations/job-index.ts";
 
 /** The ids have different lengths, so a page holds a few keys, and some keys are larger than a page. */
 function keyOf(rank: number, order: number): Key {
@@ -39,6 +39,12 @@ it("an index reads like a sorted set, whatever is added and removed together", (
         expect(index.read({}, 100)).toEqual(sorted);
         expect(index.read({ start }, limit)).toEqual(
           sorted.filter((key) => key >= start).slice(0, limit),
+        );
+        expect(readIndexBackwards(table, { start: "w", end: start }, limit)).toEqual(
+          sorted
+            .filter((key) => key < start)
+            .reverse()
+            .slice(0, limit),
         );
       }
       for (const key of model) index.remove(key);
