@@ -18,7 +18,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/transport/webrtc", 66],
     ["@mosaik/transport/browser", 4],
     ["@mosaik/transport/memory", 7],
-    ["@mosaik/discovery", 50],
+    ["@mosaik/discovery", 51],
     ["@mosaik/streams", 69],
     ["@mosaik/streams/topics", 48],
     ["@mosaik/functions", 43],
@@ -69,9 +69,13 @@ describe("bundled for browsers", () => {
       module.includes("/screens/"),
     );
     expect(later.map((module) => module.replace(/.*\/screens\//, "")).sort()).toEqual([
-      "data.tsx",
+      "data/collections.tsx",
+      "data/locks.tsx",
+      "data/logs.tsx",
+      "data/schedules.tsx",
+      "data/storage.tsx",
       "metrics/metrics.tsx",
-      "queues.tsx",
+      "queues/queues.tsx",
       "stream-detail.tsx",
       "topology/topology.tsx",
     ]);

@@ -43,7 +43,7 @@ export function RoleMark({ role }: { readonly role: string }) {
 }
 
 /** The mark of a peer. */
-export function PeerMark({ peer }: { readonly peer: Peer | undefined }) {
+function PeerMark({ peer }: { readonly peer: Peer | undefined }) {
   return <RoleMark role={roleOf(peer)} />;
 }
 

@@ -24,7 +24,7 @@ export interface Diagram {
 }
 
 /** The key of the box in which an end is drawn. */
-export function boxKeyOf(end: End): string {
+function boxKeyOf(end: End): string {
   return end.kind === "node" ? `node ${end.box}` : end.id;
 }
 

@@ -60,7 +60,7 @@ export interface Flow {
 }
 
 /** The name of a node's program: its role, or else its name without the number of the instance, or else its script. */
-export function programOf(peer: Peer | undefined): string {
+function programOf(peer: Peer | undefined): string {
   const role = roleOf(peer);
   if (role !== "node") return role;
   const tags = tagsOf(peer);
