@@ -7,7 +7,7 @@ import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { notice, Printer } from "../../output/printer.ts";
-import { openQueue } from "./show.ts";
+import { reachQueue } from "./show.ts";
 
 /** The most discarded steps that a restart prints. */
 const discardedMax = 256;
@@ -28,7 +28,7 @@ const listOf = (ids: readonly string[]): string =>
 export function changeJobs(change: keyof typeof jobChanges) {
   return (environment: Environment, name: string, ids: readonly string[], options: ActFlags) =>
     withNode(environment, options, async (session) => {
-      const queue = await openQueue(environment, options, session, name, "act");
+      const queue = await reachQueue(environment, options, session, name, "act");
       if (change === "remove")
         await confirm(environment, options, `remove ${countOf(ids.length)} from '${name}'?`);
       // Each of the many writes has a time limit of its own.
@@ -89,7 +89,7 @@ async function applyChange(
 export function changeMode(change: keyof typeof modes) {
   return (environment: Environment, name: string, options: ActFlags) =>
     withNode(environment, options, async (session) => {
-      const queue = await openQueue(environment, options, session, name, "act");
+      const queue = await reachQueue(environment, options, session, name, "act");
       await queue[change]({ signal: session.deadline });
       const mode = modes[change];
       const printer = new Printer(environment, options);
@@ -107,7 +107,7 @@ export async function restartFailedJob(
   const { fromStep } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const queue = await openQueue(environment, options, session, name, "act");
+    const queue = await reachQueue(environment, options, session, name, "act");
     const steps =
       fromStep === undefined ? "all steps" : `the step '${fromStep}' and the later ones`;
     const question = `discard ${steps} of the job '${id}', and run them again with new idempotency keys?`;
@@ -162,7 +162,7 @@ export async function addJobToQueue(
   const value = parseTypedValue(text);
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const queue = await openQueue(environment, options, session, name, "act");
+    const queue = await reachQueue(environment, options, session, name, "act");
     const { key, priority, delay: delayMs } = options;
     const job = { id: options.id, key, priority, delayMs, signal: session.deadline };
     const { id, isNew } = await queue.add(value, job);
@@ -185,7 +185,7 @@ export async function sendSignal(
   const value = text === undefined ? undefined : parseTypedValue(text);
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const queue = await openQueue(environment, options, session, name, "act");
+    const queue = await reachQueue(environment, options, session, name, "act");
     // They are read first, so that the command cannot fail once the signal is sent.
     const awaited = await awaitedSignals(queue, id, session.deadline);
     if (!(await queue.signal(id, signal, value, { signal: session.deadline }))) {

@@ -8,7 +8,7 @@ import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { type Column, factLines, formatDuration, layOut, Printer } from "../../output/printer.ts";
 import type { Line, Style } from "../../terminal/text.ts";
-import { type AnyJob, firstLineOf, jobFacts, openQueue } from "./show.ts";
+import { type AnyJob, firstLineOf, jobFacts, reachQueue } from "./show.ts";
 
 /** Prints one job with its attempts, its signals, the timeline of its steps, its log and its last error. */
 export async function showJob(
@@ -20,7 +20,7 @@ export async function showJob(
   const { earlier = false } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const queue = await openQueue(environment, options, session, name, "read");
+    const queue = await reachQueue(environment, options, session, name, "read");
     const wait = { signal: session.deadline };
     const [job, attempts, steps, log] = await Promise.all([
       queue.get(id, wait),

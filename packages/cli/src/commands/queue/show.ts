@@ -26,7 +26,7 @@ type QueueRow = QueueStatus["counts"] &
 const jobsDefault = 64;
 
 /** Opens a job queue, or the jobs of a consumer group. @throws `NOT_FOUND`, and the errors of {@link connectToData}. */
-export async function openQueue(
+export async function reachQueue(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<ClientNode>,
@@ -117,7 +117,7 @@ export async function listJobs(
   const { state = "failed", limit = jobsDefault } = options;
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const queue = await openQueue(environment, options, session, name, "read");
+    const queue = await reachQueue(environment, options, session, name, "read");
     const total = (await queue.counts({ signal: session.deadline }))[state];
     const shown: JobFacts[] = [];
     for await (const job of queue.jobs(state, { limit, signal: session.signal }))
