@@ -11,7 +11,8 @@ describe.runIf(isPictured)("the pictures for the README", () => {
   it("show an hour of a shop, with an outage of its mail server", async () => {
     for (let minute = 0; minute < minutes; minute++) {
       const mails = Math.round(150 + 50 * Math.sin(minute / 7) + 25 * Math.sin(minute * 2.3));
-      await shop.tell("minute", `mails ${mails}`, "webhook https://example.com/hook");
+      await shop.tell("minute", `mails ${mails}`);
+      await shop.tell(...Array.from({ length: mails % 7 }, () => "webhook https://example.com/hook"));
       if (minute === 18) await shop.tell("pause");
       if (minute === 27) await shop.tell("resume");
       if (minute > 40 && minute < 52) await shop.tell(`mails ${mails >> 3} example.org`);
@@ -23,7 +24,7 @@ describe.runIf(isPictured)("the pictures for the README", () => {
       "webhook https://partner.example/hook",
     );
     const page = await shop.open();
-    await page.setViewportSize({ width: 1_280, height: 860 });
+    await page.setViewportSize({ width: 1_280, height: 872 });
     await page.getByText("The queue orders has dead letters").waitFor();
     await page.getByRole("link", { name: /^1 job/ }).waitFor();
     const takeBoth = async (name: string): Promise<void> => {
@@ -37,6 +38,7 @@ describe.runIf(isPictured)("the pictures for the README", () => {
     await page.getByRole("link", { name: /^1 job/ }).click();
     await page.getByRole("link", { name: "order-1042" }).click();
     await page.getByText("undo:reserve").first().waitFor();
+    await page.setViewportSize({ width: 1_280, height: 836 });
     await takeBoth("readme-job");
   });
 });
