@@ -119,7 +119,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     repairs.work(() => {
       throw new Error("the paint is empty");
     });
-    await repairs.add("the fence", { id: "paint" });
+    await repairs.add("the fence", { id: "fence" });
     void each(node.streams.consume(Summaries), () => {});
     node.streams.work(Readings, () => {}, { group: "climate" });
     await (await open(node, Latest)).replica();

@@ -33,10 +33,23 @@ it(`${count(jobs)} failed jobs are grouped, searched and retried, and each is re
 
   await shop.tell("mend catalog");
   await refused.click();
+  // The first request is held back, so that the retry is still running when it is stopped.
+  const gate = Promise.withResolvers<void>();
+  await page.route(
+    "**/api/queue.retryFailed",
+    (route) => gate.promise.then(() => route.continue()),
+    { times: 1 },
+  );
   await act(page, "Retry all of these");
   await page.getByRole("progressbar").waitFor();
   expect(await flawsOf(page, "many-jobs")).toEqual([]);
-  await page.getByText(`Retried ${count(jobs - withoutPrice)} jobs.`).waitFor();
+  await page.getByRole("button", { name: "Stop" }).click();
+  gate.resolve();
+  const stopped = await page.getByText(/^Retried [\d,]+ of [\d,]+ jobs\. Stopped\.$/).textContent();
+  const left = jobs - withoutPrice - Number(stopped?.split(" ")[1]?.replace(",", ""));
+  await page.getByRole("link", { name: `${count(left)} jobs Error: connect` }).waitFor();
+  await act(page, "Retry all of these");
+  await page.getByText(`Retried ${count(left)} jobs.`).waitFor();
   await page.getByRole("link", { name: "Waiting 0" }).waitFor();
   await page.getByRole("link", { name: `Failed ${count(withoutPrice)}` }).waitFor();
 });

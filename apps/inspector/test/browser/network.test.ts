@@ -30,7 +30,7 @@ describe("what happens in the network", () => {
   });
 
   it("a job is shown with the stack of its error to an onlooker, who cannot change it", async () => {
-    const { page, faults } = await network.join("?s=queues&sel=repairs&job=paint", "onlooker");
+    const { page, faults } = await network.join("?s=queues&sel=repairs&job=fence", "onlooker");
     const why = page.getByRole("region", { name: "Why it failed" });
     await why.getByText("Stack", { exact: true }).click();
     await why
@@ -75,7 +75,7 @@ describe("what happens in the network", () => {
     const { page, faults } = await network.join("?s=topology");
     await page.getByRole("link", { name: "sensor-1" }).first().click();
     const why = page.getByRole("region", { name: "Why is it not connected?" });
-    await why.getByRole("combobox").selectOption({ label: "sensor-2" });
+    await why.getByRole("combobox").selectOption({ label: "sensor-3" });
     await why.getByRole("listitem").first().waitFor();
     expect(faults).toEqual([]);
     await page.context().close();

@@ -44,7 +44,7 @@ const stops: readonly Stop[] = [
   one("latest", "collection", "aggregator-2", "Changes seen", "TTL in seconds"),
   at("q", "queues", "repairs", "Longest wait", "Why jobs fail"),
   one("repairs", "queue", "the paint is empty", "Retry all failed jobs"),
-  one("paint", "job", "Why it failed", "the fence", "recorder"),
+  one("fence", "job", "Why it failed", "the fence", "recorder"),
   at("e", "events", "joined the network"),
   at("m", "metrics", "Copy PromQL", "by node"),
 ];

@@ -80,7 +80,7 @@ export function ActivityCharts(props: {
       field: "failedAttempts",
       figure: formatCount(bar?.failedAttempts ?? total("failedAttempts")),
       unit: "failed attempts",
-      note: formatCountOf(bar?.failed ?? total("failed"), "dead letter"),
+      note: `${formatCount(bar?.failed ?? total("failed"))} for good`,
     },
   ] as const;
   const point = ({ currentTarget, clientX }: PointerEvent & { currentTarget: Element }): void => {

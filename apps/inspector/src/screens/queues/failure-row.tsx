@@ -18,6 +18,7 @@ export function FailureRow(props: {
 }) {
   const { queue, group, namesQueue, isChosen = false } = props;
   const { id, error, cause, jobs, lastAtMs } = group;
+  const age = formatAge(lastAtMs, clock.value);
   return (
     <li>
       <QueueLink queue={queue} show={{ tab: "failed", failure: id }} current={isChosen}>
@@ -36,7 +37,7 @@ export function FailureRow(props: {
           </span>
         )}
         <small class="last" title={formatDateTime(lastAtMs)}>
-          last {formatAge(lastAtMs, clock.value).replace(/^now$/, "just now")}
+          {age === "now" ? "just now" : `last ${age}`}
         </small>
       </QueueLink>
     </li>

@@ -3,9 +3,9 @@ import { parseValue } from "@mosaik/store";
 import type { JobStep } from "mosaik/advanced";
 import { signalsOf } from "mosaik/internal";
 import * as v from "valibot";
-import { parseErrorChain } from "../error-chain.ts";
+import { type ErrorChain, parseErrorChain } from "../error-chain.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
-import { showValue } from "../show-value.ts";
+import { type ShownValue, showValue } from "../show-value.ts";
 import { openQueue } from "./queues.ts";
 
 /** The most characters of a value that the page keeps reading, and of a value that the user has asked to see in full. */
@@ -17,6 +17,12 @@ const stepsPerPage = 100;
 /** The latest signals that are listed, and the latest steps from which a restart is offered. */
 const signalsMax = 100;
 const restartPointsMax = 200;
+
+/** A step with its result as text, and its error taken apart. */
+export interface ShownStep extends Omit<JobStep, "result" | "error"> {
+  readonly result: ShownValue | undefined;
+  readonly error: ErrorChain | undefined;
+}
 
 const place = { queue: v.string(), id: v.string() };
 
@@ -87,11 +93,13 @@ export const jobProcedures = {
       const options = { earlier, signal: context.signal };
       const all = await (await openQueue(context, queue)).steps(id, options);
       const end = start + stepsPerPage;
-      const steps = all.slice(start, end).map((step) => ({
-        ...step,
-        result: showStepValue(step.result),
-        error: step.error ? parseErrorChain(step.error) : undefined,
-      }));
+      const steps = all.slice(start, end).map(
+        (step): ShownStep => ({
+          ...step,
+          result: showStepValue(step.result),
+          error: step.error ? parseErrorChain(step.error) : undefined,
+        }),
+      );
       return { steps, total: all.length, next: end < all.length ? end : undefined };
     },
   ),
