@@ -10,7 +10,7 @@ export interface TestPage {
 }
 
 /** An open feed. */
-export interface TestFeed extends Disposable {
+interface TestFeed extends Disposable {
   readonly headers: Headers;
   /** All messages that have been read so far. */
   readonly heard: readonly FeedMessage[];

@@ -38,9 +38,11 @@ describe("a page that looks into a network", () => {
       await page.keyboard.press("g");
       await page.keyboard.press(letter);
     };
-    // The code of these two screens is loaded when they are first shown, which needs the network.
+    // The code of these screens is loaded when they are first shown, which needs the network.
     await visit("k");
-    await page.getByText("Collections, queues and event logs").first().waitFor();
+    await page.getByRole("heading", { name: "Collections" }).waitFor();
+    await visit("l");
+    await page.getByText("No event logs").waitFor();
     await visit("m");
     await page.getByText("Copy PromQL").first().waitFor();
     await visit("o");

@@ -13,7 +13,9 @@ const screens = [
   { letter: "g", none: "No groups" },
   { letter: "s", none: "No streams" },
   { letter: "d", none: "No data nodes" },
-  { letter: "q", none: "No queues" },
+  { letter: "q", none: "No data nodes" },
+  { letter: "k", none: "No data nodes" },
+  { letter: "l", none: "No data nodes" },
   { letter: "e", none: "No events" },
   { letter: "m", none: "No metrics" },
 ] as const;

@@ -231,6 +231,7 @@ describe("a lock", () => {
 
 it("schedules show their zone and their next run", async () => {
   const reports = await worker.open(defineQueue("reports", { schema: v.string() }));
+  await reports.add("sales");
   await reports.schedule("nightly", "0 3 * * *", "sales", { timeZone: "Europe/Berlin" });
   const page = await open("");
   await link(page, "Schedules g h").click();
@@ -238,6 +239,7 @@ it("schedules show their zone and their next run", async () => {
   await expectWellMade(page, "schedules");
   await link(page, "Storage g d").click();
   await row(page, /data-1 leader ready memory only/).waitFor();
+  await row(page, /reports queue/).waitFor();
   await expectWellMade(page, "storage");
 });
 

@@ -1,5 +1,5 @@
 /** One of the errors that a job has stored as text. */
-export interface ChainedError {
+interface ChainedError {
   /** Whether it was thrown, is the cause of an earlier error, or is a member of an `AggregateError`. */
   readonly relation: "thrown" | "cause" | "member";
   /** Its name and its message, which may have several lines. */

@@ -145,7 +145,7 @@ function Entries({ collection: { name, kind, size } }: { readonly collection: Co
     return { ...entry, seen: remember(history.current, entry.key ?? "", entry.value?.text ?? "") };
   });
   return (
-    <section class="stack" aria-labelledby="entries">
+    <section class="stack stored" aria-labelledby="entries">
       <header class="screen-head">
         <h2 id="entries">Entries</h2>
         {hasKeys(kind) && kind !== "list" && (

@@ -17,7 +17,7 @@ export function Collections() {
 }
 
 const columns: readonly Column<Collection>[] = [
-  nameColumn("Collection", "data"),
+  nameColumn("Collection", () => "data"),
   textColumn("kind", "Kind", ({ kind, limit }) => (limit?.evicts ? `${kind} (cache)` : kind)),
   countColumn("size", "Entries", ({ size }) => size),
   countColumn("bytes", "Size", ({ bytes }) => bytes, formatBytes),

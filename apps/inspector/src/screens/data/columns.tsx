@@ -4,14 +4,17 @@ import { SafeText } from "../../parts/text.tsx";
 import { Time } from "../../parts/time.tsx";
 
 /** A column of names, each of which leads to the details on a screen. */
-export function nameColumn(title: string, screen: string): Column<{ readonly name: string }> {
+export function nameColumn<Row extends { readonly name: string }>(
+  title: string,
+  screenOf: (row: Row) => string,
+): Column<Row> {
   return {
     name: "name",
     title,
     by: ({ name }) => name,
-    cell: ({ name }) => (
-      <Link screen={screen} to={{ selected: name }}>
-        <SafeText text={name} max={60} />
+    cell: (row) => (
+      <Link screen={screenOf(row)} to={{ selected: row.name }}>
+        <SafeText text={row.name} max={60} />
       </Link>
     ),
   };

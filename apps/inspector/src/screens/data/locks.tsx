@@ -16,7 +16,7 @@ import { DataStatus } from "./states.tsx";
 type Lock = OutputOf<"lock.list">["locks"][number];
 
 const columns: readonly Column<Lock>[] = [
-  nameColumn("Name", "locks"),
+  nameColumn("Name", () => "locks"),
   textColumn("kind", "Kind", ({ kind }) => kind),
   {
     name: "holder",
@@ -70,13 +70,15 @@ export function Locks() {
         </Empty>
       )}
       {rows.length > 0 && (
-        <DataTable
-          name="locks"
-          caption="Table of locks"
-          columns={columns}
-          rows={rows}
-          keyOf={({ kind, name }) => `${kind} ${name}`}
-        />
+        <div class="stored">
+          <DataTable
+            name="locks"
+            caption="Table of locks"
+            columns={columns}
+            rows={rows}
+            keyOf={({ kind, name }) => `${kind} ${name}`}
+          />
+        </div>
       )}
       {total > locks.length && (
         <p class="hint">

@@ -52,7 +52,7 @@ export function LogEvents({ log }: { readonly log: string }) {
     valueColumn,
   ];
   return (
-    <section class="stack log-events" aria-labelledby="log-events">
+    <section class="stack stored" aria-labelledby="log-events">
       <header class="screen-head">
         <h2 id="log-events">Events, newest first</h2>
         <div class="tools">

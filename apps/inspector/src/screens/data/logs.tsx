@@ -32,7 +32,7 @@ function formatRetention({ retain: { forMs, bytes } }: Log): string {
 }
 
 const columns: readonly Column<Log>[] = [
-  nameColumn("Event log", "logs"),
+  nameColumn("Event log", () => "logs"),
   countColumn("events", "Events", eventsIn),
   countColumn("bytes", "Size", ({ bytes }) => bytes, formatBytes),
   countColumn("groups", "Groups", ({ groups }) => groups),

@@ -5,8 +5,11 @@ import { formatBytes } from "../../parts/format.ts";
 import { Link, peerColumn } from "../../parts/peer.tsx";
 import { ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
+import { useRead } from "../../parts/use-read.ts";
 import { view } from "../../shell/app.ts";
-import { NoDataNodes } from "./states.tsx";
+import type { OutputOf } from "../../shell/server.ts";
+import { nameColumn } from "./columns.tsx";
+import { DataStatus, NoDataNodes } from "./states.tsx";
 
 /** The data nodes as they describe themselves, which also works while they serve no requests. */
 export function Storage() {
@@ -40,6 +43,7 @@ export function Storage() {
         rows={dataNodes}
         keyOf={(row) => row.peer}
       />
+      {best.problem === undefined && <Largest />}
     </ScreenFrame>
   );
 }
@@ -72,3 +76,37 @@ const dataNodeColumns: readonly Column<DataNode>[] = [
   countColumn("clients", "Clients", ({ clients }) => clients),
   countColumn("watches", "Watches", ({ watches }) => watches),
 ];
+
+type Stored = OutputOf<"data.largest">[number];
+
+function screenOf({ kind }: Stored): string {
+  if (kind === "event-log") return "logs";
+  return kind === "queue" || kind === "consumer-group" ? "queues" : "data";
+}
+
+const largestColumns: readonly Column<Stored>[] = [
+  nameColumn("Name", screenOf),
+  textColumn("kind", "Kind", ({ kind }) => kind),
+  countColumn("bytes", "Size", ({ bytes }) => bytes, formatBytes),
+];
+
+/** What takes up the quota, with links to where it can be removed. */
+function Largest() {
+  const largest = useRead("data.largest", {}, { everyMs: 5_000 });
+  if (largest.value?.length === 0) return null;
+  return (
+    <section class="stack" aria-labelledby="largest">
+      <h2 id="largest">What takes the most room</h2>
+      <DataStatus of={largest} />
+      {largest.value && (
+        <DataTable
+          name="largest"
+          caption="Table of the largest collections, queues and event logs"
+          columns={largestColumns}
+          rows={largest.value}
+          keyOf={({ name }) => name}
+        />
+      )}
+    </section>
+  );
+}
