@@ -19,6 +19,7 @@ import { joinParts } from "../../../store/src/engine/commands.ts";
 import {
   catalogCollection,
   createCollection,
+  dropCollection,
 } from "../../../store/src/engine/common-operations.ts";
 import type { CollectionRef } from "../../../store/src/engine/operation.ts";
 import { encodeWrite } from "../../../store/src/engine/requests.ts";
@@ -98,6 +99,15 @@ test("a listing has the status of only those queues that the node may read", () 
     expect(reports?.queue).toMatchObject({ mode: "running" });
     expect(await missing(describeCollection(data, "emails"))).toBe("read:queue:emails");
     expect(await missing(endLeases(data, { kind: "lock", name: "invoice" }))).toBe("operate:node");
+  }));
+
+test("an operator neither changes mosaik's own collections nor holds locks", () =>
+  withDataNode(async ({ client }) => {
+    const operator = await client("operate:node");
+    const run = (one: Call) => missing(operator.data.client.run(one));
+    expect(await run(call(locksCollection, dropCollection, null))).toBe("keep:data");
+    expect(await run(call(leasesCollection, dropCollection, null))).toBe("keep:data");
+    expect(await missing(operator.lock("invoice"))).toBe("hold:lock:invoice");
   }));
 
 describe("a node that may only read a map", () => {
