@@ -22,13 +22,15 @@ export interface InvokeOptions {
   readonly columns?: number;
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
-  readonly input?: string;
+  readonly input?: string | AsyncIterable<string>;
   readonly signal?: AbortSignal;
   /** Interrupts the command once its output matches, with SIGINT (default) or SIGTERM. */
   readonly until?: RegExp;
   readonly by?: "SIGINT" | "SIGTERM";
   /** Called with everything that is written to stdout. */
   readonly onOut?: (text: string) => void;
+  /** Called with everything that is written to stderr. */
+  readonly onErr?: (text: string) => void;
   /** Nodes that it shares with other commands. Default: it starts its own. */
   readonly nodes?: KeptNodes;
 }
@@ -56,9 +58,11 @@ export async function invoke(
     options.onOut?.(text);
     if (until?.test(out.text())) stop.abort(end);
   });
-  const err = sink(options.columns);
+  const err = sink(options.columns, options.onErr);
   const environment: Environment = {
-    stdin: Readable.from(options.input === undefined ? [] : [Buffer.from(options.input)]),
+    stdin: Readable.from(
+      typeof options.input === "string" ? [Buffer.from(options.input)] : (options.input ?? []),
+    ),
     stdout: out.stream,
     stderr: err.stream,
     env: { XDG_CONFIG_HOME: emptyFolder, MOSAIK_MDNS: "off", ...options.env },

@@ -54,7 +54,8 @@ export type Opened = {
  * `node.open`, it writes nothing, so it neither creates anything nor changes a limit or a retention.
  *
  * The handle accepts every key and value, and reads a value that it cannot decode as an `OpaqueValue`. It does not
- * enforce what only the definition knows: the schema, a capacity, or a default deadline.
+ * enforce what only the definition knows: the schema, a capacity, or a default deadline. Like any handle, it
+ * creates what it writes to if that has been dropped, so open the name again for each change.
  *
  * @throws `NOT_FOUND` if nothing has this name, and `NOT_ALLOWED` if this node may neither read it nor list the data.
  * @example

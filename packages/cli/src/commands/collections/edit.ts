@@ -105,7 +105,7 @@ export async function importEntries(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");
-    const opened = await openCollection(session, name);
+    await openCollection(session, name); // A wrong name is refused before any input arrives.
     let written = 0;
     let expired = 0;
     try {
@@ -113,6 +113,8 @@ export async function importEntries(
         createInterface({ input: environment.stdin }),
         () => expired++,
       )) {
+        // A write would create the collection again, without its limit, if it has been dropped in the meantime.
+        const opened = await openCollection(session, name);
         const entries =
           opened.kind === "list" ? batch.map(({ key: _index, ...entry }) => entry) : batch;
         written += await writeEntries(opened, entries, { signal: session.deadline });

@@ -1,5 +1,5 @@
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
-import { onAbort } from "@mosaik/primitives";
+import { isMosaikError, onAbort } from "@mosaik/primitives";
 import { type EntryReport, readEntries, valueText } from "@mosaik/store/tools";
 import { behindDashes, type InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -161,13 +161,14 @@ export async function watchCollection(
       if (exitCode !== 0) notice(environment, options, `${command[0]} exited with ${exitCode}`);
     };
     let before = new Map<string | undefined, EntryReport>();
-    for (;;) {
-      const page = await readEntries(opened, {
-        key,
-        prefix: options.prefix,
-        limit: pageEntries,
-        signal,
+    const query = { key, prefix: options.prefix, limit: pageEntries, signal };
+    for (; ; await pause(pollMs, signal)) {
+      const page = await readEntries(opened, query).catch((error: unknown) => {
+        // The client has waited for the data nodes for ten seconds. A watch outlasts a longer outage too.
+        if (!isMosaikError(error) || !error.retryable) throw error;
+        notice(environment, options, `still watching, but ${error.message}`);
       });
+      if (page === undefined) continue;
       // An entry that no longer fits into the page would look as if it had been deleted.
       if (page.next !== undefined) {
         const message = `cannot watch more than ${pageEntries} entries, or very large values`;
@@ -179,7 +180,6 @@ export async function watchCollection(
       }
       for (const entry of before.values()) if (!now.has(entry.key)) await handle("delete", entry);
       before = now;
-      await pause(pollMs, signal);
     }
   });
 }
