@@ -110,7 +110,15 @@ export {
   silentMeter,
   teeMeter,
 } from "./meter.ts";
-export { givenName, isNameTag, isTool, nodeName, processTag, withoutHost } from "./node-name.ts";
+export {
+  givenName,
+  isNameTag,
+  isTool,
+  nodeName,
+  processTag,
+  toolTag,
+  withoutHost,
+} from "./node-name.ts";
 export { microtasks, OncePerTurn } from "./once-per-turn.ts";
 export {
   checkDefineArguments,

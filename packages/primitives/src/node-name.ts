@@ -27,11 +27,15 @@ export function nodeName(tags: Iterable<string>, peer: string): string | undefin
 }
 
 /**
- * True for the tags of a tool, such as a command or an inspector. Tools come and go and only visit a network, so they
- * make no events and no problems, and are not counted as its nodes. Being a tool grants no rights.
+ * The tag of a tool, such as a command or an inspector. Tools only visit a network, so they make no events and no
+ * problems, and are not counted as its nodes. The tag grants no rights. It is not a plain word such as `inspector`,
+ * because an application might choose that word for a role, and would never hear that such a node has crashed.
  */
+export const toolTag = "mosaik=tool";
+
+/** True if the tags of a node include {@link toolTag}. */
 export function isTool(tags: Iterable<string>): boolean {
-  return [...tags].some((tag) => tag === "cli" || tag === "inspector");
+  return [...tags].includes(toolTag);
 }
 
 /** True for a tag that {@link nodeName} reads. */

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { resolve } from "node:path";
-import { every } from "@mosaik/primitives";
+import { every, toolTag } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import type { ActFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -28,8 +28,8 @@ export async function inspect(environment: Environment, options: InspectorOption
   const folder = options.page === undefined ? pageFolder() : resolve(environment.cwd, options.page);
   const port = options.port === undefined ? portDefault : portOf(options.port);
   const key = await readKeyOf(environment, options);
-  // Without this tag, the node would count as a member of the network that it only watches.
-  const tag = [...new Set(["inspector", ...(options.tag ?? [])])];
+  // Without the tag of a tool, the node would count as a member of the network that it only watches.
+  const tag = [...new Set(["inspector", toolTag, ...(options.tag ?? [])])];
   await withCustomNode(environment, { ...options, tag }, startCliNode, async ({ node, signal }) => {
     await using server = await serveInspector(node, { folder: () => folder, port, key });
     const url = server.oneTimeUrl();

@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import { Deadline, isTool, type Logger } from "@mosaik/primitives";
+import { Deadline, type Logger, toolTag } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { type KeyspaceServices, keyspaceClient } from "@mosaik/store";
 import {
@@ -92,8 +92,8 @@ export async function baseInit(
     ...admission,
     network: name,
     seeds,
-    // A command that only visits stays a tool, even in a pod whose MOSAIK_TAGS describe its application.
-    tags: tag === undefined || !(isListening || isTool(tag)) ? [...(tag ?? []), "cli"] : tag,
+    // A command that only visits stays a tool, even in a pod whose MOSAIK_TAG describes its application.
+    tags: isListening && tag !== undefined ? tag : [...new Set([...(tag ?? ["cli"]), toolTag])],
     ...(secret === undefined ? {} : { secret }),
     log: logs === "json" ? jsonLog(levelOf(verbose)) : namedLog(shownWarnings, verbose),
     transport:

@@ -2,6 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { defineMachine, GroupKey, groups, groupTimings } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import type { GroupId, PeerId } from "@mosaik/primitives";
+import { toolTag } from "@mosaik/primitives";
 import { defineStream, type Producer, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
 import type { NetworkHealth } from "mosaik/operations";
@@ -79,7 +80,7 @@ export class Plant extends SimulatedNetwork {
       "archive",
     ];
     for (const name of names) await this.boot(name);
-    const reader = await this.start(services(), { tags: ["cli"] });
+    const reader = await this.start(services(), { tags: [toolTag] });
     const watch = watchNetwork(reader, { clock: reader.clock });
     const look = (): void => {
       if (reader.closing.aborted) return;

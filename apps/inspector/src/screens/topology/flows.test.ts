@@ -1,3 +1,4 @@
+import { toolTag } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import type { Fact } from "../../model/fact.ts";
 import { applyFacts, emptySnapshot } from "../../model/snapshot.ts";
@@ -100,7 +101,10 @@ it("a filter keeps both ends of the channels that match", () => {
 });
 
 it("a tool is not drawn, although it is a client that adds jobs", () => {
-  const view = viewOf(node("me", ["inspector"]), client("me", [{ name: "orders", added: 1 }]));
+  const view = viewOf(
+    node("me", ["inspector", toolTag]),
+    client("me", [{ name: "orders", added: 1 }]),
+  );
   expect([...messageFlows(view), ...storageFlows(view)]).toEqual([]);
 });
 

@@ -1,4 +1,5 @@
 import type { GroupMembership } from "@mosaik/groups";
+import { toolTag } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../snapshot/observed-node.ts";
@@ -154,9 +155,9 @@ test("a node with a default name is replaced by the same script on any host", ()
 });
 
 test("commands and inspectors come and go without a problem", () => {
-  const disappeared = { x: { tags: ["cli"], offers: {}, at: now } };
+  const disappeared = { x: { tags: [toolTag], offers: {}, at: now } };
   const slow = { waitingItems: 32 };
-  const watcher = { ...consumer("reader-1", "readings"), tags: ["cli"] };
+  const watcher = { ...consumer("reader-1", "readings"), tags: [toolTag] };
   expect(titles(assess([{ ...producer("a", "readings", slow), disappeared }, watcher]))).toEqual(
     [],
   );
@@ -183,7 +184,7 @@ test("a lost quorum names who is missing and what to do, once", () => {
 
 test.each([1, 3])("a reader that reaches none of %i nodes blames none of them", (count) => {
   const silent = trio.slice(0, count).map((name) => node(name, { access: "silent" }));
-  const reader = node("reader", { ...gone("aggregator-1"), tags: ["cli"] });
+  const reader = node("reader", { ...gone("aggregator-1"), tags: [toolTag] });
   for (const health of [assess(silent), assess([reader, ...silent.slice(1)])]) {
     expect(titles(health)).toEqual(["No node can be reached from here"]);
     expect(health.summary).toBe("State unknown: no node can be reached from here");

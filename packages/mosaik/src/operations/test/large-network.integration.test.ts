@@ -1,4 +1,5 @@
 import { discovery } from "@mosaik/discovery";
+import { toolTag } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import { watchNetwork } from "mosaik/operations";
 import { expect, test } from "vitest";
@@ -8,7 +9,7 @@ test("all nodes of a large network count, also those whose diagnostics are not r
   const network = new SimulatedNetwork();
   await network.run(async () => {
     const services = () => ({ discovery: discovery(), diagnostics: diagnostics() });
-    const reader = await network.start(services(), { tags: ["cli"] });
+    const reader = await network.start(services(), { tags: [toolTag] });
     for (let count = 0; count < 70; count++) await network.start(services(), { tags: ["sensor"] });
     const { catalog } = reader.discovery;
     await network.until(() => catalog.value.peers.size === 70, 60_000);

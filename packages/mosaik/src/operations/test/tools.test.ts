@@ -1,4 +1,5 @@
 import { discovery } from "@mosaik/discovery";
+import { toolTag } from "@mosaik/primitives";
 import { defineStream, streams } from "@mosaik/streams";
 import { diagnostics } from "@mosaik/transport";
 import { watchNetwork } from "mosaik/operations";
@@ -37,30 +38,29 @@ async function visit(tag: string, end: "leave" | "crash") {
   return { ...seen, events: [...seen.events] };
 }
 
-test.each([
-  ["cli", "leave"],
-  ["cli", "crash"],
-  ["inspector", "crash"],
-] as const)(
-  "a tool tagged %s makes no events and no problems, if it ends with a %s",
-  async (tag, end) => {
-    expect(await visit(tag, end)).toEqual({ events: [], problems: [] });
+test.each(["leave", "crash"] as const)(
+  "a tool makes no events and no problems, if it ends with a %s",
+  async (end) => {
+    expect(await visit(toolTag, end)).toEqual({ events: [], problems: [] });
   },
 );
 
-test("any other node makes events, and its crash is a problem", async () => {
-  const { events, problems } = await visit("worker", "crash");
-  expect(events).toEqual(
-    expect.arrayContaining([
-      "connection.opened",
-      "peer.discovered",
-      "stream.subscribed",
-      "connection.closed",
-      "peer.departed",
-    ]),
-  );
-  expect(problems).not.toEqual([]);
-});
+test.each(["worker", "inspector", "cli"])(
+  "a node with the role %s makes events, and its crash is a problem",
+  async (role) => {
+    const { events, problems } = await visit(role, "crash");
+    expect(events).toEqual(
+      expect.arrayContaining([
+        "connection.opened",
+        "peer.discovered",
+        "stream.subscribed",
+        "connection.closed",
+        "peer.departed",
+      ]),
+    );
+    expect(problems).not.toEqual([]);
+  },
+);
 
 test("a tool that is refused makes an event", async () => {
   const network = new SimulatedNetwork();
@@ -68,7 +68,7 @@ test("a tool that is refused makes an event", async () => {
     const node = await network.start(services(), { secret: "9c41e7a05d3b86f2c0178e5fb6d2a394" });
     const own = await node.diagnostics.inspect(node.peer);
     const tool = await network.start(services(), {
-      tags: ["cli"],
+      tags: [toolTag],
       secret: "5fb6d2a3949c41e7a05d3b86f2c0178e",
     });
     for await (const event of own.events({ after: 0 })) {
