@@ -65,6 +65,7 @@ export {
   type SignalOptions,
 } from "./workflow/define-signal.ts";
 export { type JobSignal, signalsOf } from "./workflow/job-signals.ts";
+export type { StepKind, StepState } from "./workflow/operations/step-layout.ts";
 export type {
   ChildJob,
   ChildOptions,
