@@ -37,6 +37,8 @@ for (const file of globSync("packages/*/package.json", { cwd: root })) {
     input[`${name}${entry.slice(1)}`] = join(root, "packages", name, path);
   }
 }
+// The examples that mount the inspector run on Node.js 22 too. They never ask for the files of its page.
+input["cli/inspector"] = join(root, "packages/cli/src/inspector/index.ts");
 for (const program of programs) input[basename(program, ".ts")] = program;
 
 rmSync(folder, { recursive: true, force: true });

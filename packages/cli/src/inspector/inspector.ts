@@ -70,8 +70,9 @@ export interface Inspector<Incoming = Request> extends Disposable {
    * ```ts
    * import { createInspector } from "@mosaik/cli/inspector";
    *
-   * const inspector = createInspector(node, { authorize: () => false });
-   * process.once("SIGTERM", () => inspector.close());
+   * const inspector = createInspector(node, { authorize: () => ({ user: "ann", access: "read" }) });
+   * inspector.close();
+   * console.log((await inspector.fetch(new Request("http://localhost/"))).status); // 503
    * ```
    */
   readonly close: () => void;
@@ -89,12 +90,12 @@ export interface Inspector<Incoming = Request> extends Disposable {
  * ```ts
  * import { createInspector } from "@mosaik/cli/inspector";
  *
- * declare function findUser(request: Request): Promise<{ email: string; isAdmin: boolean } | undefined>;
- *
+ * const admins = await node.open(defineMap("admin-sessions", { schema: z.email() }));
  * const inspector = createInspector(node, {
  *   async authorize(request) {
- *     const user = await findUser(request);
- *     return user?.isAdmin === true && { user: user.email, access: "change" };
+ *     const [, sessionId] = /\bsid=(\w+)/.exec(request.headers.get("cookie") ?? "") ?? [];
+ *     const email = sessionId === undefined ? undefined : await admins.get(sessionId);
+ *     return email !== undefined && { user: email, access: "change" };
  *   },
  * });
  * // Route /admin/jobs and everything below it to inspector.fetch or inspector.handle.
