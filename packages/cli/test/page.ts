@@ -1,10 +1,10 @@
 import { encodeUtf8, superjsonCodec, superjsonText } from "@mosaik/primitives";
-import type { Answer, FeedMessage, FeedRequest } from "../src/inspector/wire.ts";
+import type { CallAnswer, FeedMessage, FeedRequest } from "../src/inspector/wire.ts";
 
 /** A client that talks to the inspector's server as its page does. */
 export interface TestPage {
   /** Calls a procedure, and returns its answer with the HTTP status. */
-  call(name: string, input: unknown): Promise<Answer & { readonly status: number }>;
+  call(name: string, input: unknown): Promise<CallAnswer & { readonly status: number }>;
   /** Opens a feed. It fails if the server refuses that. */
   feed(known?: FeedRequest): Promise<TestFeed>;
 }
@@ -30,7 +30,7 @@ export function pageAt(url: string, headers: Record<string, string> = {}): TestP
   return {
     async call(name, input) {
       const response = await post(name, input);
-      return { status: response.status, ...(parse(await response.text()) as Answer) };
+      return { status: response.status, ...(parse(await response.text()) as CallAnswer) };
     },
     async feed(known = { peers: [], lastEvents: [] }) {
       const stop = new AbortController();

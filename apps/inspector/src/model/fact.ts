@@ -1,6 +1,6 @@
 import type {
   Access,
-  Entry,
+  ShownEntry as Entry,
   FeedMessage,
   NodeEvent,
 } from "../../../../packages/cli/src/inspector/wire.ts";

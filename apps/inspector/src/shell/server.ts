@@ -6,7 +6,7 @@ import type {
   OutputOf,
   ReadName,
 } from "../../../../packages/cli/src/inspector/procedures/index.ts";
-import type { Answer } from "../../../../packages/cli/src/inspector/wire.ts";
+import type { CallAnswer } from "../../../../packages/cli/src/inspector/wire.ts";
 
 export type { ChangeName, InputOf, OutputOf, ReadName };
 
@@ -84,14 +84,18 @@ export async function failureOf(response: Response, codeIfLost: Lost): Promise<M
 }
 
 /** Returns `undefined` if the response is not from the inspector, but from a proxy or the application. */
-async function answerOf(response: Response): Promise<Answer | undefined> {
+async function answerOf(response: Response): Promise<CallAnswer | undefined> {
   const bytes = await response.arrayBuffer().catch(() => new ArrayBuffer(0));
   const decoded = superjsonCodec.decode(new Uint8Array(bytes));
   const isAnswer = decoded.ok && "ok" in Object(decoded.value);
-  return isAnswer ? (decoded.value as Answer) : undefined; // The server and the page are one release.
+  return isAnswer ? (decoded.value as CallAnswer) : undefined; // The server and the page are one release.
 }
 
-function errorOf(answer: Answer | undefined, { type, status }: Response, code: Lost): MosaikError {
+function errorOf(
+  answer: CallAnswer | undefined,
+  { type, status }: Response,
+  code: Lost,
+): MosaikError {
   if (answer?.ok === false) return new MosaikError(answer.code, answer.message);
   if (type === "opaqueredirect" || status === 401 || status === 403) {
     const message =

@@ -39,6 +39,8 @@ describe("a page that looks into a network", () => {
       await page.keyboard.press(letter);
     };
     // The code of these screens is loaded when they are first shown, which needs the network.
+    await visit("t");
+    await page.getByRole("heading", { name: "Topology" }).waitFor();
     await visit("k");
     await page.getByRole("heading", { name: "Collections" }).waitFor();
     await visit("l");

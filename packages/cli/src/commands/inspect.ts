@@ -13,7 +13,7 @@ import { notice, Printer } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
 
 /** Options of `inspect`. */
-export type InspectorOptions = ActFlags & {
+export type InspectCommandOptions = ActFlags & {
   readonly port?: string | undefined;
   readonly open: boolean;
   readonly page?: string | undefined;
@@ -23,7 +23,10 @@ const portDefault = 4_181;
 const acceptLossEveryMs = 1_000;
 
 /** Joins the network like every other command, and serves the inspector until interrupted. */
-export async function inspect(environment: Environment, options: InspectorOptions): Promise<void> {
+export async function inspect(
+  environment: Environment,
+  options: InspectCommandOptions,
+): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   const folder = options.page === undefined ? pageFolder() : resolve(environment.cwd, options.page);
   const port = options.port === undefined ? portDefault : portOf(options.port);
@@ -58,7 +61,7 @@ const openers: Readonly<Record<string, readonly [string, ...string[]]>> = {
   win32: ["cmd", "/c", "start", ""],
 };
 
-function open(environment: Environment, options: InspectorOptions, url: string): void {
+function open(environment: Environment, options: InspectCommandOptions, url: string): void {
   const [program, ...args] = openers[process.platform] ?? ["xdg-open"];
   const child = spawn(program, [...args, url], { stdio: "ignore", detached: true });
   child.once("error", () =>

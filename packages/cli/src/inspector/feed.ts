@@ -3,8 +3,8 @@ import { systemClock } from "@mosaik/primitives/system";
 import { difference, type Plain } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { inspectorLimits } from "./config.ts";
-import type { NetworkState, PeerState } from "./network-state.ts";
-import type { Access, Entry, FeedMessage, FeedRequest, NodeEvent } from "./wire.ts";
+import type { FollowedNetwork, PeerState } from "./followed-network.ts";
+import type { Access, FeedMessage, FeedRequest, NodeEvent, ShownEntry } from "./wire.ts";
 
 /** The schema of the request for a feed. */
 export const FeedRequestSchema: v.GenericSchema<FeedRequest> = v.object({
@@ -23,7 +23,7 @@ export const feedHeaders = {
 
 /** What a feed is made from. */
 export interface FeedInit {
-  readonly state: NetworkState;
+  readonly state: FollowedNetwork;
   readonly request: FeedRequest;
   readonly node: { readonly name: string; readonly peer: string };
   /** False if the user may only read. */
@@ -34,7 +34,7 @@ export interface FeedInit {
 
 /** What a page has been told about a peer. */
 interface Told {
-  entry?: Entry;
+  entry?: ShownEntry;
   access?: Access | undefined;
   readonly sections: Map<string, Plain>;
 }

@@ -13,12 +13,12 @@ import { systemClock } from "@mosaik/primitives/system";
 import { inspectorLimits } from "./config.ts";
 import { DataRights } from "./data-rights.ts";
 import { createFeed, FeedRequestSchema, feedHeaders } from "./feed.ts";
-import { NetworkState } from "./network-state.ts";
+import { FollowedNetwork } from "./followed-network.ts";
 import { readPageFile } from "./page-files.ts";
 import type { InspectorNode, Procedure } from "./procedure.ts";
 import { procedures } from "./procedures/index.ts";
-import { checkSameOrigin, readInput } from "./requests.ts";
-import type { Answer, FeedRequest } from "./wire.ts";
+import { checkSameOrigin, readCallInput } from "./requests.ts";
+import type { CallAnswer, FeedRequest } from "./wire.ts";
 
 /** Someone who may enter the inspector. */
 export interface InspectorUser {
@@ -78,7 +78,7 @@ export class InspectorHandler {
   readonly #closed = new AbortController();
   readonly #closing: Disposable;
   /** It exists only while pages are open, and for a while after that. */
-  #state: NetworkState | undefined;
+  #state: FollowedNetwork | undefined;
   #lingering: Timer | undefined;
   #feeds = 0;
   #calls = 0;
@@ -157,10 +157,13 @@ export class InspectorHandler {
     this.#calls += 1;
     try {
       if (procedure === undefined) {
-        const known = await abortable(readInput(request, parsedBody, FeedRequestSchema), signal);
+        const known = await abortable(
+          readCallInput(request, parsedBody, FeedRequestSchema),
+          signal,
+        );
         return this.#feed(request, visitor, known);
       }
-      const input = await abortable(readInput(request, parsedBody, procedure.input), signal);
+      const input = await abortable(readCallInput(request, parsedBody, procedure.input), signal);
       await this.#rights.check(procedure.needs);
       const running = isChange
         ? this.#change(visitor, name, input, () => this.#run(procedure, input, signal))
@@ -206,7 +209,7 @@ export class InspectorHandler {
       throw new MosaikError("OVERLOADED", message);
     }
     this.#lingering?.cancel();
-    this.#state ??= new NetworkState(this.#node, this.#key, this.log);
+    this.#state ??= new FollowedNetwork(this.#node, this.#key, this.log);
     this.#feeds += 1;
 
     const ended = new AbortController();
@@ -249,7 +252,7 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-function respondWith(status: number, answer: Answer): Response {
+function respondWith(status: number, answer: CallAnswer): Response {
   return respond(status, superjsonText(answer), { "content-type": "application/json" });
 }
 

@@ -1,7 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { inspectorLimits } from "./config.ts";
-import { type Finding, Inspections } from "./inspections.ts";
+import { type InspectionNews, Inspections } from "./inspections.ts";
 
 it("records nothing about a peer that left while it waited for its turn to be inspected", async () => {
   vi.useFakeTimers(); // a failed inspection is retried after a pause
@@ -13,7 +13,7 @@ it("records nothing about a peer that left while it waited for its turn to be in
   const [leaving, last] = ["leaving" as PeerId, "last" as PeerId];
   const answer = Promise.withResolvers<never>();
   const lastIsAsked = Promise.withResolvers<void>();
-  const facts: Finding[] = [];
+  const facts: InspectionNews[] = [];
   const inspections = new Inspections(
     (peer) => {
       if (peer === last) lastIsAsked.resolve();

@@ -6,7 +6,7 @@ import { followed, inspectorLimits } from "./config.ts";
 import type { Access, NodeEvent } from "./wire.ts";
 
 /** What an inspection has found out about its peer. */
-export type Finding =
+export type InspectionNews =
   | { readonly kind: "access"; readonly peer: string; readonly access: Access }
   | {
       readonly kind: "section";
@@ -34,7 +34,7 @@ interface Watched {
 /** Keeps an inspection open for every peer, and opens only a few concurrently. */
 export class Inspections {
   readonly #inspect: Inspect;
-  readonly #found: (finding: Finding) => void;
+  readonly #found: (finding: InspectionNews) => void;
   readonly #watched = new Map<PeerId, Watched>();
   /** These outlast a pause, so that no event is recorded twice. */
   readonly #cursors = new Map<PeerId, EventCursor>();
@@ -42,7 +42,7 @@ export class Inspections {
   #opening = 0;
   #open = 0;
 
-  constructor(inspect: Inspect, found: (finding: Finding) => void) {
+  constructor(inspect: Inspect, found: (finding: InspectionNews) => void) {
     this.#inspect = inspect;
     this.#found = found;
   }
@@ -154,7 +154,7 @@ export class Inspections {
    * Records the state of a peer, unless it has left the catalog meanwhile, for example while it waited for its turn
    * to be inspected. A finding after its departure would add it to the page again, and nothing would remove it.
    */
-  #record({ stop }: Watched, finding: Finding): void {
+  #record({ stop }: Watched, finding: InspectionNews): void {
     if (!stop.signal.aborted) this.#found(finding);
   }
 

@@ -115,7 +115,7 @@ export function createInspectorFrom<Incoming = Request>(
   options: InspectorOptions<Incoming>,
 ): Inspector<Incoming> {
   const isNode = node?.data !== undefined && node.diagnostics !== undefined;
-  checkType("the first argument of createInspector()", "a node of createNode()", node, isNode);
+  checkType("the first argument of createInspector()", "a running node", node, isNode);
   checkOptions("createInspector()", options, optionNames);
   const authorize = options?.authorize;
   const expected = "a function that returns { user, access } for those who may enter";

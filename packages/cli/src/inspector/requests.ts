@@ -32,7 +32,7 @@ export function checkSameOrigin({ headers, url }: Request): void {
  * @param parsed - The body, if a body parser of the application has already consumed it.
  * @throws `TOO_LARGE` or `INVALID_VALUE`.
  */
-export async function readInput<Input>(
+export async function readCallInput<Input>(
   request: Request,
   parsed: unknown,
   schema: Schema<Input>,

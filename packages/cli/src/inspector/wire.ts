@@ -5,7 +5,7 @@ import type { ErrorCode } from "@mosaik/primitives";
 import type { Delta } from "@mosaik/transport/advanced";
 
 /** The answer to the call of a procedure, and to any request that is refused. */
-export type Answer =
+export type CallAnswer =
   | { readonly ok: true; readonly value: unknown }
   | { readonly ok: false; readonly code: ErrorCode; readonly message: string };
 
@@ -20,12 +20,12 @@ export type Access =
   | { readonly state: "failed"; readonly code: string; readonly why: string };
 
 /** The part of a catalog entry that the page shows. */
-export type Entry = Pick<CatalogEntry, "tags" | "addresses" | "offers" | "signedAt">;
+export type ShownEntry = Pick<CatalogEntry, "tags" | "addresses" | "offers" | "signedAt">;
 
 /** What the server knows about its node's catalog. */
 export type CatalogNews =
   | { readonly kind: "reach"; readonly reach: "connected" | "no-nodes" }
-  | { readonly kind: "entry"; readonly peer: string; readonly entry: Entry }
+  | { readonly kind: "entry"; readonly peer: string; readonly entry: ShownEntry }
   | { readonly kind: "left"; readonly peer: string; readonly reason: string };
 
 /** An event that a node reported. `happenedAt` is the node's wall clock, in milliseconds. */

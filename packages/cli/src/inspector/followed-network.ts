@@ -4,13 +4,13 @@ import type { DiagnosticsClient, Plain } from "@mosaik/transport/advanced";
 import { isInspectable } from "mosaik/internal";
 import { inspectorLimits } from "./config.ts";
 import { followCatalog } from "./follow-catalog.ts";
-import { type Finding, Inspections } from "./inspections.ts";
+import { type InspectionNews, Inspections } from "./inspections.ts";
 import type { InspectorNode } from "./procedure.ts";
-import type { Access, CatalogNews, Entry, NodeEvent } from "./wire.ts";
+import type { Access, CatalogNews, NodeEvent, ShownEntry } from "./wire.ts";
 
 /** The newest state of a peer. Each part is replaced as a whole, so a feed can tell by identity what has changed. */
 export interface PeerState {
-  entry: Entry;
+  entry: ShownEntry;
   access: Access | undefined;
   /** `at` is the time at which the value arrived, in milliseconds since 1970. */
   readonly sections: Map<string, { readonly at: number; readonly value: Plain }>;
@@ -20,7 +20,7 @@ export interface PeerState {
  * Follows the catalog and the diagnostics of all nodes until it is closed, and holds their newest
  * state. All open pages share it, so the nodes do the same work for any number of pages.
  */
-export class NetworkState {
+export class FollowedNetwork {
   readonly peers = new Map<string, PeerState>();
   /** The reasons why peers have left. */
   readonly departed = new Map<string, string>();
@@ -106,7 +106,7 @@ export class NetworkState {
     );
   }
 
-  #record(finding: Finding): void {
+  #record(finding: InspectionNews): void {
     const at = systemClock.now();
     const peer = this.peers.get(finding.peer);
     if (finding.kind === "event") this.#keep({ ...finding, at: Math.min(at, finding.happenedAt) });
