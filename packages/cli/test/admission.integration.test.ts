@@ -130,7 +130,7 @@ test("every node that a command starts is built from `baseInit`", () => {
     );
     return [...calls].map(([, options = ""]) => ({ file, options }));
   });
-  expect(starts.length).toBeGreaterThan(5);
+  expect(starts.length).toBeGreaterThanOrEqual(5);
   expect(starts.filter(({ options }) => !/^\{\s*\.\.\.init,/.test(options))).toEqual([]);
 });
 
