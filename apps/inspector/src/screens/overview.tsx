@@ -44,7 +44,7 @@ export function Overview() {
         {since !== undefined && <small>for {formatSpan(clock.value - since)}</small>}
       </p>
       <Problems problems={problems} />
-      {listing.error && <DataStatus of={listing} />}
+      {hasData && <DataStatus of={listing} />}
       {queues.length > 0 && <ActivityCharts queues={queues} />}
       {queues.length + consumerGroups.length > 0 && <CommonFailures />}
       {queues.length > 0 && <BusiestQueues queues={queues} />}

@@ -19,7 +19,7 @@ const one = (link: string, name: string, ...shows: string[]): Stop => {
 };
 
 const stops: readonly Stop[] = [
-  at("o", "overview", "9 nodes", "aggregator", "Recent events", "/s"),
+  at("o", "overview", "9 nodes", "Throughput", "aggregator", "Recent events", "/s"),
   at("t", "topology", "sensor × 3", "readings", "weather.forecast", "replicates", "ledger"),
   at("n", "nodes", "recorder", "Up for"),
   one(
