@@ -132,7 +132,7 @@ export function requestedPostponement(thrown: unknown, wallMs: number): Postpone
 /** The most errors that are described, among a thrown error, its causes and the members of an `AggregateError`. */
 const errorsMax = 8;
 
-/** Describes whatever a handler has thrown, as text that can be stored. It never throws. */
+/** Describes whatever a handler has thrown, as text that can be stored and that error-chain.ts reads. It never throws. */
 export function describeFailure(
   thrown: unknown,
   lengthMax: number = queueLimits.errorLength,

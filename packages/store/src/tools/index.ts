@@ -6,6 +6,7 @@
  */
 export { OpaqueValue } from "../encoding/any-value.ts";
 export type { ConsumerGroupReport } from "../event-log/operations/group-report.ts";
+export { type ErrorChain, errorTitles, parseErrorChain } from "../jobs/error-chain.ts";
 export type { LockListing, LockReport } from "../lock/listing-operations.ts";
 export { describeCollection, listCollections } from "./collections.ts";
 export {

@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import type { JobAttempt, JobLog, JobSignal, JobStep } from "@mosaik/store/jobs";
 import { signalsOf } from "@mosaik/store/jobs";
-import { OpaqueValue, valueText } from "@mosaik/store/tools";
+import { errorTitles, OpaqueValue, valueText } from "@mosaik/store/tools";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -141,10 +141,10 @@ function wrap(text: string, columns: number): string[] {
 }
 
 /** Returns an error and its root cause on one line. */
-function summaryOf(error: string | undefined): string {
-  const [outer, ...causes] = error?.split(/\n(?:Caused by|Including): /) ?? [];
-  const cause = firstLineOf(causes.at(-1));
-  const first = firstLineOf(outer);
+function summaryOf(text: string | undefined): string {
+  const titles = errorTitles(text ?? "");
+  const first = firstLineOf(titles.error);
+  const cause = firstLineOf(titles.cause);
   return first.includes(cause) ? first : `${first}, caused by ${cause}`;
 }
 

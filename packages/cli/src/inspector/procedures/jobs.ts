@@ -1,9 +1,9 @@
 import { MosaikError } from "@mosaik/primitives";
 import { parseValue } from "@mosaik/store";
+import { type ErrorChain, parseErrorChain } from "@mosaik/store/tools";
 import type { JobStep } from "mosaik/advanced";
 import { signalsOf } from "mosaik/internal";
 import * as v from "valibot";
-import { type ErrorChain, parseErrorChain } from "../error-chain.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { type ShownValue, showValue } from "../show-value.ts";
 import { openQueue } from "./queues.ts";

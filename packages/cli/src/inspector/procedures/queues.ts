@@ -1,8 +1,12 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { listCollections, type NamedQueue, openQueueByName } from "@mosaik/store/tools";
+import {
+  listCollections,
+  type NamedQueue,
+  openQueueByName,
+  parseErrorChain,
+} from "@mosaik/store/tools";
 import type { JobState, QueueMinute } from "mosaik/advanced";
 import * as v from "valibot";
-import { summarizeError } from "../error-chain.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 
@@ -230,6 +234,15 @@ async function findRetrying(queue: NamedQueue, signal: AbortSignal) {
   const { jobs } = await queue.page({ state: "delayed" }, { limit: delayedSampleSize, signal });
   const job = jobs.find(({ failures }) => failures > 0);
   return job?.error === undefined ? undefined : { id: job.id, cause: summarizeError(job.error) };
+}
+
+/** The most characters of a root cause in a table. */
+const summaryLengthMax = 300;
+
+/** The first line of the root cause of a stored error. */
+function summarizeError(text: string): string {
+  const [line = ""] = parseErrorChain(text).root.title.split("\n", 1);
+  return line.slice(0, summaryLengthMax).toWellFormed();
 }
 
 /** The jobs of the last 60 seconds. The minute before the present one counts as far as it lies within them. */

@@ -11,6 +11,7 @@ import {
   readCounter,
   type Table,
 } from "../../../engine/table.ts";
+import { errorTitles } from "../../error-chain.ts";
 import { counterLayout } from "./fields.ts";
 import type { JobIndex } from "./job-index.ts";
 import type { JobRecord } from "./job-record.ts";
@@ -111,17 +112,15 @@ export function membersPrefix(group: number): Key {
   return queueKeys.failureMembers + counterKey(group);
 }
 
-/** The texts by which an error is grouped. It reads what `describeFailure` has written, where the root cause comes last. */
+/** The texts by which an error is grouped. */
 function summarizeError(text: string): Pick<FailureGroup, "error" | "cause"> {
-  const [error = "", ...causes] = text.split(/\n(?:Caused by|Including): /);
-  const cause = causes.at(-1);
-  return { error: headline(error), cause: cause === undefined ? undefined : headline(cause) };
+  const { error, cause } = errorTitles(text);
+  return { error: patternOf(error), cause: cause === undefined ? undefined : patternOf(cause) };
 }
 
-/** An error without its stack, and without the words that are likely to differ from job to job. */
-function headline(error: string): string {
-  const [message = ""] = error.split(/\n {1,8}at |\n[^\s@]*@\S*:\d/, 1);
-  return message
+/** The title of an error without the words that are likely to differ from job to job. */
+function patternOf(title: string): string {
+  return title
     .replaceAll(/[^\s"'`()[\]{}<>,;=]+/g, (word) => {
       if (!/[\d@]/.test(word) || word.endsWith("Error:")) return word;
       return word.endsWith(":") ? "#:" : "#";

@@ -1,3 +1,6 @@
+// Reads the text that `describeFailure` writes. Data nodes group dead letters by the result, so it must be deterministic,
+// and take linear time for any text.
+
 /** One of the errors that a job has stored as text. */
 interface ChainedError {
   /** Whether it was thrown, is the cause of an earlier error, or is a member of an `AggregateError`. */
@@ -16,9 +19,6 @@ export interface ErrorChain {
   readonly others: readonly ChainedError[];
 }
 
-/** The most characters of a root cause in a table. */
-const summaryLengthMax = 300;
-
 /** Takes apart the stored text of an error. Any other text becomes the title of a single error. */
 export function parseErrorChain(text: string): ErrorChain {
   const [thrown = "", ...rest] = text.split(/\n(?=Caused by: |Including: )/);
@@ -29,18 +29,20 @@ export function parseErrorChain(text: string): ErrorChain {
   const errors = [first, ...inner];
   const cause = inner.findLast(({ relation }) => relation === "cause") ?? first;
   // A refused connection is an `AggregateError` without a message, and only its members say what has happened.
-  const isSilent = /^AggregateError:?\s*$/.test(cause.title);
+  const isSilent = /^AggregateError(?: \[\w+\])?:?$/.test(cause.title);
   const root = (isSilent && errors[errors.indexOf(cause) + 1]) || cause;
   return { root, others: errors.filter((error) => error !== root).reverse() };
 }
 
-/** The first line of the root cause of a stored error. */
-export function summarizeError(text: string): string {
-  const [line = ""] = parseErrorChain(text).root.title.split("\n", 1);
-  return line.slice(0, summaryLengthMax).toWellFormed();
+/** The titles of the error that was thrown and of its root cause. `cause` is missing if the two are the same error. */
+export function errorTitles(text: string): { readonly error: string; readonly cause?: string } {
+  const { root, others } = parseErrorChain(text);
+  const thrown = others.find(({ relation }) => relation === "thrown");
+  return thrown ? { error: thrown.title, cause: root.title } : { error: root.title };
 }
 
 function parseError(relation: ChainedError["relation"], text: string): ChainedError {
-  const [title = "", ...frames] = text.split(/\n +at /);
+  // V8 writes a frame as `at run (a.js:1:2)`, and other engines as `run@a.js:1:2`.
+  const [title = "", ...frames] = text.split(/\n +at |\n(?=[^\s@]*@\S*:\d)/);
   return { relation, title: title.trimEnd(), frames };
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseErrorChain, summarizeError } from "./error-chain.ts";
+import { errorTitles, parseErrorChain } from "./error-chain.ts";
 
 describe("the root cause of a stored error", () => {
   it("is its innermost cause, and the errors that wrap it follow from the inside out", () => {
@@ -27,10 +27,16 @@ describe("the root cause of a stored error", () => {
       "Error: refused",
     ],
     ["AggregateError: 2 mails bounced\nIncluding: Error: full", "AggregateError: 2 mails bounced"],
+    [
+      "AggregateError [ECONNREFUSED]: \n    at connect (node:net:1:1)\nIncluding: Error: refused",
+      "Error: refused",
+    ],
+    ["Error: in Firefox\nrun@https://example.com/a.js:1:2\n", "Error: in Firefox"],
     ["AggregateError", "AggregateError"],
     ["the worker was lost", "the worker was lost"],
     ["", ""],
-  ])("of %j is %j", (text, summary) => {
-    expect(summarizeError(text)).toBe(summary);
+  ])("of %j is %j", (text, title) => {
+    const { error, cause = error } = errorTitles(text);
+    expect(cause).toBe(title);
   });
 });
