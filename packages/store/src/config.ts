@@ -271,6 +271,10 @@ export const quotaCalmShare = { "nearly-full": 0.75, full: 0.95 } as const;
 /** The size of each of the two reserves above the quota: a share of the quota, but at least this many bytes. */
 export const quotaReserveShare = 0.1;
 export const quotaReserveBytesMin: number = 256 * KiB;
+/** The room that the logs of jobs and the histories of queues leave free in the key space, in bytes. */
+export const spareBytes: number = 64 * KiB;
+/** The share of the quota in a ticket beyond which its holder stores neither of them. */
+export const spareTicketShare = 0.5;
 /** How often a queue whose jobs cannot start in a full key space looks for room again, in milliseconds. */
 export const reserveRetryMs = 1_000;
 /**

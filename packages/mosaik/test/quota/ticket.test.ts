@@ -94,6 +94,27 @@ test("a worker whose results have used up its quota leaves the jobs to others un
     expect(await queue.waitFor("5")).toHaveLength(100_000);
   }));
 
+test("the history of a queue does not use up the quota of its producer", () =>
+  withTenant(async (tenant, db, scene) => {
+    const [own, theirs] = [await tenant.open(Emails), await db.open(Emails)];
+    await repeat(90, async () => {
+      await theirs.remove((await own.add("")).id);
+      await scene.world.sleep(60_000);
+    });
+  }));
+
+test("the lines of a worker leave room for its results", () =>
+  withTenant(async (tenant, db, scene) => {
+    const queue = await db.open(Emails);
+    (await tenant.open(Emails)).work((_, run) => {
+      for (let line = 0; line < 60; line++) run.log("x".repeat(1_000));
+      return "done";
+    });
+    await repeat(8, () => queue.add(""));
+    await scene.world.sleep(5_000);
+    expect(await queue.counts()).toMatchObject({ completed: 8 });
+  }));
+
 test.each(["plain", "transactional"])(
   "a job whose %s steps exceed the quota of its worker continues on another worker",
   (kind) =>

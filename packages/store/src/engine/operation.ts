@@ -115,6 +115,8 @@ export interface WriteContext extends ReadContext {
   isOverdrawn(payer: Payer): boolean;
   /** Whether this many more bytes would fit into the quota. */
   hasRoom(bytes: number): boolean;
+  /** Whether the key space and the payer can afford data that is merely informative, without missing the room later. */
+  hasSpareRoom(): boolean;
   /** Whether the data has outgrown the quota and its reserve, so that nothing may start that would add to it. */
   isReserveSpent(): boolean;
   /** Whether this write has done so much that it should leave all work that can wait to a later write. */

@@ -1,3 +1,4 @@
+import { spareBytes, spareTicketShare } from "../config.ts";
 import type { Head } from "./head.ts";
 import type {
   Call,
@@ -84,6 +85,16 @@ export class Write implements WriteContext {
   hasRoom(bytes: number): boolean {
     const { usedBytes, limitBytes } = this.#target.quota;
     return usedBytes + bytes <= limitBytes;
+  }
+
+  hasSpareRoom(): boolean {
+    const { store, quota } = this.#target;
+    const { payer } = this;
+    if (!this.hasRoom(spareBytes)) return false;
+    if (payer === undefined) return true;
+    return (
+      quota.sizeOf(store.accounts.balanceOf(payer.peer)) <= payer.quotaBytes * spareTicketShare
+    );
   }
 
   isReserveSpent(): boolean {

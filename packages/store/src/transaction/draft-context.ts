@@ -17,6 +17,7 @@ export class DraftContext implements WriteContext {
   readonly has: () => never = unsupported;
   readonly isOverdrawn: () => never = unsupported;
   readonly hasRoom: () => never = unsupported;
+  readonly hasSpareRoom: () => never = unsupported;
   readonly isReserveSpent: () => never = unsupported;
   readonly isBudgetLow: () => never = unsupported;
   readonly nextToken: () => never = unsupported;

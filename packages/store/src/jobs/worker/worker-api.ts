@@ -51,8 +51,9 @@ export interface JobRun extends JobSteps {
    * throws or waits, and the lines are stored no later than the outcome of the run.
    *
    * A job keeps up to 1,024 lines or 64 KiB, and drops its oldest lines to make room. Lines are also
-   * dropped once `signal` has aborted, and while the key space is full. When a workflow resumes, the
-   * lines that its replay repeats are left out. A new attempt logs them again.
+   * dropped once `signal` has aborted, and while the key space is full or the worker has used half
+   * of the quota in its ticket. When a workflow resumes, the lines that its replay repeats are left
+   * out. A new attempt logs them again.
    *
    * @param values - They are joined by spaces, and cut to 1,000 characters. An object is written as
    * JSON, and an error with its stack and its causes.

@@ -26,7 +26,7 @@ import {
   reasonLayout,
   runFields,
 } from "./fields.ts";
-import { appendLines, type LogReport, logBytesMax, logReportLayout } from "./job-log.ts";
+import { appendLines, type LogReport, logReportLayout } from "./job-log.ts";
 import { deleteOutput } from "./job-output.ts";
 import { type JobRecord, withoutAttempt, withoutRun } from "./job-record.ts";
 import { deleteNotice, isRunRevoked } from "./mailbox.ts";
@@ -175,15 +175,12 @@ export const reportRuns: WriteOperation<
 
 /** Appends lines to the log of a job, if their run still has it. */
 function storeLines(queue: QueueWrite, worker: number, report: LogReport): void {
-  const { context } = queue;
   const job = queue.job(report.id);
   if (job === undefined) return;
   let isOwn = job.token === report.token && job.worker === worker;
   PLANTED: if (globalThis.plantedBug === "log-unfenced") isOwn = true;
-  // The reserve above the quota is for results, and a report must never fail because of its lines.
-  const { payer } = context;
-  const hasRoom = context.hasRoom(logBytesMax) && !(payer && context.isOverdrawn(payer));
-  if (!isOwn || !hasRoom) return;
+  // Lines must not take the room that results need.
+  if (!isOwn || !queue.context.hasSpareRoom()) return;
   const logPages = appendLines(queue.table, job, report);
   if (logPages !== job.logPages) queue.change(report.id, { ...job, logPages });
 }

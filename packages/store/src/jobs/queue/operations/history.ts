@@ -3,6 +3,7 @@
 // needs no timer and no write.
 
 import { type Layout, layout } from "@mosaik/primitives/binary";
+import type { WriteContext } from "../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
@@ -54,13 +55,25 @@ const sampleLayout: Layout<Sample> = layout.struct({
   oldestSinceMs: counterLayout,
 });
 
-/** Stores a sample if this is the first write of its minute. It must be called before the write changes anything. */
-export function sampleQueue(table: Table, head: QueueHead, now: number): void {
+/**
+ * Stores a sample if this is the first write of its minute. It must be called before the write changes anything. While
+ * there is no room for a sample, all that happens counts towards the last minute that has one.
+ */
+export function sampleQueue(
+  table: Table,
+  head: QueueHead,
+  context: Pick<WriteContext, "now" | "hasSpareRoom">,
+): void {
+  const { now } = context;
   const minute = Math.floor(now / minuteMs);
   if (minute <= head.minute) return;
   // A new queue has no past.
-  if (head.minute > 0)
-    table.put(sampleKey(minute), layout.encode(sampleLayout, sampleOf(table, head, minute, now)));
+  if (head.minute > 0) {
+    if (!context.hasSpareRoom()) return;
+    const sample = layout.encode(sampleLayout, sampleOf(table, head, minute, now));
+    // It expires so that its payer gets the room back, even if the queue is never used again.
+    table.put(sampleKey(minute), sample, (minute + queueLimits.historyMinutes) * minuteMs);
+  }
   head.minute = minute;
 }
 

@@ -75,7 +75,7 @@ export const queueKind: Kind = {
   // A worker follows its mailbox. It may see those of other workers too, whose jobs it could have been given.
   needToRead: (range, queue) =>
     isWithin(range, prefixRange(queueKeys.mailbox)) ? need(queue, "work") : undefined,
-  // The records of duplicate windows expire too, but nothing follows from that.
+  // The records of duplicate windows and the samples of the history expire too, but nothing follows from that.
   isTimer: (key) => key === queueKeys.timer,
   expired: (table, _key, _entry, context) => change(table, context, wake),
   dropping: (table, context, queue) => {

@@ -77,7 +77,7 @@ export class QueueWrite {
     this.table = table;
     this.context = context;
     this.head = readQueueHead(table);
-    sampleQueue(table, this.head, context.now);
+    sampleQueue(table, this.head, context);
     this.mode = decodeMode(table.get(queueKeys.mode)?.value);
     this.index = new JobIndex(table);
     this.ages = new WaitingAges(table);

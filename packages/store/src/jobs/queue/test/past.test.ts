@@ -20,7 +20,7 @@ it.each([1, 7, 1_440, 1_500])("a history with a write every %i minutes stays exa
   const lastMinute = 3 * historyMinutes + 5;
   for (let minute = every; minute <= lastMinute; minute += every) {
     const head = readQueueHead(table);
-    sampleQueue(table, head, minute * 60_000);
+    sampleQueue(table, head, { now: minute * 60_000, hasSpareRoom: () => true });
     head.totals.completed += minute;
     table.put(queueKeys.head, layout.encode(queueHeadLayout, head));
   }
