@@ -23,7 +23,7 @@ import { queueKeys } from "./queue-keys.ts";
 export interface FailureGroup {
   /** Selects its jobs in a {@link JobFilter}. It is `other` for the jobs that came while there were 256 groups already. */
   readonly id: string;
-  /** The name and message of the error, such as `TypeError: fetch failed`. Each word with a digit or an `@` is `#`. */
+  /** The name and message of the error, such as `TypeError: fetch failed`. Ids, numbers and addresses are `#`. */
   readonly error: string;
   /** The same for the root cause, such as `Error: connect ECONNREFUSED #`. It is missing if the error has no cause. */
   readonly cause?: string | undefined;
@@ -118,11 +118,18 @@ function summarizeError(text: string): Pick<FailureGroup, "error" | "cause"> {
   return { error: patternOf(error), cause: cause === undefined ? undefined : patternOf(cause) };
 }
 
+/** A status with its label, such as `HTTP 503` or `statusCode: 404`, or else a word. */
+const statusOrWord =
+  /((?:status|code|http)[a-z]{0,5}[ :="']{1,4}\d{3})(?![\w@]|[-.:/]\w)|[^\s"'`()[\]{}<>,;=]+/gi;
+
+/** A name such as `S3`, `oauth2` or `S3Error:`. Ids that look like the first two can split a group in ten at most. */
+const nameWithDigit = /^[A-Za-z]{1,5}\d[.:]?$|Error:$/;
+
 /** The title of an error without the words that are likely to differ from job to job. */
 function patternOf(title: string): string {
   return title
-    .replaceAll(/[^\s"'`()[\]{}<>,;=]+/g, (word) => {
-      if (!/[\d@]/.test(word) || word.endsWith("Error:")) return word;
+    .replaceAll(statusOrWord, (word, status: string | undefined) => {
+      if (status !== undefined || !/[\d@]/.test(word) || nameWithDigit.test(word)) return word;
       return word.endsWith(":") ? "#:" : "#";
     })
     .replaceAll(/\s+/g, " ")
