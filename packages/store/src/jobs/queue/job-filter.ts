@@ -9,7 +9,8 @@ import type { JobSource } from "./operations/listing.ts";
 
 /**
  * Selects the jobs in a state, the dead letters in the group of {@link Queue.failures} that has this
- * id, or the jobs in any state whose ids begin with a text.
+ * id, or the jobs in any state whose ids begin with a text. Only {@link Queue.page} accepts an
+ * empty text.
  */
 export type JobFilter =
   | { readonly state: JobState }

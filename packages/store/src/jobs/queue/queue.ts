@@ -530,7 +530,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
 
   /**
    * Returns what has happened in each of the latest minutes, oldest first. The last minute is the
-   * present one. The data nodes keep a day of history for every queue.
+   * present one. The data nodes keep a day of history for every queue. While the key space is full,
+   * or every writer has used half of the quota in its ticket, they add to an earlier minute instead.
    *
    * @throws `RangeError` for a bad `minutes`.
    * @example
@@ -565,7 +566,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   /**
    * Groups the dead letters by their error and its root cause, the largest group first. Stacks are
    * ignored, and so is every word with a digit or an `@`, so that ids, numbers and addresses do not
-   * split a group. The groups are stored, so this is cheap for any number of dead letters.
+   * split a group. Three digits after `status`, `code` or `HTTP` do count, and so do short names that
+   * end in one digit, such as `S3`. The groups are stored, so this is cheap for any number of jobs.
    *
    * @example
    * ```ts
@@ -1000,6 +1002,9 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     if (Symbol.iterator in jobs) ids = [...jobs].map(encodeJobId);
     else {
       const source = sourceOf(owner, jobs);
+      // An empty prefix is more likely an empty search field than the wish to change every job.
+      if ("idPrefix" in jobs && jobs.idPrefix === "")
+        throw new RangeError(`the idPrefix of ${owner} must not be empty; select jobs by state`);
       if (source.kind !== "id") state = source.kind === "state" ? source.state : "failed";
       // All ids are read first, so that a job which fails again at once is not retried again and again.
       for await (const page of this.#pages(readJobIds, source, Number.MAX_SAFE_INTEGER, options))

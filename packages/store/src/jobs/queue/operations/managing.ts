@@ -22,7 +22,7 @@ export interface JobSelection {
   readonly capacity?: number | undefined;
   /** Whether cancelling or removing leaves out the jobs whose end would let other jobs start. */
   readonly sparesBlocking?: boolean | undefined;
-  /** The state in which the jobs were listed. Cancelling or removing leaves out those that have left it since. */
+  /** The state in which the jobs were listed. Those that have left it since are left out. */
   readonly state?: JobState | undefined;
   /** Whether a retry fails, instead of leaving out a job that cannot continue. */
   readonly isStrict?: boolean | undefined;
@@ -49,13 +49,14 @@ export const retryJobs: WriteOperation<JobSelection, number> = defineWrite({
   allowance: "always",
   input: selectionLayout,
   output: counterLayout,
-  run: (table, { ids, capacity, isStrict, includeCaught }: JobSelection, context) =>
+  run: (table, { ids, state, capacity, isStrict, includeCaught }: JobSelection, context) =>
     change(
       table,
       context,
       (queue) =>
         ids.filter(
           (id) =>
+            isStillIn(queue, id, state) &&
             (isStrict || !mustRestart(queue.job(id))) &&
             retryJob(queue, id, capacity, includeCaught),
         ).length,
@@ -206,8 +207,12 @@ function remove(queue: QueueWrite, id: Key): boolean {
 function idsToEnd(queue: QueueWrite, selection: JobSelection): readonly Key[] {
   const { state, sparesBlocking } = selection;
   feedOf(queue)?.recallJobs(selection.ids);
-  const ids = selection.ids.filter((id) => state === undefined || queue.job(id)?.state === state);
+  const ids = selection.ids.filter((id) => isStillIn(queue, id, state));
   return sparesBlocking ? ids.filter((id) => !blocksOthers(queue, id)) : ids;
+}
+
+function isStillIn(queue: QueueWrite, id: Key, state: JobState | undefined): boolean {
+  return state === undefined || queue.job(id)?.state === state;
 }
 
 /** Whether a job has a slot or a key, so that its end may let another job start. */

@@ -2,6 +2,8 @@
 
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { inCluster } from "../../../../test/cluster.ts";
+import { defineMap } from "../../../map/map.ts";
 import {
   defineSignal,
   type JobFilter,
@@ -118,13 +120,39 @@ describe("pages", () => {
     withQueue({}, async (queue) => {
       await queue.addMany(range(3).map((value) => ({ value })));
       await expect(queue.page({ state: "waiting", idPrefix: "a" })).rejects.toThrow(TypeError);
-      await expect(queue.removeMany({} as JobFilter)).rejects.toThrow(TypeError);
       await expect(queue.page({ failure: "no such id" })).rejects.toThrow(RangeError);
       await expect(queue.page({ state: "waiting" }, { cursor: "?" })).rejects.toThrow(RangeError);
       const { cursor } = await queue.page({ idPrefix: "" }, { limit: 1 });
       for (const reverse of [false, true])
         for (const other of [cursor, "c", `c${"ff".repeat(20)}`])
           await queue.page({ state: "waiting" }, { cursor: other, reverse });
+    }));
+});
+
+describe("a change of many jobs", () => {
+  it.each([
+    {},
+    { idPrefix: "" },
+    { idPrefix: undefined },
+    { state: undefined },
+    { failure: undefined },
+    { failure: "" },
+    { state: "waiting", idPrefix: undefined },
+  ])("refuses the filter %o", (filter) =>
+    withQueue({}, async (queue) => {
+      await queue.add(1);
+      await expect(queue.cancelMany(filter as JobFilter)).rejects.toThrow(/must/);
+      await expect(queue.removeMany(filter as JobFilter)).rejects.toThrow(/must/);
+      expect(await queue.counts()).toMatchObject({ waiting: 1 });
+    }),
+  );
+
+  it("does not retry a job that was cancelled after it was listed in another state", () =>
+    withQueue({}, async (queue) => {
+      await queue.add(1, { id: "a" });
+      const retrying = queue.retryMany({ state: "waiting" });
+      await queue.cancel("a");
+      expect(await retrying).toBe(0);
     }));
 });
 
@@ -157,6 +185,21 @@ describe("failures", () => {
       await queue.add(0, { id: "3", replace: true, delayMs: 60_000 });
       expect(await queue.failures()).toEqual([groups[1]]);
     }));
+
+  it.each([
+    ["Request failed with status code 404", "Request failed with status code 404"],
+    ["HTTP 503: order 503 is late", "HTTP 503: order # is late"],
+    ['got {"statusCode":429,"id":429}', 'got {"statusCode":429,"id"#}'],
+    ["no user with the code 4041, or code 404-17", "no user with the code #, or code #"],
+    ["GET http://127.0.0.1/users/404 failed", "GET # failed"],
+    ["S3: oauth2 token a1b2c3 of user17 is not utf8.", "S3: oauth2 token # of # is not utf8."],
+  ])("keep statuses and names, but no ids: %s", (message, error) =>
+    withQueue(once, async (queue) => {
+      queue.work(() => Promise.reject(message));
+      await queue.waitFor(await queue.add(1)).catch(String);
+      expect(await queue.failures()).toMatchObject([{ error }]);
+    }),
+  );
 
   it("of a group are retried once each, even if they fail again at once", () =>
     withQueue(once, async (queue, cluster) => {
@@ -235,9 +278,23 @@ describe("the history", () => {
       expect(history.map((each) => Math.round(each.oldestWaitingMs / 1_000))).toEqual([
         0, 50, 110, 0, 0,
       ]);
-      await queue.removeMany({ idPrefix: "" });
+      await queue.removeMany({ state: "completed" });
       expect((await queue.status()).totals).toEqual(totals);
       expect(await queue.history({ minutes: 5 })).toEqual(history);
+    }));
+
+  it("does not keep a full key space from recognizing a duplicate", () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNode({ founders: 1, quotaBytes: 200_000 });
+      const node = await cluster.client();
+      const queue = await node.open(numbers());
+      const filler = await node.open(defineMap("filler", { schema: z.string() }));
+      await queue.add(1, { id: "a" });
+      for (let length = 2 ** 17; length >= 1; length /= 2)
+        await filler.set(`${length}`, "x".repeat(length)).catch(String);
+      await expect(queue.add(2)).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
+      await cluster.sleep(60_000);
+      expect(await queue.add(1, { id: "a" })).toMatchObject({ isNew: false });
     }));
 });
 
