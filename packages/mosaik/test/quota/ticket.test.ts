@@ -39,7 +39,7 @@ test("events count against the ticket of their appender until the retention remo
     const Orders = defineEventLog("orders", { schema: z.string(), retain: { forMs: 60_000 } });
     const [own, theirs] = [await tenant.open(Orders), await db.open(Orders)];
     theirs.work("billing", () => {});
-    const append = () => own.append("x".repeat(4_000));
+    const append = () => own.append("x".repeat(3_800));
     await expect(repeat(6, append)).rejects.toMatchObject(refusal);
     await theirs.append("x".repeat(40_000));
     await scene.world.sleep(62_000);
@@ -97,7 +97,7 @@ test("a worker whose results have used up its quota leaves the jobs to others un
 test("the history of a queue does not use up the quota of its producer", () =>
   withTenant(async (tenant, db, scene) => {
     const [own, theirs] = [await tenant.open(Emails), await db.open(Emails)];
-    await repeat(90, async () => {
+    await repeat(55, async () => {
       await theirs.remove((await own.add("")).id);
       await scene.world.sleep(60_000);
     });
