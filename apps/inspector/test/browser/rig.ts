@@ -97,13 +97,7 @@ interface Rig {
   /** Opens a URL, or a query of the page as static files without a server. Whatever breaks in it is in `faults`. */
   open(address?: string): Promise<OpenPage>;
   /** Opens the page at a query, with a server that tells it these facts and fails every call. */
-  show(facts: readonly Fact[], query?: string): Promise<ShownPage>;
-}
-
-/** A page that shows made-up facts. */
-export interface ShownPage extends OpenPage {
-  /** Tells the page more facts, as one update, and waits until it has taken them in. */
-  tell(facts: readonly Fact[]): Promise<void>;
+  show(facts: readonly Fact[], query?: string): Promise<OpenPage>;
 }
 
 /** A page, and what went wrong in it: errors, breaches of its policy, requests to elsewhere. */
@@ -165,7 +159,7 @@ export function useRig(): Rig {
   return { open: async (address) => (await theRig()).open(address), show };
 }
 
-async function show(facts: readonly Fact[], query = ""): Promise<ShownPage> {
+async function show(facts: readonly Fact[], query = ""): Promise<OpenPage> {
   const folder = await builtPage();
   let feed: ServerResponse | undefined;
   let at = 0;
@@ -198,17 +192,7 @@ async function show(facts: readonly Fact[], query = ""): Promise<ShownPage> {
   const { port } = server.address() as AddressInfo;
   const opened = await (await theRig()).open(`http://127.0.0.1:${port}/${query}`);
   await opened.page.locator(".where .state.connected").waitFor({ state: "attached" });
-  let updates = 0;
-  return {
-    ...opened,
-    async tell(told) {
-      // The name of the network shows which update the page has reached.
-      const network = `update ${++updates}`;
-      const { me = "" } = facts.find((fact) => fact.kind === "began") ?? {};
-      tell([...told, { at, kind: "began", network, me }]);
-      await opened.page.locator(".where").getByText(network, { exact: true }).waitFor();
-    },
-  };
+  return opened;
 }
 
 /** Has a network of nine nodes, and shows pages, to the tests of a file. */
