@@ -18,6 +18,7 @@ export interface PgConnection {
   /** Listens for the notifications of `LISTEN`, or for the error that ends the connection. */
   on(event: "notification", listener: () => void): unknown;
   on(event: "error", listener: (error: Error) => void): unknown;
+  removeAllListeners(event: "error"): unknown;
   /** Gives the client back to its pool, which closes it if `destroy` is true. */
   release(destroy: boolean): void;
 }
@@ -82,8 +83,7 @@ type InTime = <Value>(start: () => Promise<Value>) => Promise<Value>;
 
 async function connectToPool(pool: PgPool, inTime: InTime): Promise<RelayConnection> {
   const connecting = pool.connect();
-  // The connection is never returned for others to use, because it may be listening or in the middle of a query.
-  const destroy = (): void => void connecting.then((late) => late.release(true)).catch(() => {});
+  const destroy = (): void => void connecting.then(discard).catch(() => {});
   const client = await inTime(() => connecting).catch((error: unknown) => {
     destroy();
     throw error;
@@ -108,6 +108,14 @@ async function connectToPool(pool: PgPool, inTime: InTime): Promise<RelayConnect
     },
     [Symbol.dispose]: destroy,
   };
+}
+
+/** Closes a client. It is never returned for others to use, because it may be listening or in the middle of a query. */
+function discard(client: PgConnection): void {
+  client.release(true);
+  // The pool would raise a late error of this client as its own, which ends the process unless the application listens.
+  client.removeAllListeners("error");
+  client.on("error", () => {});
 }
 
 function usePGlite(database: PGliteDatabase, inTime: InTime): RelayConnection {

@@ -27,15 +27,15 @@ export const ReceiptMap: CollectionDefinition<SharedMap<[string, string], string
  * The writes of a relay in one term. A receipt says that its rows have been added and may still be in the table.
  *
  * A term begins by deleting the rows of all receipts, and ends at the first doubt about a write or a deletion. No write
- * of an earlier term can be applied after that beginning, because each is fenced. So a row that the relay reads has
- * never been added, and the relay need not look for its receipt.
+ * of an earlier term can be applied after that beginning, because each is fenced. A row that cannot be deleted yet
+ * is not read. So a row that the relay reads has never been added, and the relay need not look for its receipt.
  */
 export class Receipts {
   readonly #client: KeyspaceClient;
   readonly #outbox: string;
   readonly #leadership: Leadership;
-  /** The keys of the receipts of this outbox. */
-  #keys: Key[] = [];
+  /** The receipts of this outbox, each with its rows. */
+  readonly #own = new Map<Key, readonly string[]>();
 
   constructor(client: KeyspaceClient, outbox: string, leadership: Leadership) {
     this.#client = client;
@@ -44,7 +44,7 @@ export class Receipts {
   }
 
   get size(): number {
-    return this.#keys.length;
+    return this.#own.size;
   }
 
   /**
@@ -55,7 +55,7 @@ export class Receipts {
     const { signal } = this.#leadership;
     const rows: string[] = [];
     for await (const [key, ids] of ReceiptMap.createHandle(this.#client).entries({ signal })) {
-      if (key[0] === this.#outbox) this.#keys.push(encodeKey(key));
+      if (key[0] === this.#outbox) this.#own.set(encodeKey(key), ids);
       rows.push(...ids);
     }
     PLANTED: if (globalThis.plantedBug === "no-receipt") return [];
@@ -67,16 +67,20 @@ export class Receipts {
     const key = encodeKey([this.#outbox, ids[0] ?? ""]);
     const entries = [[key, encodeValue(superjsonCodec, ids)]] as const;
     await this.#write([call(ReceiptMap, setEntries, { entries, lifetime: "forever" }), ...calls]);
-    this.#keys.push(key);
+    this.#own.set(key, ids);
   }
 
-  /** Removes the receipts of this outbox. PostgreSQL must have confirmed the deletion of all their rows. */
-  async clear(): Promise<void> {
-    PLANTED: if (globalThis.plantedBug === "leaks-receipts") this.#keys = this.#keys.slice(1);
-    for (const keys of inBatches(this.#keys, { itemsMax: pageEntriesMax })) {
+  /** Removes the receipts of this outbox, except those of some rows. PostgreSQL must have confirmed the deletion of all others. */
+  async clear(undeleted: readonly string[]): Promise<void> {
+    const kept = new Set(undeleted);
+    const spent = [...this.#own].flatMap(([key, ids]) =>
+      ids.some((id) => kept.has(id)) ? [] : [key],
+    );
+    for (const key of spent) this.#own.delete(key);
+    PLANTED: if (globalThis.plantedBug === "leaks-receipts") spent.shift();
+    for (const keys of inBatches(spent, { itemsMax: pageEntriesMax })) {
       await this.#write([call(ReceiptMap, deleteEntries, keys)]);
     }
-    this.#keys = [];
   }
 
   #write(calls: readonly Call[]): Promise<unknown> {

@@ -58,8 +58,10 @@ export const waitsForKey = "it waits for an earlier row with its key";
  */
 const preamble = `SET TRANSACTION ISOLATION LEVEL READ COMMITTED, READ WRITE;
 SELECT set_config('statement_timeout', '${statementTimeoutMs}', true), set_config('row_security', 'off', true),
-  set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true),
-  ${waitForDisk};`;
+  set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), set_config('jit', 'off', true);`;
+
+/** The relay never waits for a row that another transaction has locked, because all keys would then wait for that one. */
+const unlessLocked = "FOR UPDATE SKIP LOCKED";
 
 /** The relay's statements on one table. */
 export class OutboxRows {
@@ -93,18 +95,25 @@ export class OutboxRows {
   /**
    * Reads the first new rows and the held rows that are due, in the order of their insertion. It always starts from the
    * beginning, because a transaction can commit a low position at any time.
+   *
+   * @param except - the ids of rows to leave out.
    */
-  async read(): Promise<Row[]> {
+  async read(except: readonly string[]): Promise<Row[]> {
     const { sql } = this.#table;
     const share = (where: string, order: string, rowsMax: number) => `SELECT * FROM (
       SELECT *, sum(length(payload)) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) - length(payload) AS bytes_before
-      FROM (SELECT * FROM ${sql} WHERE ${where} ORDER BY ${order} LIMIT ${rowsMax}) AS first
+      FROM (
+        SELECT * FROM ${sql} WHERE ${where} AND id <> ALL (${idArray(except)})
+        ORDER BY ${order} LIMIT ${rowsMax} ${unlessLocked}
+      ) AS first
     ) AS counted WHERE bytes_before < ${pageLimits.bytes}`;
     let isNew = "retry_at IS NULL";
     PLANTED: if (globalThis.plantedBug === "high-water-mark") isNew += " AND position > last_read";
+    // PostgreSQL logs the locks as a change, but they end with this statement and need not reach the disk.
     const rows = await this.#run(
       "read",
-      `SELECT id::text, attempts::text,
+      `SET LOCAL synchronous_commit = off;
+      SELECT id::text, attempts::text,
         CASE WHEN retry_at IS NULL THEN 'new' ELSE 'held' END AS state,
         CASE WHEN length(payload) <= ${pageLimits.payloadBytes} THEN encode(payload, 'hex') END AS payload,
         floor(1000 * greatest(0, extract(epoch FROM now()) - extract(epoch FROM created_at)))::text AS "ageMs",
@@ -119,10 +128,16 @@ export class OutboxRows {
     return rows.map((row) => v.parse(Row, row));
   }
 
-  /** Deletes the delivered rows and marks the held rows. When it resolves, the deletion is on the disk. */
-  async settle({ delivered, held, unblocking }: Settlement): Promise<void> {
+  /**
+   * Deletes the delivered rows and marks the held rows. When it resolves, the deletion is on the disk.
+   *
+   * @returns The delivered rows that are still in the table, because they are locked.
+   */
+  async settle({ delivered, held, unblocking }: Settlement): Promise<string[]> {
     const { sql } = this.#table;
-    const statements: string[] = [];
+    const unlocked = (ids: string) =>
+      `ARRAY(SELECT id FROM ${sql} WHERE id = ANY (${ids}) ${unlessLocked})`;
+    const statements = [`SELECT ${waitForDisk}`];
     if (held.length > 0) {
       const values = held.map(
         ({ id, retryMs, error }) =>
@@ -131,18 +146,24 @@ export class OutboxRows {
       statements.push(`UPDATE ${sql} AS outbox
         SET attempts = least(attempts, 1e9) + 1, error = ${textFromHex("held.error")}, retry_at = now() + held.ms * interval '1 ms'
         FROM (VALUES ${values}) AS held (id, ms, error)
-        WHERE outbox.id = held.id AND outbox.id = ANY (${idArray(held.map(({ id }) => id))})`);
+        WHERE outbox.id = held.id AND outbox.id = ANY (${unlocked(idArray(held.map(({ id }) => id)))})`);
     }
     if (unblocking.length > 0) {
       // The next rows of those keys are due at once, and will do the same for the rows behind them.
-      statements.push(`UPDATE ${sql} SET attempts = 0, retry_at = now() WHERE id = ANY (ARRAY(
-        SELECT later.id FROM ${sql} AS done, LATERAL (
+      const next = `ARRAY(SELECT later.id FROM ${sql} AS done, LATERAL (
           SELECT id, retry_at FROM ${sql} WHERE target = done.target AND key = done.key AND position > done.position
           ORDER BY position LIMIT ${pageLimits.heldRows}
-        ) AS later WHERE later.retry_at IS NOT NULL AND done.id = ANY (${idArray(unblocking)})))`);
+        ) AS later WHERE later.retry_at IS NOT NULL AND done.id = ANY (${idArray(unblocking)}))`;
+      statements.push(
+        `UPDATE ${sql} SET attempts = 0, retry_at = now() WHERE id = ANY (${unlocked(next)})`,
+      );
     }
-    statements.push(`DELETE FROM ${sql} WHERE id = ANY (${idArray(delivered)})`);
-    await this.#run("settle", statements.join(";\n"));
+    statements.push(
+      `DELETE FROM ${sql} WHERE id = ANY (${unlocked(idArray(delivered))})`,
+      `SELECT id::text FROM ${sql} WHERE id = ANY (${idArray(delivered)})`,
+    );
+    const left = await this.#run("settle", statements.join(";\n"));
+    return left.map((row) => v.parse(v.object({ id: RowId }), row).id);
   }
 
   /** Counts the held rows, and returns the error of one of them that does not merely wait for another. */

@@ -1,7 +1,7 @@
 import { backoffMs, Deadline, onAbort } from "@mosaik/primitives";
 import type { KeyspaceClient } from "@mosaik/store";
 import { heldCount, rowBackoff, spentReceiptsMax } from "./config.ts";
-import { type PageOutcome, deliver } from "./delivery.ts";
+import { deliver, type PageOutcome } from "./delivery.ts";
 import type { Receipts } from "./receipts.ts";
 import type { RelayReport } from "./report.ts";
 import { type OutboxRows, type Row, type Settlement, waitsForKey } from "./rows.ts";
@@ -23,6 +23,8 @@ export class Term {
   #endWait: (() => void) | undefined;
   /** When the held rows are counted next, on the monotonic clock. */
   #countAtMs = 0;
+  /** The rows that have been added and are not deleted yet, because another transaction has locked them. */
+  #undeleted: readonly string[] = [];
 
   constructor(parts: TermParts) {
     this.#parts = parts;
@@ -37,20 +39,25 @@ export class Term {
   /** Ends only by throwing. It is then unknown whether the last write or deletion was applied. */
   async run(): Promise<never> {
     const { rows, receipts, report } = this.#parts;
-    const delivered = await receipts.load();
-    if (delivered.length > 0) await rows.settle({ delivered, held: [], unblocking: [] });
+    this.#undeleted = await receipts.load();
     try {
       for (;;) {
         this.#isWoken = false;
-        const page = await rows.read();
+        if (this.#undeleted.length > 0)
+          this.#undeleted = await rows.settle({
+            delivered: this.#undeleted,
+            held: [],
+            unblocking: [],
+          });
+        const page = await rows.read(this.#undeleted);
         if (page.length > 0) await this.#move(page);
         report.recovered();
-        if (receipts.size >= spentReceiptsMax) await receipts.clear();
+        if (receipts.size >= spentReceiptsMax) await receipts.clear(this.#undeleted);
         await this.#countHeld();
         if (page.length > 0) continue;
         await this.#wait();
         // Right after a row, this write would delay the next row.
-        if (!this.#isWoken) await receipts.clear();
+        if (!this.#isWoken) await receipts.clear(this.#undeleted);
       }
     } finally {
       report.held(0);
@@ -62,7 +69,8 @@ export class Term {
     const delivery = await deliver(page, receipts);
     report.delivered(delivery.delivered.size);
     const settlement = this.#settlementOf(page, delivery);
-    await rows.settle(settlement);
+    this.#undeleted = this.#undeleted.concat(await rows.settle(settlement));
+    PLANTED: if (globalThis.plantedBug === "forgets-locked-row") this.#undeleted = [];
     if (settlement.held.length > 0 && this.#countAtMs === Number.POSITIVE_INFINITY)
       this.#countAtMs = 0;
   }

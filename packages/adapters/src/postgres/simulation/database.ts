@@ -11,6 +11,8 @@ interface StoredRow {
   readonly payload: string;
   attempts: number;
   retryAt: number | undefined;
+  /** Until this time, another transaction has locked the row. */
+  lockedUntil?: number;
 }
 
 /** An open transaction of the application. */
@@ -24,7 +26,7 @@ const idPattern = /[0-9a-f-]{36}/g;
 
 /**
  * What the outbox may assume of PostgreSQL: positions rise in the order of the insertions, rows appear when they are
- * committed, and a statement is atomic. Statements and answers can be late or lost, and so can notifications.
+ * committed, a statement is atomic, and locked rows are skipped. Statements and answers can be late or lost, and so can notifications.
  *
  * The model recognises each statement by its comment. The tests with PGlite check the SQL itself.
  */
@@ -81,6 +83,7 @@ export class ModelDatabase {
       on(event: string, listener: (error: Error) => void) {
         if (event === "notification") onNotification = () => listener(new Error());
       },
+      removeAllListeners: () => {},
       release: () => void this.#listeners.delete(notify),
       query: async (sql) => {
         if (sql.startsWith("LISTEN")) this.#listeners.add(notify);
@@ -98,24 +101,37 @@ export class ModelDatabase {
 
   #execute(sql: string): object[] {
     if (sql.includes("outbox identify")) return [{ place: `database ${this.#number}` }];
-    if (sql.includes("outbox read")) return this.#read(sql.includes("position > last_read"));
-    if (sql.includes("outbox settle")) for (const part of sql.split(";")) this.#change(part.trim());
+    if (sql.includes("outbox read")) return this.#read(sql);
+    if (sql.includes("outbox settle")) {
+      const statements = sql.split(";").map((part) => part.trim());
+      const left = this.#named(statements.pop() ?? "");
+      for (const statement of statements) this.#change(statement);
+      if (left.some((row) => this.#isLocked(row))) this.#sim.count("lockedDeletions");
+      return left.filter(({ id }) => this.#rows.has(id));
+    }
     const held = this.#sorted().filter(({ retryAt }) => retryAt !== undefined);
     return [{ rows: `${held.length}`, error: null }];
   }
 
-  #read(hasHighWaterMark: boolean): object[] {
+  #read(sql: string): object[] {
     const all = this.#sorted();
-    const from = hasHighWaterMark ? this.#lastRead : 0;
+    const except = this.#named(sql);
+    const free = all.filter((row) => !this.#isLocked(row) && !except.includes(row));
+    const from = sql.includes("position > last_read") ? this.#lastRead : 0;
     // The pages are often small, so that keys reach across them.
-    const newRows = all
+    const newRows = free
       .filter(({ retryAt, position }) => retryAt === undefined && position > from)
       .slice(0, this.#dice.pick([2, 5, pageLimits.newRows]));
-    const dueRows = all
+    const dueRows = free
       .filter(({ retryAt }) => retryAt !== undefined && retryAt <= this.#sim.now)
       .sort((one, other) => (one.retryAt ?? 0) - (other.retryAt ?? 0))
       .slice(0, this.#dice.pick([2, pageLimits.heldRows]));
     this.#lastRead = Math.max(this.#lastRead, newRows.at(-1)?.position ?? 0);
+    // The worst moment for an operator to lock a row is when the relay has just read it.
+    for (const row of [...newRows, ...dueRows]) {
+      if (this.#sim.isStormy && this.#dice.chance(0.02))
+        row.lockedUntil = this.#sim.now + this.#dice.pick([50, 5_000]);
+    }
     return all
       .filter((row) => newRows.includes(row) || dueRows.includes(row))
       .map(({ id, line, position, payload, attempts, retryAt }) => ({
@@ -131,26 +147,35 @@ export class ModelDatabase {
   }
 
   #change(statement: string): void {
-    const rows = (statement.match(idPattern) ?? []).flatMap((id) => this.#rows.get(id) ?? []);
+    const rows = this.#named(statement);
     if (statement.startsWith("DELETE")) {
-      for (const { id } of rows) this.#rows.delete(id);
+      for (const row of rows) if (!this.#isLocked(row)) this.#rows.delete(row.id);
     } else if (statement.includes("attempts = 0")) {
       for (const { line, position } of rows) {
         const later = this.#sorted().filter((row) => row.line === line && row.position > position);
         for (const row of line === undefined ? [] : later.slice(0, pageLimits.heldRows)) {
-          if (row.retryAt !== undefined)
+          if (row.retryAt !== undefined && !this.#isLocked(row))
             Object.assign(row, { attempts: 0, retryAt: this.#sim.now });
         }
       }
     } else {
       for (const [, id = "", ms] of statement.matchAll(/'(.{36})'::uuid, (\d+)/g)) {
         const row = this.#rows.get(id);
-        if (row === undefined) continue;
+        if (row === undefined || this.#isLocked(row)) continue;
         row.attempts++;
         row.retryAt = this.#sim.now + Number(ms);
         this.#sim.count("heldRows");
       }
     }
+  }
+
+  /** The rows whose ids stand in a statement. */
+  #named(statement: string): StoredRow[] {
+    return (statement.match(idPattern) ?? []).flatMap((id) => this.#rows.get(id) ?? []);
+  }
+
+  #isLocked({ lockedUntil = 0 }: StoredRow): boolean {
+    return lockedUntil > this.#sim.now;
   }
 
   #sorted(): StoredRow[] {

@@ -9,5 +9,6 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   { name: "unfenced-relay", bug: "a relay that was paused adds rows after another has taken over" },
   { name: "overtakes-held-row", bug: "a row is added although an earlier row of its key is held" },
+  { name: "forgets-locked-row", bug: "a row that could not be deleted is added again" },
   { name: "leaks-receipts", bug: "some receipts are never removed" },
 ];

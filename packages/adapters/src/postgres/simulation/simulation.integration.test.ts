@@ -7,7 +7,7 @@ it.each([1, 2, 3])(
   async (seed) => {
     const { violations, errors, counts } = await simulate([outbox], seed);
     expect([...errors, ...violations]).toEqual([]);
-    for (const name of ["arrivals", "rollbacks", "lateCommits", "heldRows"]) {
+    for (const name of ["arrivals", "rollbacks", "lateCommits", "heldRows", "lockedDeletions"]) {
       expect(counts[name], name).toBeGreaterThan(0);
     }
   },

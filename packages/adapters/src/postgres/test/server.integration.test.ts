@@ -5,11 +5,12 @@ import { silentLogger } from "@mosaik/primitives";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { drizzle } from "drizzle-orm/node-postgres";
 import { Kysely, PostgresDialect } from "kysely";
-import { createNode, defineQueue, type Node } from "mosaik";
+import { createNode, defineEventLog, defineQueue, type Node } from "mosaik";
 import pg from "pg";
 import postgres from "postgres";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
+import { spaceOf } from "../../stores/test/cluster.ts";
 import { createOutbox, type Outbox, type Queryable } from "../index.ts";
 import { type Postgres, postgresVersion, startPostgres } from "./server.ts";
 
@@ -150,6 +151,77 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       await expect.poll(mails, patiently).toEqual(["fast"]);
     });
     await expect.poll(mails, patiently).toEqual(["fast", "slow"]);
+  });
+
+  it("passes a held row that an open transaction has locked", async () => {
+    await pool.query(`INSERT INTO mosaik.outbox (target, key, payload, error, retry_at)
+      VALUES ('mails', 'ann', 'x', 'refused', now())`);
+    await transact(pool, (tx) => outbox.add(tx, Mails, "ann", { key: "ann" }));
+    await transact(pool, async (operator) => {
+      await operator.query("DELETE FROM mosaik.outbox WHERE payload = 'x'");
+      outbox.relay(pool);
+      for (const text of ["bob", "cy"]) {
+        await send(text);
+        await expect.poll(mails, patiently).toContain(text);
+      }
+      expect(await mails()).toEqual(["bob", "cy"]);
+    });
+    await expect.poll(mails, patiently).toEqual(["bob", "cy", "ann"]);
+  });
+
+  it("adds a row once that is locked just before its deletion, and passes it, also in the next term", async () => {
+    const receipts = async () => (await spaceOf(node, "outbox.receipts")).entries;
+    const rowsLeft = async () => (await pool.query("SELECT FROM mosaik.outbox")).rowCount;
+    // Without an id, nothing but its receipt keeps an event from being appended again.
+    const Orders = defineEventLog("orders", { schema: z.string() });
+    await transact(pool, (tx) => outbox.append(tx, Orders, "paid"));
+    await transact(pool, async (operator) => {
+      let locking: Promise<unknown> | undefined;
+      const intercepted = connect(url).on("connect", (client) => {
+        const query = client.query.bind(client);
+        client.query = (async (sql: string) => {
+          if (sql.includes("outbox settle"))
+            locking ??= operator.query("UPDATE mosaik.outbox SET error = 'locked'");
+          await locking;
+          return query(sql);
+        }) as never;
+      });
+      for (const text of ["first term", "second term"]) {
+        await using _relay = outbox.relay(intercepted);
+        await vi.waitUntil(() => locking !== undefined, patiently);
+        await locking;
+        await send(text);
+        await expect.poll(mails, patiently).toContain(text);
+        await expect.poll(rowsLeft, patiently).toBe(1);
+        await expect.poll(receipts, patiently).toBe(1);
+      }
+      outbox.relay(pool);
+      await send("third term");
+      await expect.poll(mails, patiently).toContain("third term");
+    });
+    await expect.poll(rowsLeft, patiently).toBe(0);
+    await expect.poll(receipts, patiently).toBe(0);
+    expect((await (await node.open(Orders)).status()).nextOffset).toBe(1);
+  });
+
+  it("raises no error on the pool if the server ends a connection just as the relay gives it back", async () => {
+    const own = connect(url);
+    const errors: unknown[] = [];
+    own.on("error", (error) => errors.push(error.message));
+    const removed = new Promise((resolve) => own.once("remove", resolve));
+    own.once("acquire", (client) => {
+      const query = client.query.bind(client);
+      client.query = (async (sql: string) => {
+        const result = await query(sql);
+        process.kill(Reflect.get(client, "processID"), "SIGTERM");
+        // This blocks the event loop, so that the server's last message arrives, but is not read yet.
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
+        return result;
+      }) as never;
+    });
+    outbox.relay(own);
+    await removed;
+    expect(errors).toEqual([]);
   });
 
   it("serves two databases with the same table name", async () => {
