@@ -173,7 +173,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       latency: "From the commit to the start of the handler",
       throughput: "Transactions with one job each",
     },
-    sides: { graphile: "graphile-worker" },
+    sides: { graphile: "graphile-worker", batching: "graphile-worker with batching" },
     packages: ["graphile-worker"],
   },
   functions: {

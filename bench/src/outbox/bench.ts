@@ -30,7 +30,7 @@ type Run = (load: Calls["commit"]["ask"]) => Promise<{ commitsUs: number[]; star
 /** Starts one PostgreSQL server, and for each side a process that commits and a process that works. */
 async function startSides(options: BenchOptions, seats: Seats, stack: AsyncDisposableStack) {
   if (!hasPostgres(options.met)) throw new Error("the PostgreSQL server is not installed");
-  const sides = selectSides<SideName>(["ours", "graphile"], options.sides);
+  const sides = selectSides<SideName>(["ours", "graphile", "batching"], options.sides);
   await mkdir(diskFolder, { recursive: true });
   const folder = await mkdtemp(join(diskFolder, "run-"));
   const reaper = createProcessReaper("bench outbox", folder);

@@ -16,7 +16,7 @@ export interface Calls {
 }
 
 /** The sides. */
-export type SideName = "ours" | "graphile";
+export type SideName = "ours" | "graphile" | "batching";
 
 /** How a process takes part. */
 export interface Place {

@@ -9,6 +9,8 @@ import type { Calls, Place } from "./calls.ts";
 type AddJob = (client: pg.PoolClient, number: number) => Promise<unknown>;
 
 const connections = 16;
+/** With these options, graphile-worker fetches and completes jobs in batches, as we always do. */
+const batching = { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 };
 let opened: { readonly pool: pg.Pool; readonly add: AddJob } | undefined;
 /** When each job has started, by its number. */
 let startsUs: number[] = [];
@@ -35,19 +37,23 @@ async function openOurs(place: Place, pool: pg.Pool): Promise<AddJob> {
   return (client, number) => outbox.add(client, Mails, number);
 }
 
-async function openGraphile({ url, concurrency }: Place): Promise<AddJob> {
+async function openGraphile({ side, url, concurrency }: Place): Promise<AddJob> {
+  const schema = `worker_${side}`;
   if (concurrency > 0) {
     const { Logger, run } = await import("graphile-worker");
     await run({
       connectionString: url,
+      schema,
       concurrency,
+      maxPoolSize: concurrency + 1, // one connection listens
+      preset: { worker: side === "batching" ? batching : {} },
       noHandleSignals: true,
       logger: new Logger(() => () => {}), // it would print a line for each job
       taskList: { mail: (number) => handle(Number(number)) },
     });
   }
   return (client, number) =>
-    client.query("SELECT graphile_worker.add_job('mail', $1::json)", [`${number}`]);
+    client.query(`SELECT ${schema}.add_job('mail', $1::json)`, [`${number}`]);
 }
 
 const answers: Answers<Calls> = {
