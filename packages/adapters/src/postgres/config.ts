@@ -9,6 +9,8 @@ export const tableNameLengthMax = 48;
 
 /** How often an idle relay looks for rows without being notified, in milliseconds. */
 export const pollMsDefault = 1_000;
+/** How long after adding a row a node checks that there is a relay, and then how often while there is none, in milliseconds. */
+export const relayCheckMs = 10_000;
 /** How often a relay checks whether its pool is ending, in milliseconds. */
 export const endCheckMs = 500;
 /** How long PostgreSQL may work on one statement of the relay, in milliseconds. */

@@ -1,3 +1,4 @@
+import type { Discovery } from "@mosaik/discovery";
 import { checkOptions, checkType, encodeHex, inSpan, type OptionNames } from "@mosaik/primitives";
 import type { KeyspaceServices } from "@mosaik/store";
 import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
@@ -6,11 +7,14 @@ import { type PreparedEntry, prepareEvent, prepareJob } from "@mosaik/store/outb
 import { tableDefault } from "./config.ts";
 import type { RelayDatabase } from "./connection.ts";
 import { driverOf, type Queryable, type RunQuery } from "./drivers.ts";
+import { presenceOf } from "./presence.ts";
 import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
 import { createStatement, insertStatement, parseTableName, textToHex } from "./table.ts";
 
 /** What an outbox needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
-export type OutboxNode = Pick<KeyspaceServices, "data" | "elect">;
+export type OutboxNode = Pick<KeyspaceServices, "data" | "elect"> & {
+  readonly discovery: Discovery;
+};
 
 /** Options of {@link createOutbox}. */
 export interface OutboxOptions {
@@ -103,7 +107,8 @@ export interface Outbox {
 
 /**
  * Creates a transactional outbox. It starts nothing and needs no closing. At least one process must
- * call `relay()`, or the rows stay in the table.
+ * call `relay()`, or the rows stay in the table, and the nodes that add them report the problem
+ * `outbox.unattended`.
  *
  * @throws `TypeError` or `RangeError` for a bad option.
  * @example
@@ -134,11 +139,13 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
   const table = parseTableName(tableText);
   const { client } = node.data;
   const statement = insertStatement(table, notify);
+  const presence = presenceOf(node.discovery, client.context, table.text);
 
   // Nothing is awaited before the query, so calls in one transaction insert their rows in the order of the calls.
   const insert = (run: RunQuery, target: string, { key = "", bytes, span }: PreparedEntry) =>
     inSpan(span, async () => {
       await run(statement, [textToHex(target), textToHex(key), encodeHex(bytes)]);
+      presence.expect();
     });
 
   return {
@@ -157,7 +164,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       await driverOf("createTable()", database).run(createStatement(table), []);
     },
     relay: (database, relayOptions) =>
-      new ElectedRelay({ node, table, notify }, database, relayOptions),
+      new ElectedRelay({ node, table, notify, presence }, database, relayOptions),
   };
 }
 

@@ -12,6 +12,7 @@ import {
 import type { KeyspaceServices, Leadership } from "@mosaik/store";
 import { endCheckMs, pollMsDefault, relayBackoff } from "./config.ts";
 import { checkRelayDatabase, connect, isDatabaseClosed, type RelayDatabase } from "./connection.ts";
+import type { RelayPresence } from "./presence.ts";
 import { Receipts } from "./receipts.ts";
 import { RelayReport } from "./report.ts";
 import { OutboxRows } from "./rows.ts";
@@ -43,6 +44,7 @@ export interface RelayedOutbox {
   readonly node: Pick<KeyspaceServices, "data" | "elect">;
   readonly table: TableName;
   readonly notify: boolean;
+  readonly presence: RelayPresence;
 }
 
 /**
@@ -66,7 +68,8 @@ export class ElectedRelay implements OutboxRelay {
     this.#database = database;
     this.#pollMs = pollMs;
     this.#report = new RelayReport(outbox.node.data.client.context, outbox.table.text);
-    this.#done = detached(() => this.#run());
+    const announcement = outbox.presence.announce();
+    this.#done = detached(() => this.#run()).finally(() => announcement[Symbol.dispose]());
   }
 
   close(): Promise<void> {

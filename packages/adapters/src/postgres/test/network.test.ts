@@ -17,7 +17,8 @@ it("a relay needs the documented grants and a writer none, and a row beyond them
   const scene = new Scene();
   return scene.play(async () => {
     const dataNode = await scene.start({ data: "memory" });
-    const outbox = createOutbox(await scene.visit([{ class: "join", grants: [] }]));
+    const writer = await scene.visit([{ class: "join", grants: [] }]);
+    const outbox = createOutbox(writer);
     await db.transaction(async (tx) => {
       await outbox.add(tx, Bills, "refused");
       await outbox.add(tx, Mails, "allowed");
@@ -41,6 +42,8 @@ it("a relay needs the documented grants and a writer none, and a row beyond them
       const { numbers } = meter.snapshots.find(({ metric }) => metric.name === name) ?? {};
       expect(numbers?.get("mosaik.outbox"), name).toBe(1);
     }
+    await scene.world.sleep(30_000);
+    expect(writer.status.value.problems).toEqual([]);
   });
 });
 

@@ -198,6 +198,30 @@ describe("the relay", () => {
     expect(await eventsOf(node)).toEqual(["paid"]);
   });
 
+  it("is missed by a node that adds rows, until any node runs one for that table", async () => {
+    const warnings: string[] = [];
+    const log = { ...silentLogger, warn: (text: string) => warnings.push(text), child: () => log };
+    await using cluster = await createTestCluster({ log });
+    const [writer, other] = [await cluster.addNode(), await cluster.addNode()];
+    async function problemsAfterAdding(): Promise<string[]> {
+      await db.transaction((tx) => createOutbox(writer).add(tx, Mails, "ann"));
+      await cluster.advance(11_000);
+      return problemsOf(writer);
+    }
+    createOutbox(other, { table: "mosaik.other" }).relay(db);
+    expect(await problemsAfterAdding()).toEqual(["outbox.unattended"]);
+    expect(await problemsAfterAdding()).toEqual(["outbox.unattended"]);
+    expect(warnings.filter((text) => text.includes("call outbox.relay(pool)"))).toHaveLength(1);
+
+    const relay = createOutbox(other).relay(db);
+    await cluster.advance(11_000);
+    expect(problemsOf(writer)).toEqual([]);
+    await relay.close();
+    expect(await problemsAfterAdding()).toEqual(["outbox.unattended"]);
+    createOutbox(writer).relay(db);
+    expect(await problemsAfterAdding()).toEqual([]);
+  });
+
   it("warns that data nodes in memory can lose what it has moved", async () => {
     const warnings: string[] = [];
     const log = { ...silentLogger, warn: (text: string) => warnings.push(text), child: () => log };

@@ -1,0 +1,71 @@
+import type { Discovery } from "@mosaik/discovery";
+import { type Digest, digest, type Timer } from "@mosaik/primitives";
+import type { KeyspaceClient } from "@mosaik/store";
+import { relayCheckMs } from "./config.ts";
+
+type Context = KeyspaceClient["context"];
+
+const offerKind = "outbox.relay";
+
+/** A node has one presence for each table, however often `createOutbox` is called. */
+const presences = new WeakMap<Discovery, Map<string, RelayPresence>>();
+
+/** Returns the presence of the relays of a table, as a node sees it. */
+export function presenceOf(discovery: Discovery, context: Context, table: string): RelayPresence {
+  const tables = presences.get(discovery) ?? new Map<string, RelayPresence>();
+  const presence = tables.get(table) ?? new RelayPresence(discovery, context, table);
+  presences.set(discovery, tables.set(table, presence));
+  return presence;
+}
+
+/**
+ * Warns a node that adds rows if no node runs a relay for them. Relays are found in the catalog rather than in their
+ * election, so a writer needs neither a grant nor an answer from the data nodes.
+ */
+export class RelayPresence {
+  readonly #discovery: Discovery;
+  readonly #context: Context;
+  readonly #table: string;
+  readonly #id: Digest;
+  #timer: Timer | undefined;
+  #problem: Disposable | undefined;
+
+  constructor(discovery: Discovery, context: Context, table: string) {
+    this.#discovery = discovery;
+    this.#context = context;
+    this.#table = table;
+    this.#id = digest("mosaik/adapters/outbox/relay", table);
+  }
+
+  /** Tells the network that this node runs a relay, until the result is disposed of. */
+  announce(): Disposable {
+    return this.#discovery.offer(offerKind, this.#id);
+  }
+
+  /** Looks for a relay after a while, and again and again until there is one. */
+  expect(): void {
+    this.#timer ??= this.#context.clock.after(relayCheckMs, () => {
+      this.#timer = undefined;
+      if (!this.#context.signal.aborted) this.#check();
+    });
+  }
+
+  #check(): void {
+    const catalog = this.#discovery.catalog.value;
+    const isHere = catalog.me.offers.get(offerKind)?.has(this.#id);
+    if (isHere || catalog.offering(offerKind, this.#id).length > 0) {
+      this.#problem?.[Symbol.dispose]();
+      this.#problem = undefined;
+      return;
+    }
+    this.expect();
+    if (this.#problem !== undefined || this.#discovery.isAsking(offerKind, this.#id)) return;
+    const { log, diagnostics } = this.#context;
+    const table = this.#table;
+    const message =
+      `this node adds rows to ${table}, but knows of no relay for that table, so the rows may stay there; ` +
+      "call outbox.relay(pool) in at least one process of this network";
+    log.warn(message, { table });
+    this.#problem = diagnostics.addProblem("outbox.unattended", message, { table });
+  }
+}
