@@ -1,7 +1,7 @@
 import type { TestCluster, TestNode } from "mosaik/testing";
 
 /** What the data nodes hold of a map. This counts expired entries too, until they are really removed. */
-export async function spaceOf(node: TestNode, name: string) {
+export async function spaceOf(node: Pick<TestNode, "data">, name: string) {
   const info = (await node.data.list()).find((collection) => collection.name === name);
   return { entries: info?.entries, bytes: info?.bytes };
 }
