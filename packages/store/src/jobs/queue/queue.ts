@@ -819,14 +819,23 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
    * or hold a key are removed last, so that none of the others starts in their place.
    *
    * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param options - With `ifState`, a job is removed only if it is in that state at the time of the
+   * write. Use it with ids that you have listed earlier.
    * @returns The number of jobs that were deleted.
    * @example
    * ```ts
    * await mails.removeMany({ state: "waiting" });
+   * await mails.removeMany(["welcome:ann", "welcome:bob"], { ifState: "failed" });
    * ```
    */
-  removeMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
-    return this.#changeJobs("removeMany()", removeJobs, jobs, options);
+  async removeMany(
+    jobs: Iterable<string> | JobFilter,
+    options?: WaitOptions & { readonly ifState?: JobState | undefined },
+  ): Promise<number> {
+    checkOptions("removeMany()", options, { ifState: true, ...waitOptions });
+    const { ifState, signal } = options ?? {};
+    if (ifState !== undefined) sourceOf("removeMany()", { state: ifState }); // It refuses an unknown state.
+    return this.#changeJobs("removeMany()", removeJobs, jobs, { signal }, ifState);
   }
 
   /**
@@ -992,20 +1001,21 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     operation: Operation<JobSelection, number>,
     jobs: Iterable<string> | JobFilter,
     options: WaitOptions | undefined,
+    ifState?: JobState,
   ): Promise<number> {
     checkOptions(owner, options, waitOptions);
     // A string is iterable too, and each of its characters would be taken for an id.
     const isObject = typeof jobs === "object" && jobs !== null;
     checkType(`the ids of ${owner}`, "a list or a filter", jobs, isObject);
     let ids: Key[] = [];
-    let state: JobState | undefined;
+    let state = ifState;
     if (Symbol.iterator in jobs) ids = [...jobs].map(encodeJobId);
     else {
       const source = sourceOf(owner, jobs);
       // An empty prefix is more likely an empty search field than the wish to change every job.
       if ("idPrefix" in jobs && jobs.idPrefix === "")
         throw new RangeError(`the idPrefix of ${owner} must not be empty; select jobs by state`);
-      if (source.kind !== "id") state = source.kind === "state" ? source.state : "failed";
+      if (source.kind !== "id") state ??= source.kind === "state" ? source.state : "failed";
       // All ids are read first, so that a job which fails again at once is not retried again and again.
       for await (const page of this.#pages(readJobIds, source, Number.MAX_SAFE_INTEGER, options))
         ids.push(...page);

@@ -154,6 +154,16 @@ describe("a change of many jobs", () => {
       await queue.cancel("a");
       expect(await retrying).toBe(0);
     }));
+
+  it("removes ids only in the state that ifState names", () =>
+    withQueue({}, async (queue) => {
+      for (const id of ["a", "b"]) await queue.add(1, { id });
+      await queue.cancel("a");
+      const misspelt = { ifState: "canceled" as "cancelled" };
+      await expect(queue.removeMany(["a", "b"], misspelt)).rejects.toThrow(RangeError);
+      expect(await queue.removeMany(["a", "b"], { ifState: "cancelled" })).toBe(1);
+      expect(await queue.counts()).toMatchObject({ waiting: 1, cancelled: 0 });
+    }));
 });
 
 describe("failures", () => {
