@@ -12,9 +12,15 @@ export interface Polled<Value> {
   readonly refresh: () => void;
 }
 
+/**
+ * A pause is at least this many times as long as the reads take. A costly read, such as that of a
+ * workflow with thousands of steps, thus keeps the servers busy for a fifth of the time at most.
+ */
+const pausePerRead = 4;
+
 /** Options of {@link useRead}. */
 export interface PollOptions {
-  /** The pause between an answer and the next read, in milliseconds. `Infinity` reads once. Default: 2,000. */
+  /** The shortest pause between an answer and the next read, in milliseconds. `Infinity` reads once. Default: 2,000. */
   readonly everyMs?: number;
   /** Nothing is read while this is false. Default: true. */
   readonly isOn?: boolean;
@@ -52,12 +58,14 @@ export function usePoll<Value>(
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isReading = false;
     let isDue = false;
+    let lastTookMs = 0;
 
     const readIfDue = async (): Promise<void> => {
       if (!isDue || isReading || document.hidden || stop.signal.aborted) return;
       clearTimeout(timer);
       isDue = false;
       isReading = true;
+      const startedAt = performance.now();
       try {
         const value = await load(stop.signal);
         if (!stop.signal.aborted) setLast({ key, value });
@@ -71,9 +79,13 @@ export function usePoll<Value>(
         }));
       }
       isReading = false;
+      const tookMs = performance.now() - startedAt;
+      // One slow read, as during a failover, does not yet lengthen the pause.
+      const pauseMs = Math.max(everyMs, pausePerRead * Math.min(tookMs, lastTookMs));
+      lastTookMs = tookMs;
       // A refresh that was asked for during the read may be about a change that the read has missed.
       if (isDue) void readIfDue();
-      else if (Number.isFinite(everyMs)) timer = setTimeout(readSoon, everyMs);
+      else if (Number.isFinite(everyMs)) timer = setTimeout(readSoon, pauseMs);
     };
     const readSoon = (): void => {
       isDue = true;

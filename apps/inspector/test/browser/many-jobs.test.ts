@@ -36,7 +36,7 @@ it(`${count(jobs)} failed jobs are grouped, searched and retried, and each is re
   // The first request is held back, so that the retry is still running when it is stopped.
   const gate = Promise.withResolvers<void>();
   await page.route(
-    "**/api/queue.retryFailed",
+    "**/api/queue.changeFailed",
     (route) => gate.promise.then(() => route.continue()),
     { times: 1 },
   );

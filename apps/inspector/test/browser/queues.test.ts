@@ -110,6 +110,7 @@ describe("a queue", () => {
     await tab(page, "Completed 70").waitFor();
     await tab(page, "Failed 3").click();
     expect(await act(page, "Remove all failed jobs")).toContain("discards 3 failed jobs");
+    await page.getByText("Removed 3 jobs.").waitFor();
     await tab(page, "Failed 0").waitFor();
   });
 

@@ -12,6 +12,10 @@ export const inspectorLimits = {
   bodyBytesMax: 1_024 * 1_024,
   /** The time limit of a request other than the feed, in milliseconds. */
   callTimeoutMs: 30_000,
+  /** The records of the catalog, or the schedules, that one call looks at. There may be millions, and pages keep calling. */
+  scannedMax: 10_000,
+  /** The most collections, queues, event logs or schedules in one answer. */
+  listedMax: 1_000,
   /** How much of the input of a change is logged, in characters. */
   loggedInputMax: 1_000,
   /** How long the data nodes' answer about the rights of this node is reused, in milliseconds. */
@@ -31,6 +35,8 @@ export const inspectorLimits = {
   /** The events that are kept for pages that open later, and their maximum age in milliseconds. */
   eventsMax: 10_000,
   eventAgeMaxMs: 15 * 60_000,
+  /** The size of the facts that are kept of an event, in characters of JSON. Only a faulty peer sends more. */
+  eventFactsMax: 4_096,
   /** The departed peers whose reason is remembered. */
   departedMax: 256,
   /** Inspections that are being opened at once, and that are open. */

@@ -28,7 +28,8 @@ export async function* listCollections(
   }
 }
 
-async function describeListed(
+/** Describes a record of the catalog. A queue or a log costs a read, and is `null` if it has been dropped since. */
+export async function describeListed(
   client: KeyspaceClient,
   collection: CollectionInfo,
   options: WaitOptions | undefined,

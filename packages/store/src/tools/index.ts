@@ -4,11 +4,12 @@
  *
  * @module
  */
+export { catalogPages } from "../client/keyspace.ts";
 export { OpaqueValue } from "../encoding/any-value.ts";
 export type { ConsumerGroupReport } from "../event-log/operations/group-report.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "../jobs/error-chain.ts";
 export type { LockListing, LockReport } from "../lock/listing-operations.ts";
-export { describeCollection, listCollections } from "./collections.ts";
+export { describeCollection, describeListed, listCollections } from "./collections.ts";
 export {
   type EntryEdit,
   type EntryQuery,

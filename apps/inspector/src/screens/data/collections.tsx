@@ -34,7 +34,7 @@ function CollectionList() {
   return (
     <ScreenFrame title="Collections">
       <DataStatus of={list} />
-      {collections?.length === 0 && (
+      {collections?.length === 0 && !list.value?.hasMore && (
         <Empty title="No collections">
           {search === ""
             ? "A map, a set, a cell or a list appears here once the application has opened it."

@@ -43,7 +43,7 @@ export function Schedules() {
   return (
     <ScreenFrame title="Schedules">
       <DataStatus of={list} />
-      {list.value && schedules.length === 0 && (
+      {list.value && schedules.length === 0 && !hasMore && (
         <Empty title="No schedules">
           {search === ""
             ? "A schedule appears here once the application has stored it."

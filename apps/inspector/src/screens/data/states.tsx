@@ -23,7 +23,7 @@ export function DataStatus({ of: { value, error } }: { readonly of: Polled<unkno
 export function MoreRows({ command }: { readonly command: string }) {
   return (
     <p class="hint">
-      Only the first rows are shown. <code>{command}</code> lists more.
+      Only the first rows are searched and shown. <code>{command}</code> lists more.
     </p>
   );
 }

@@ -77,7 +77,7 @@ const dataNodeColumns: readonly Column<DataNode>[] = [
   countColumn("watches", "Watches", ({ watches }) => watches),
 ];
 
-type Stored = OutputOf<"data.largest">[number];
+type Stored = OutputOf<"data.largest">["largest"][number];
 
 function screenOf({ kind }: Stored): string {
   if (kind === "event-log") return "logs";
@@ -92,20 +92,27 @@ const largestColumns: readonly Column<Stored>[] = [
 
 /** What takes up the quota, with links to where it can be removed. */
 function Largest() {
-  const largest = useRead("data.largest", {}, { everyMs: 5_000 });
-  if (largest.value?.length === 0) return null;
+  const read = useRead("data.largest", {}, { everyMs: 5_000 });
+  const { largest, isCut } = read.value ?? {};
+  if (largest?.length === 0) return null;
   return (
     <section class="stack" aria-labelledby="largest">
       <h2 id="largest">What takes the most room</h2>
-      <DataStatus of={largest} />
-      {largest.value && (
+      <DataStatus of={read} />
+      {largest && (
         <DataTable
           name="largest"
           caption="Table of the largest collections, queues and event logs"
           columns={largestColumns}
-          rows={largest.value}
+          rows={largest}
           keyOf={({ name }) => name}
         />
+      )}
+      {isCut && (
+        <p class="hint">
+          There are too many collections to compare them all here.{" "}
+          <code>mosaik collections ls</code> lists their sizes.
+        </p>
       )}
     </section>
   );

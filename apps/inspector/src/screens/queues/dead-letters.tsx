@@ -16,18 +16,19 @@ export interface DeadLetters {
   readonly chosen: FailureGroup | undefined;
 }
 
-/** A retry of many dead letters. It goes on while the user looks at other screens. */
-interface BulkRetry {
+/** A retry or a removal of many dead letters. It goes on while the user looks at other screens. */
+interface BulkChange {
   readonly queue: string;
+  readonly kind: "retry" | "remove";
   readonly total: number;
-  readonly retried: number;
+  readonly changed: number;
   readonly leftOut: number;
   readonly state: "running" | "stopping" | "stopped" | "done";
   readonly error?: string;
 }
 
-/** The last retry of many dead letters that this page has started. */
-const bulk = signal<BulkRetry | undefined>(undefined);
+/** The last change of many dead letters that this page has started. */
+const bulk = signal<BulkChange | undefined>(undefined);
 
 /** The dead letters of a queue, grouped by their error. */
 export function FailureGroups({ queue, groups, chosen }: DeadLetters) {
@@ -64,7 +65,7 @@ export function RetryAll(props: DeadLetters) {
       label={props.chosen ? "Retry all of these" : "Retry all failed jobs"}
       question={`This puts ${described} back into the queue, with all attempts. A workflow keeps its completed steps.`}
       disabledBecause={whyDisabled()}
-      run={() => retryAll(props)}
+      run={() => changeAll("retry", props)}
     />
   );
 }
@@ -77,17 +78,17 @@ export function RemoveAll(props: DeadLetters) {
     <ActionButton
       label={props.chosen ? "Remove all of these" : "Remove all failed jobs"}
       discards={`${described}, with all values, errors and logs`}
-      disabledBecause={whyReadOnly.value}
-      run={() => change("queue.removeFailed", { queue: props.queue, failure: props.chosen?.id })}
+      disabledBecause={whyDisabled()}
+      run={() => changeAll("remove", props)}
     />
   );
 }
 
-/** How far the last retry of many dead letters has come, if it is about this queue. */
+/** How far the last change of many dead letters has come, if it is about this queue. */
 export function BulkProgress({ queue }: { readonly queue: string }) {
   const now = bulk.value;
   if (now?.queue !== queue) return null;
-  const { total, retried, leftOut, state, error } = now;
+  const { kind, total, changed, leftOut, state, error } = now;
   const isOver = state === "done" || state === "stopped";
   const press = (): void => {
     bulk.value = isOver ? undefined : { ...now, state: "stopping" };
@@ -95,17 +96,17 @@ export function BulkProgress({ queue }: { readonly queue: string }) {
   return (
     <div class={`notice bulk ${error === undefined ? "" : "error"}`}>
       <span role="status">
-        Retried {formatCount(retried)}
+        {kind === "retry" ? "Retried" : "Removed"} {formatCount(changed)}
         {state === "done"
-          ? ` job${retried === 1 ? "" : "s"}.`
+          ? ` job${changed === 1 ? "" : "s"}.`
           : ` of ${formatCountOf(total, "job")}.`}
         {leftOut > 0 &&
-          ` Left out ${formatCount(leftOut)} that had changed or can only be restarted.`}
+          ` Left out ${formatCount(leftOut)} that had changed${kind === "retry" ? " or can only be restarted" : ""}.`}
         {state === "stopped" &&
           (error === undefined ? " Stopped." : ` Stopped: ${sanitize(error, 300)}`)}
         {!isOver && " Keep this page open."}
       </span>
-      {!isOver && <progress aria-label="Progress" max={total} value={retried + leftOut} />}
+      {!isOver && <progress aria-label="Progress" max={total} value={changed + leftOut} />}
       <button type="button" disabled={state === "stopping"} onClick={press}>
         {isOver ? "Hide this message" : "Stop"}
       </button>
@@ -128,23 +129,26 @@ function selectionOf({ groups, chosen }: DeadLetters) {
 
 function whyDisabled(): string | undefined {
   const isBusy = bulk.value?.state === "running" || bulk.value?.state === "stopping";
-  return whyReadOnly.value ?? (isBusy ? "Other failed jobs are still being retried." : undefined);
+  return (
+    whyReadOnly.value ??
+    (isBusy ? "Other failed jobs are still being retried or removed." : undefined)
+  );
 }
 
-async function retryAll(letters: DeadLetters): Promise<void> {
+async function changeAll(kind: BulkChange["kind"], letters: DeadLetters): Promise<void> {
   const { queue, chosen } = letters;
   const { total, untilMs } = selectionOf(letters);
-  const request = { queue, failure: chosen?.id, untilMs };
-  let progress: BulkRetry = { queue, total, retried: 0, leftOut: 0, state: "running" };
+  const request = { queue, failure: chosen?.id, change: kind, untilMs };
+  let progress: BulkChange = { queue, kind, total, changed: 0, leftOut: 0, state: "running" };
   bulk.value = progress;
   try {
     for (let cursor: string | undefined; progress.state === "running"; ) {
-      const done = await change("queue.retryFailed", { ...request, cursor });
+      const done = await change("queue.changeFailed", { ...request, cursor });
       cursor = done.cursor;
       const ifMoreRemain = bulk.value?.state === "stopping" ? "stopped" : "running";
       progress = {
         ...progress,
-        retried: progress.retried + done.retried,
+        changed: progress.changed + done.changed,
         leftOut: progress.leftOut + done.leftOut,
         state: cursor === undefined ? "done" : ifMoreRemain,
       };

@@ -1,7 +1,5 @@
-import type { CollectionReport } from "@mosaik/store/tools";
 import {
   describeCollection,
-  listCollections,
   openByName,
   readEntries,
   removeEntry,
@@ -11,9 +9,8 @@ import {
 import * as v from "valibot";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
+import { listMatching } from "./catalog.ts";
 
-/** The most collections in one answer. A search finds the others. */
-const collectionsMax = 1_000;
 const entriesPerPage = 50;
 /** The most characters of a value in a table, and of the value of a single entry. */
 const rowLengthMax = 200;
@@ -32,17 +29,14 @@ export function hasEntries({ kind }: { readonly kind: string }): boolean {
 export const collectionProcedures = {
   "collection.list": defineQuery(
     v.object({ search: v.string() }),
-    async ({ search }, { node, signal }) => {
-      const collections: CollectionReport[] = [];
-      for await (const page of listCollections(node.data, { signal })) {
-        for (const each of page) {
-          if (!hasEntries(each) || !each.name.toLowerCase().includes(search.toLowerCase()))
-            continue;
-          if (collections.length === collectionsMax) return { collections, hasMore: true };
-          collections.push(each);
-        }
-      }
-      return { collections, hasMore: false };
+    async ({ search }, context) => {
+      const text = search.toLowerCase();
+      const { reports, isCut } = await listMatching(
+        context,
+        "all",
+        (record) => hasEntries(record) && record.name.toLowerCase().includes(text),
+      );
+      return { collections: reports, hasMore: isCut };
     },
     "list",
   ),

@@ -1,10 +1,8 @@
 import { listSchedules, type ScheduleInfo } from "@mosaik/store";
 import { endLeases, listLocks } from "@mosaik/store/tools";
 import * as v from "valibot";
+import { inspectorLimits } from "../config.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
-
-/** The most schedules in one answer. A search finds the others. */
-const schedulesMax = 1_000;
 
 /** Locks, elections and schedules. */
 export const coordinationProcedures = {
@@ -24,10 +22,13 @@ export const coordinationProcedures = {
     v.object({ search: v.string() }),
     async ({ search }, { node, signal }) => {
       const schedules: ScheduleInfo[] = [];
+      const { scannedMax, listedMax } = inspectorLimits;
+      let scanned = 0;
       for await (const each of listSchedules(node.data.client, undefined, { signal })) {
+        if (scanned++ === scannedMax) return { schedules, hasMore: true };
         if (!`${each.name} ${each.queue ?? ""}`.toLowerCase().includes(search.toLowerCase()))
           continue;
-        if (schedules.length === schedulesMax) return { schedules, hasMore: true };
+        if (schedules.length === listedMax) return { schedules, hasMore: true };
         schedules.push(each);
       }
       return { schedules, hasMore: false };

@@ -2,6 +2,7 @@ import { listSchedules } from "@mosaik/store";
 import { listLocks } from "@mosaik/store/tools";
 import * as v from "valibot";
 import { defineQuery } from "../procedure.ts";
+import { scanCatalog } from "./catalog.ts";
 import { hasEntries } from "./collections.ts";
 
 /** How many of the largest collections, queues and event logs are listed. */
@@ -11,25 +12,35 @@ const largestMax = 20;
 export const featureProcedures = {
   "data.largest": defineQuery(
     v.object({}),
-    async (_, { node, signal }) => {
-      const all = await node.data.list({ signal });
-      return all.sort((a, b) => b.bytes - a.bytes).slice(0, largestMax);
+    async (_, context) => {
+      const [collections, queuesAndLogs] = await Promise.all([
+        scanCatalog(context, "all", hasEntries),
+        scanCatalog(context, "queues-and-logs"),
+      ]);
+      const all = [...collections.records, ...queuesAndLogs.records];
+      return {
+        largest: all.sort((a, b) => b.bytes - a.bytes).slice(0, largestMax),
+        isCut: collections.isCut || queuesAndLogs.isCut,
+      };
     },
     "list",
   ),
   /** Which kinds of stored data the network has, so that the navigation lists only their screens. */
   "data.features": defineQuery(
     v.object({}),
-    async (_, { node, signal }) => {
-      const [collections, { locks }, firstSchedule] = await Promise.all([
-        node.data.list({ signal }),
+    async (_, context) => {
+      const { node, signal } = context;
+      const [collections, { records, isCut }, { locks }, firstSchedule] = await Promise.all([
+        scanCatalog(context, "all", hasEntries, 1),
+        scanCatalog(context, "queues-and-logs"),
         listLocks(node.data, { signal }),
         listSchedules(node.data.client, undefined, { signal }).next(),
       ]);
+      // A kind may lie in the part that was not read, and an empty screen does less harm than a missing one.
       return {
-        collections: collections.some(hasEntries),
-        queues: collections.some(({ kind, name }) => kind === "queue" && !name.includes("#")),
-        logs: collections.some(({ kind }) => kind === "event-log"),
+        collections: collections.isCut || collections.records.length > 0,
+        queues: isCut || records.some(({ kind, name }) => kind === "queue" && !name.includes("#")),
+        logs: isCut || records.some(({ kind }) => kind === "event-log"),
         locks: locks.length > 0,
         schedules: firstSchedule.done !== true,
       };

@@ -1,11 +1,10 @@
 import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/tools";
-import { listCollections, openLogByName } from "@mosaik/store/tools";
+import { openLogByName } from "@mosaik/store/tools";
 import * as v from "valibot";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
+import { listMatching } from "./catalog.ts";
 
-/** The most event logs and consumer groups in one answer. */
-const rowsMax = 1_000;
 const eventsPerPage = 25;
 /** The most characters of an event's value in a table, and of a single event. */
 const rowLengthMax = 200;
@@ -23,18 +22,22 @@ export const logProcedures = {
   /** All event logs and consumer groups, or only one log and its groups. */
   "log.list": defineQuery(
     v.object({ log: v.optional(log) }),
-    async (only, { node, signal }) => {
+    async (only, context) => {
+      const { reports, isCut } = await listMatching(
+        context,
+        "queues-and-logs",
+        ({ kind, name }) => {
+          const [log, group] = name.split("#");
+          return (kind === "event-log" || group !== undefined) && log === (only.log ?? log);
+        },
+      );
       const logs: LogRow[] = [];
       const groups: ConsumerGroupReport[] = [];
-      for await (const page of listCollections(node.data, { onlyQueuesAndLogs: true, signal })) {
-        for (const { name, bytes, log, group } of page) {
-          if (only.log !== undefined && only.log !== (group?.log ?? name)) continue;
-          if (logs.length + groups.length === rowsMax) return { logs, groups, hasMore: true };
-          if (log !== undefined) logs.push({ name, bytes, ...log });
-          if (group !== undefined) groups.push(group);
-        }
+      for (const { name, bytes, log, group } of reports) {
+        if (log !== undefined) logs.push({ name, bytes, ...log });
+        if (group !== undefined) groups.push(group);
       }
-      return { logs, groups, hasMore: false };
+      return { logs, groups, hasMore: isCut };
     },
     "list",
   ),

@@ -1,17 +1,11 @@
 import { isMosaikError } from "@mosaik/primitives";
-import {
-  listCollections,
-  type NamedQueue,
-  openQueueByName,
-  parseErrorChain,
-} from "@mosaik/store/tools";
+import { type NamedQueue, openQueueByName, parseErrorChain } from "@mosaik/store/tools";
 import type { JobState, QueueMinute } from "mosaik/advanced";
 import * as v from "valibot";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
+import { listMatching } from "./catalog.ts";
 
-/** The most queues and consumer groups that are listed. */
-const listedMax = 1_000;
 /** One call reads the history or the failures of at most this many queues, because each costs a few reads. */
 const detailedMax = 64;
 /** The list names this many of the largest groups of failures of each queue. */
@@ -24,9 +18,9 @@ const valueLengthMax = 160;
 const schedulesMax = 200;
 /** How many delayed jobs are searched for one that waits for its next attempt. */
 const delayedSampleSize = 16;
-/** One call retries this many pages of failed jobs, so that it ends soon and the page can show its progress. */
-const pagesPerRetry = 4;
-const jobsPerRetriedPage = 256;
+/** One call retries or removes this many pages of failed jobs, so that it ends soon and the page can show its progress. */
+const pagesPerChange = 4;
+const jobsPerChangedPage = 256;
 
 const minutes = v.picklist([60, 360, 1_440]);
 const cursor = v.optional(v.string());
@@ -40,7 +34,6 @@ const states: readonly JobState[] = [
   "failed",
   "cancelled",
 ];
-const deadLetters = { queue: v.string(), failure: v.optional(v.string()) };
 
 /** Opens a queue, or the jobs of a consumer group. */
 export function openQueue({ node, signal }: ProcedureContext, name: string): Promise<NamedQueue> {
@@ -137,23 +130,32 @@ export const queueProcedures = {
   ),
 
   /**
-   * Retries some of the dead letters, or of those of one failure group. The page repeats the call with the returned
-   * `cursor` until there is none. Jobs that have failed after `untilMs` are left alone, so a job that fails again at
-   * once is not retried for ever.
+   * Retries or removes some of the dead letters, or of those of one failure group. The page repeats the call with the
+   * returned `cursor` until there is none. Jobs that have failed after `untilMs` are left alone, so a job that fails
+   * again at once is not retried for ever, and no job is removed that the user has not been told about.
    */
-  "queue.retryFailed": defineMutation(
-    v.object({ ...deadLetters, untilMs: v.number(), cursor }),
-    async ({ queue: name, failure, untilMs, cursor }, context) => {
+  "queue.changeFailed": defineMutation(
+    v.object({
+      queue: v.string(),
+      failure: v.optional(v.string()),
+      change: v.picklist(["retry", "remove"]),
+      untilMs: v.number(),
+      cursor,
+    }),
+    async ({ queue: name, failure, change, untilMs, cursor }, context) => {
       const { signal } = context;
       const queue = await openQueue(context, name);
-      const done = { retried: 0, leftOut: 0, cursor };
-      for (let pages = 0; pages < pagesPerRetry; pages++) {
-        const options = { limit: jobsPerRetriedPage, cursor: done.cursor, signal };
-        const page = await queue.page(filterOf(failure), options);
+      const filter = failure === undefined ? ({ state: "failed" } as const) : { failure };
+      const done = { changed: 0, leftOut: 0, cursor };
+      for (let pages = 0; pages < pagesPerChange; pages++) {
+        const options = { limit: jobsPerChangedPage, cursor: done.cursor, signal };
+        const page = await queue.page(filter, options);
         const ids = page.jobs.filter(({ atMs }) => atMs <= untilMs).map(({ id }) => id);
-        const retried = await queue.retryMany(ids, { signal });
-        done.retried += retried;
-        done.leftOut += ids.length - retried;
+        const changed = await (change === "retry"
+          ? queue.retryMany(ids, { signal })
+          : queue.removeMany(ids, { ifState: "failed", signal })); // Someone may have retried one just now.
+        done.changed += changed;
+        done.leftOut += ids.length - changed;
         // All dead letters are listed by the time of their failure, but those of a group are not.
         const isPastEnd = failure === undefined && ids.length < page.jobs.length;
         done.cursor = isPastEnd ? undefined : page.cursor;
@@ -162,33 +164,22 @@ export const queueProcedures = {
       return done;
     },
   ),
-
-  /** Passes a filter instead of ids, so that a job which someone retries meanwhile is not removed. */
-  "queue.removeFailed": defineMutation(v.object(deadLetters), async ({ queue, failure }, context) =>
-    (await openQueue(context, queue)).removeMany(filterOf(failure), { signal: context.signal }),
-  ),
 };
 
-function filterOf(failure: string | undefined) {
-  return failure === undefined ? ({ state: "failed" } as const) : { failure };
-}
-
-async function listQueues({ node, signal }: ProcedureContext) {
-  const reports = [];
-  for await (const page of listCollections(node.data, { onlyQueuesAndLogs: true, signal })) {
-    reports.push(
-      ...page.flatMap(({ name, size, queue, group }) =>
-        queue ? [{ name, size, group, ...queue }] : [],
-      ),
-    );
-    if (reports.length > listedMax) break;
-  }
-  const all = reports.slice(0, listedMax);
+async function listQueues(context: ProcedureContext) {
+  const { reports, isCut } = await listMatching(
+    context,
+    "queues-and-logs",
+    ({ kind }) => kind === "queue",
+  );
+  const all = reports.flatMap(({ name, size, queue, group }) =>
+    queue ? [{ name, size, group, ...queue }] : [],
+  );
   return {
     all,
     queues: all.filter(({ group }) => group === undefined),
     consumerGroups: all.flatMap(({ name, group }) => (group ? [{ ...group, queue: name }] : [])),
-    isCut: reports.length > listedMax,
+    isCut,
   };
 }
 

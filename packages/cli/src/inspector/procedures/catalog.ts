@@ -1,0 +1,42 @@
+import type { CollectionInfo } from "@mosaik/store";
+import { catalogPages, describeListed } from "@mosaik/store/tools";
+import { inspectorLimits } from "../config.ts";
+import type { ProcedureContext } from "../procedure.ts";
+
+/** Queues and event logs have an index of their own, so no number of other collections can hide them. */
+type Part = "all" | "queues-and-logs";
+
+/** Reads the catalog by name, until it has `max` records that match or has looked at `scannedMax`. */
+export async function scanCatalog(
+  { node, signal }: ProcedureContext,
+  part: Part,
+  matches: (record: CollectionInfo) => boolean = () => true,
+  max = Number.POSITIVE_INFINITY,
+): Promise<{ records: CollectionInfo[]; isCut: boolean }> {
+  const records: CollectionInfo[] = [];
+  let scanned = 0;
+  const options = { onlyQueuesAndLogs: part === "queues-and-logs", signal };
+  for await (const page of catalogPages(node.data.client, options)) {
+    for (const record of page) {
+      if (scanned++ === inspectorLimits.scannedMax) return { records, isCut: true };
+      if (!matches(record)) continue;
+      if (records.length === max) return { records, isCut: true };
+      records.push(record);
+    }
+  }
+  return { records, isCut: false };
+}
+
+/** Describes the first collections that match. Only these cost a read, and only if they are queues or event logs. */
+export async function listMatching(
+  context: ProcedureContext,
+  part: Part,
+  matches: (record: CollectionInfo) => boolean,
+) {
+  const { node, signal } = context;
+  const { records, isCut } = await scanCatalog(context, part, matches, inspectorLimits.listedMax);
+  const reports = await Promise.all(
+    records.map((record) => describeListed(node.data.client, record, { signal })),
+  );
+  return { reports: reports.filter((report) => report !== null), isCut };
+}
