@@ -33,6 +33,12 @@ describe("a shown value", () => {
     }
   });
 
+  it("shows the bytes of every binary type", () => {
+    const { buffer } = Uint8Array.of(1, 255);
+    for (const value of [buffer, new DataView(buffer), new Int16Array(buffer)])
+      expect(showValue(value, 100).text).toBe("Bytes(2) <01 ff>");
+  });
+
   it("names a circle instead of following it", () => {
     const circle: unknown[] = [];
     circle.push(circle);

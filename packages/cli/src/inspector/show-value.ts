@@ -1,3 +1,5 @@
+import { isBinary, viewBytes } from "@mosaik/primitives";
+
 /** A stored value as text for people. */
 export interface ShownValue {
   readonly text: string;
@@ -68,11 +70,12 @@ export function showValue(
     if (part instanceof RegExp) return leaf(String(part));
     if (part instanceof URL) return `URL(${write(part.href)})`;
     if (part instanceof Error) return `Error(${write(String(part))})`;
-    if (part instanceof Uint8Array) {
-      const hex = Array.from(part.subarray(0, lengthMax), (byte) =>
+    if (isBinary(part)) {
+      const bytes = viewBytes(part);
+      const hex = Array.from(bytes.subarray(0, lengthMax), (byte) =>
         byte.toString(16).padStart(2, "0"),
       );
-      return leaf(`Bytes(${part.length}) <${hex.join(" ")}>`);
+      return leaf(`Bytes(${bytes.length}) <${hex.join(" ")}>`);
     }
     if (Array.isArray(part)) return group("[", part, write, "]");
     if (part instanceof Set) return group(`Set(${part.size}) {`, part, write, "}");
