@@ -1,4 +1,4 @@
-import { encodeUtf8, onAbort, sleep, superjsonText } from "@mosaik/primitives";
+import { encodeUtf8, isId, sleep, superjsonText } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import { difference, type Plain } from "@mosaik/transport/advanced";
 import * as v from "valibot";
@@ -6,11 +6,19 @@ import { inspectorLimits } from "./config.ts";
 import type { FollowedNetwork, PeerState } from "./followed-network.ts";
 import type { Access, FeedMessage, FeedRequest, NodeEvent, ShownEntry } from "./wire.ts";
 
-/** The schema of the request for a feed. */
-export const FeedRequestSchema: v.GenericSchema<FeedRequest> = v.object({
-  peers: v.array(v.string()),
-  lastEvents: v.array(v.object({ peer: v.string(), happenedAt: v.number(), sequence: v.number() })),
-});
+/**
+ * The schema of the request for a feed. A body of countless tiny items must not block the event
+ * loop, so a peer needs a whole id, and the first bad item ends the validation.
+ */
+export const FeedRequestSchema: v.GenericSchema<FeedRequest> = v.config(
+  v.object({
+    peers: v.array(v.pipe(v.string(), v.check(isId, "expected a peer id"))),
+    lastEvents: v.array(
+      v.object({ peer: v.string(), happenedAt: v.number(), sequence: v.number() }),
+    ),
+  }),
+  { abortEarly: true },
+);
 
 /** The headers that make proxies and compression middleware pass each update on at once. */
 export const feedHeaders = {
@@ -52,22 +60,15 @@ export function createFeed(
   onCancel: () => void,
 ): ReadableStream<Uint8Array> {
   const updates = new Updates(init);
-  let ending: Disposable;
   return new ReadableStream(
     {
-      start(controller) {
-        ending = onAbort(signal, () => controller.close());
-      },
       async pull(controller) {
-        if (signal.aborted) return;
+        if (signal.aborted) return controller.close();
         // A comment is a sign of life while there is nothing to say yet.
         controller.enqueue(encodeUtf8(init.state.isWarm ? updates.next() : ":\n\n"));
-        await sleep(systemClock, inspectorLimits.updateMs, signal).catch(() => {}); // An abort has closed the stream.
+        await sleep(systemClock, inspectorLimits.updateMs, signal).catch(() => {}); // After an abort, the next pull ends the stream.
       },
-      cancel() {
-        ending[Symbol.dispose]();
-        onCancel();
-      },
+      cancel: onCancel,
     },
     { highWaterMark: 0 },
   );

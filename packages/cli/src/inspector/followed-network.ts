@@ -116,9 +116,10 @@ export class FollowedNetwork {
   }
 
   #keep(event: NodeEvent): void {
-    const { eventsMax, eventAgeMaxMs } = inspectorLimits;
+    const { eventsMax, eventAgeMaxMs, eventFactsMax } = inspectorLimits;
     if (event.at < systemClock.now() - eventAgeMaxMs) return;
-    this.#events.push({ index: this.eventCount++, event });
+    const facts = JSON.stringify(event.facts).length > eventFactsMax ? {} : event.facts;
+    this.#events.push({ index: this.eventCount++, event: { ...event, facts } });
     if (this.#events.length < eventsMax) return;
     // The past of a newly inspected node arrives after newer events of other nodes, so the order of arrival will not do.
     this.#events = this.#events.sort((a, b) => a.event.at - b.event.at).slice(eventsMax / 10);

@@ -121,7 +121,7 @@ export class InspectorHandler {
     }
   }
 
-  /** Ends the feeds and the reads in progress, and refuses further requests. Changes in progress go on. */
+  /** Ends the feeds, and refuses further requests. Calls in progress go on. */
   close(): void {
     this.#closed.abort(new MosaikError("CLOSED", "the inspector or its node has been closed"));
     this.#closing[Symbol.dispose]();

@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { inspectorLimits } from "./config.ts";
 import { type InspectionNews, Inspections } from "./inspections.ts";
@@ -29,4 +30,17 @@ it("records nothing about a peer that left while it waited for its turn to be in
   inspections.pause();
   const peers = facts.flatMap((fact) => (fact.kind === "access" ? [fact.peer] : []));
   expect(new Set(peers)).toEqual(new Set([...slow, last]));
+});
+
+it("keeps to the limit of open inspections when all peers are found at once", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const silent = { sections: new Map(), read: () => new Promise(() => {}), close() {} };
+  const inspect = vi.fn(async () => silent as unknown as DiagnosticsClient);
+  const inspections = new Inspections(inspect, () => {});
+  const length = 2 * inspectorLimits.openMax;
+  inspections.follow(Array.from({ length }, (_, at) => `peer ${at}` as PeerId));
+  await vi.advanceTimersByTimeAsync(0);
+  inspections.pause();
+  expect(inspect).toHaveBeenCalledTimes(inspectorLimits.openMax);
 });

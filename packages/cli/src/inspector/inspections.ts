@@ -87,7 +87,6 @@ export class Inspections {
         const inspection = await this.#openInspection(peer, watched);
         attempt = 0;
         watched.inspection = inspection;
-        this.#open += 1;
         const access: Access = {
           state: "open",
           sections: [...inspection.sections.keys()],
@@ -112,19 +111,21 @@ export class Inspections {
     }
   }
 
-  /** Opens an inspection within the limit of concurrent ones. */
+  /** Opens an inspection within the limits, and counts it as open. */
   async #openInspection(peer: PeerId, watched: Watched): Promise<DiagnosticsClient> {
     const { signal } = watched.stop;
-    if (this.#open >= inspectorLimits.openMax) {
-      throw new Error(`the inspector has reached its limit of ${inspectorLimits.openMax} nodes`);
-    }
     while (this.#opening >= inspectorLimits.openingMax) {
       await new Promise<void>((resolve) => this.#queue.push(resolve));
     }
     this.#opening += 1;
     try {
+      if (this.#open + this.#opening > inspectorLimits.openMax) {
+        throw new Error(`the inspector has reached its limit of ${inspectorLimits.openMax} nodes`);
+      }
       using deadline = new Deadline(systemClock, inspectorLimits.openTimeoutMs, { signal });
-      return await this.#inspect(peer, deadline.signal);
+      const inspection = await this.#inspect(peer, deadline.signal);
+      this.#open += 1;
+      return inspection;
     } finally {
       this.#opening -= 1;
       this.#queue.shift()?.();

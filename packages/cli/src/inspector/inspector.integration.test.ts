@@ -15,7 +15,7 @@ import Fastify, { type FastifyRequest } from "fastify";
 import { type Context, Hono } from "hono";
 import { createLogger, createNode, defineMap } from "mosaik";
 import * as v from "valibot";
-import { afterAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { pageAt } from "../../test/page.ts";
 import { inspectorLimits } from "./config.ts";
 import type { InspectorUser } from "./handler.ts";
@@ -163,6 +163,19 @@ describe("who may do what", () => {
     );
     expect(response.status).toBe(403);
     expect(await response.text()).not.toContain("database");
+  });
+
+  test("an answer that authorize has sent itself is left alone", async () => {
+    const inspector = mount((request: express.Request) => void request.res?.redirect("/login"));
+    const errors = vi.spyOn(console, "error");
+    onTestFinished(() => errors.mockRestore());
+    const handled = Promise.withResolvers<void>();
+    const { url } = await listen(
+      express().use((request, response) => handled.resolve(inspector.handle(request, response))),
+    );
+    expect((await fetch(url, { redirect: "manual" })).status).toBe(302);
+    await handled.promise;
+    expect(errors).not.toHaveBeenCalled();
   });
 
   test("a user who may only read is told so, and no handmade request changes anything", async () => {
@@ -360,6 +373,10 @@ test("a bad request gets its error, and harms no other", async () => {
   });
   const query = "x".repeat(inspectorLimits.bodyBytesMax);
   expect(await page.call("node.read", { ...readNode, query })).toMatchObject({ code: "TOO_LARGE" });
+  // Each item would otherwise cost the application an error, or a message of the feed.
+  expect(await page.call("feed", { peers: ["a", "b"], lastEvents: [] })).toMatchObject({
+    message: expect.stringMatching(/^[^;]*expected a peer id[^;]*$/),
+  });
   const headers = { ...as("ann"), "content-type": "application/json" };
   const rubbish = await fetch(`${url}api/node.read`, { method: "POST", headers, body: "rubbish" });
   expect(rubbish.status).toBe(400);

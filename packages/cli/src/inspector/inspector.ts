@@ -147,6 +147,8 @@ export function createInspectorFrom<Incoming = Request>(
     },
     async handle(incoming, reply) {
       const visitor = await identify(incoming);
+      const response = "hijack" in reply ? reply.raw : reply;
+      if (response.headersSent) return; // `authorize` may have redirected to a login page.
       const given: IncomingMessage | { readonly raw: IncomingMessage } = incoming;
       const raw = "raw" in given && "hijack" in reply ? given.raw : (given as IncomingMessage); // Only Fastify wraps it.
       if ("hijack" in reply) reply.hijack();
@@ -157,7 +159,7 @@ export function createInspectorFrom<Incoming = Request>(
         (request) => handler.answer({ request, visitor, originalUrl, parsedBody }),
         { overrideGlobalObjects: false }, // The global Request and Response belong to the application.
       );
-      await listener(raw, "hijack" in reply ? reply.raw : reply);
+      await listener(raw, response);
     },
     close,
     [Symbol.dispose]: close,

@@ -14,7 +14,7 @@ export interface ProcedureContext {
   readonly node: InspectorNode;
   /** The read key of the other nodes, if one was given. */
   readonly key: string | undefined;
-  /** Aborts after a time limit or when the inspector closes, and for a read also when the page stops waiting. */
+  /** Aborts after a time limit, and for a read also when the page stops waiting. */
   readonly signal: AbortSignal;
   /** Returns the connection to the diagnostics of a peer, if the server has one open. */
   readonly inspectionOf?: (peer: PeerId) => DiagnosticsClient | undefined;
