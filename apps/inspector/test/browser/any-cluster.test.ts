@@ -10,7 +10,7 @@ import { createNode, defineMap } from "mosaik";
 import type { Page } from "playwright";
 import * as v from "valibot";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { home, type OpenPage, picture, startProgram, startServer, useRig } from "./rig.ts";
+import { home, type OpenPage, startProgram, startServer, useRig } from "./rig.ts";
 
 const rig = useRig();
 
@@ -41,8 +41,7 @@ it("mosaik inspect shows the nodes and the queue of the unchanged quickstart", a
   await Promise.all(programs.map(({ lines }) => once(lines, "line")));
 
   const { page, faults } = await inspect(["--network", "quickstart"], env);
-  await verdict(page, "2 nodes, 1 group healthy, no problems");
-  await picture(page, "quickstart-light");
+  await verdict(page, "2 nodes, no problems; the next loss stops writes");
   await page.getByRole("navigation").getByRole("link", { name: "Queues" }).click();
   await page.getByRole("link", { name: "mails" }).first().waitFor();
   expect(faults).toEqual([]);
@@ -89,7 +88,6 @@ describe("mosaik inspect on a program with one stream", () => {
     await page.getByText("The inspector reaches no node.").waitFor();
     await verdict(page, "unknown");
     expect(await problems.count()).toBe(0);
-    await picture(page, "no-nodes-light");
     for (const node of nodes) node.kill("SIGCONT");
     await verdict(page, healthy);
 
@@ -151,7 +149,7 @@ describe("mosaik inspect where a secret and tickets are required", () => {
       };
     });
     await page.reload();
-    await verdict(page, "2 nodes, 1 group healthy");
+    await verdict(page, "2 nodes, shared data in memory only");
 
     await page.getByRole("navigation").getByRole("link", { name: "Collections" }).click();
     await page.getByRole("link", { name: "prices" }).click();

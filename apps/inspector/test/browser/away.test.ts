@@ -87,10 +87,10 @@ describe("a page that looks into a network", () => {
   it("works beside a duplicate tab, and after that has closed", async () => {
     const twin = await page.context().newPage();
     await twin.goto(page.url());
-    await shows(twin, "9 nodes, 2 groups healthy");
+    await shows(twin, "9 nodes, 1 group healthy");
     await twin.close();
     await network.tell("close sensor-3");
-    await shows(page, "8 nodes, 2 groups healthy");
+    await shows(page, "8 nodes, 1 group healthy");
     await network.tell("start sensor-3");
   });
 });

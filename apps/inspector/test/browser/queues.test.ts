@@ -33,7 +33,7 @@ describe("the overview of a shop", () => {
       "Failures",
     ]);
     expect(await page.locator("main").textContent()).not.toMatch(
-      /Subscriptions|Commits|Function calls|mosaik queue|\b[\da-f]{8}\b/,
+      /Subscriptions|Commits|Function calls|groups? healthy|mosaik queue|\b[\da-f]{8}\b/,
     );
     expect(await flawsOf(page, "shop-overview")).toEqual([]);
   });

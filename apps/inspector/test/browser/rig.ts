@@ -231,7 +231,7 @@ function keep<Made>(make: () => Promise<Made>): () => Promise<Made> {
 /** True if screenshots are enabled: `MOSAIK_PICTURES=1`. */
 export const isPictured: boolean = Boolean(process.env["MOSAIK_PICTURES"]);
 
-/** Writes a screenshot to `pictures/`, which git ignores. Copy it to `docs/` only if a page shows it. */
+/** Writes a screenshot to `pictures/`, which git ignores. Copy it to `docs/images/` only if a page shows it. */
 export async function picture(page: Page, name: string): Promise<void> {
   if (!isPictured) return;
   const folder = join(import.meta.dirname, "../../pictures");

@@ -71,7 +71,7 @@ describe("the tour by keyboard", () => {
   it("shows what every screen is for in full width, and axe finds nothing serious in either theme", async () => {
     const { page, faults } = await network.join();
     await page.getByTestId("verdict").filter({ hasText: "9 nodes" }).waitFor();
-    await page.getByText(/nodes, 2 groups healthy/).waitFor();
+    await page.getByText(/nodes, 1 group healthy/).waitFor();
     const wrong: string[] = [];
     for (const { name, by, shows } of stops) {
       if ("letter" in by) {

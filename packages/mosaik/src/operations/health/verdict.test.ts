@@ -1,5 +1,6 @@
 import type { GroupMembership } from "@mosaik/groups";
 import { toolTag } from "@mosaik/primitives";
+import { keyspaceMachineName } from "@mosaik/store";
 import { expect, test } from "vitest";
 import type { ObservedEvent } from "../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../snapshot/observed-node.ts";
@@ -69,6 +70,20 @@ test("a healthy network has no problem, and says how many losses it survives", (
   );
   expect(assess(members(trio.slice(1))).summary).toContain(
     "no problems; the next loss stops writes",
+  );
+});
+
+test("the summary calls the group of the data nodes the shared data, and does not count it", () => {
+  const data = { machine: keyspaceMachineName };
+  expect(assess(members(trio, [], data)).summary).toBe(
+    "3 nodes, no problems; survives 1 more loss",
+  );
+  expect(assess(members(trio, trio.slice(1), data)).summary).toBe(
+    "1 node, shared data unavailable, 1 problem",
+  );
+  const dataNode = node("data-1", { groups: { k: membership("data-1", ["data-1"], data) } });
+  expect(assess([...members(trio), dataNode]).summary).toBe(
+    "4 nodes, 1 group healthy, no problems; the next loss stops writes to the shared data",
   );
 });
 

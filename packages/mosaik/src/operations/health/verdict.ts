@@ -1,3 +1,4 @@
+import { keyspaceMachineName } from "@mosaik/store";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
 import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
 import {
@@ -172,12 +173,17 @@ function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
   if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
   const writable = groups.filter(({ canCommit }) => canCommit);
-  const healthy = writable.length === groups.length ? "" : `${writable.length} of `;
+  // Most applications have no group of their own, and know that of the data nodes only as their shared data.
+  const own = groups.filter(({ name }) => name !== keyspaceMachineName);
+  const ownWritable = own.filter(({ canCommit }) => canCommit).length;
+  const healthy = ownWritable === own.length ? "" : `${ownWritable} of `;
+  const isDataStopped = groups.some((group) => !group.canCommit && !own.includes(group));
   const active = streams.filter(({ subscriptions }) => subscriptions.length > 0).length;
   const parts = [
     countOf(nodes.length, "node"),
-    ...(groups.length > 0 ? [`${healthy}${countOf(groups.length, "group")} healthy`] : []),
+    ...(own.length > 0 ? [`${healthy}${countOf(own.length, "group")} healthy`] : []),
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
+    ...(isDataStopped ? ["shared data unavailable"] : []),
     // Keeping data in memory is a deliberate choice. As a problem, it would raise an alert that
     // never ends.
     ...(isDataInMemory(snapshot) ? ["shared data in memory only"] : []),
@@ -185,6 +191,7 @@ function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
   ];
   const [weakest] = [...writable].sort((a, b) => a.mayLose - b.mayLose);
   if (weakest === undefined) return parts.join(", ");
-  const which = weakest.mayLose <= 0 && groups.length > 1 ? ` to ${weakest.name}` : "";
+  const name = own.includes(weakest) ? weakest.name : "the shared data";
+  const which = weakest.mayLose <= 0 && groups.length > 1 ? ` to ${name}` : "";
   return `${parts.join(", ")}; ${formatMargin(weakest)}${which}`;
 }
