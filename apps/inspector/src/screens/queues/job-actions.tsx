@@ -54,9 +54,10 @@ export function HelpJob({ place, job }: Props) {
 export function JobDangerZone({ place, job }: Props) {
   const { state, stepCount, compensating, restart, mustRestart } = job;
   if (compensating && !hasEnded(job)) return null;
-  const remove = async (): Promise<void> => {
-    await changeJob(place, "remove");
-    go("queues", { selected: place.queue, screenState: { tab: state } });
+  const remove = async (): Promise<string> => {
+    const refusal = await changeJob(place, "remove");
+    if (refusal === "") go("queues", { selected: place.queue, screenState: { tab: state } });
+    return refusal;
   };
   const work = state === "running" ? "the work of its present run" : "its place in the queue";
   return (
