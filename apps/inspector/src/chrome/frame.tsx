@@ -18,13 +18,6 @@ export function Frame() {
   useEffect(() => {
     document.title = `${screen.title} · mosaik`;
     document.getElementById("title")?.focus({ preventScroll: true });
-    const showChosen = (): void => {
-      const chosen = document.querySelector("nav [aria-current]");
-      chosen?.scrollIntoView({ block: "nearest", inline: "center" });
-    };
-    showChosen();
-    addEventListener("resize", showChosen);
-    return () => removeEventListener("resize", showChosen);
   }, [screen.id, hasBegun.value]);
   const Shown = hasBegun.value ? screen.component : Connecting;
   return (

@@ -1,5 +1,6 @@
 import { useEffect, useRef } from "preact/hooks";
 import { dataNodesIn } from "../model/data.ts";
+import { formatCountOf } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";
 import { useRead } from "../parts/use-read.ts";
 import { screens } from "../screens/index.ts";
@@ -23,8 +24,13 @@ export function Navigation({ current }: { readonly current: string }) {
   const nav = useRef<HTMLElement>(null);
   useEffect(() => {
     // On a phone the links form a row that is wider than the screen.
-    const link = nav.current?.querySelector("[aria-current]");
-    link?.scrollIntoView({ block: "nearest", inline: "nearest" });
+    const showCurrent = (): void => {
+      const link = nav.current?.querySelector("[aria-current]");
+      link?.scrollIntoView({ block: "nearest", inline: "center" });
+    };
+    showCurrent();
+    addEventListener("resize", showCurrent);
+    return () => removeEventListener("resize", showCurrent);
   }, [current, shown.length]);
   return (
     <nav ref={nav} aria-label="Screens">
@@ -37,7 +43,7 @@ export function Navigation({ current }: { readonly current: string }) {
               </svg>
               <span class="name">{title}</span>
               {id === "overview" && problems.length > 0 && (
-                <span class="badge" title={`${problems.length} problems`}>
+                <span class="badge" title={formatCountOf(problems.length, "problem")}>
                   {problems.length}
                 </span>
               )}

@@ -39,9 +39,7 @@ function Absent({ id }: { readonly id: string }) {
   const missing = view.value.missing.find((peer) => peer.id === id);
   if (missing === undefined) {
     return (
-      <Empty title="This node is not in the network">
-        It has left, or had not joined yet at the displayed time.
-      </Empty>
+      <Empty title="This node is not in the network">It has left, or it has not joined yet.</Empty>
     );
   }
   return (

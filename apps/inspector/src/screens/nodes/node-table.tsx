@@ -1,4 +1,5 @@
 import { GroupsSection } from "@mosaik/groups";
+import { keyspaceMachineName } from "@mosaik/store";
 import { StreamsSection } from "@mosaik/streams";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
 import { formatSpan } from "mosaik/internal";
@@ -50,6 +51,9 @@ const peerColumns: readonly Column<Peer>[] = [
     by: (peer) => countOf(sectionOf(peer, ConnectionsSection)),
     cell: (peer) => countOf(sectionOf(peer, ConnectionsSection)),
   },
+];
+
+const streamColumns: readonly Column<Peer>[] = [
   {
     name: "produces",
     title: "Produces",
@@ -64,14 +68,25 @@ const peerColumns: readonly Column<Peer>[] = [
     by: (peer) => countOf(sectionOf(peer, StreamsSection)?.consumed),
     cell: (peer) => countOf(sectionOf(peer, StreamsSection)?.consumed),
   },
-  {
-    name: "groups",
-    title: "Groups",
-    numeric: true,
-    by: (peer) => countOf(sectionOf(peer, GroupsSection)),
-    cell: (peer) => countOf(sectionOf(peer, GroupsSection)),
-  },
 ];
+
+const groupsColumn: Column<Peer> = {
+  name: "groups",
+  title: "Groups",
+  numeric: true,
+  by: (peer) => countOf(sectionOf(peer, GroupsSection)),
+  cell: (peer) => countOf(sectionOf(peer, GroupsSection)),
+};
+
+/** The columns about streams and groups are left out while the application has none. */
+function columnsInUse(): Column<Peer>[] {
+  const { streams, groups } = view.value;
+  return [
+    ...peerColumns,
+    ...(streams.length > 0 ? streamColumns : []),
+    ...(groups.some(({ name }) => name !== keyspaceMachineName) ? [groupsColumn] : []),
+  ];
+}
 
 /** A table of nodes. */
 export function PeerTable({
@@ -87,7 +102,7 @@ export function PeerTable({
     <DataTable
       name="peers"
       caption="Nodes"
-      columns={peerColumns}
+      columns={columnsInUse()}
       rows={peers}
       keyOf={({ id }) => id}
       isSelected={({ id }) => id === selected}
