@@ -154,6 +154,24 @@ describe("an inspection", () => {
     );
   });
 
+  it("stops following a section that grows without end, but not one that keeps changing", async () => {
+    const { world, two, inspection } = await inspected();
+    const following = inspection.follow(Tally);
+    const { parts } = two.tally;
+    const addPart = (number: number) => {
+      parts.set(String(number).repeat(300_000), number);
+      return world.settle(following.next());
+    };
+    for (let number = 0; number < 10; number++) {
+      parts.clear();
+      await addPart(number);
+    }
+    const growing = async () => {
+      for (let number = 0; number < 9; number++) await addPart(number);
+    };
+    await expect(growing()).rejects.toMatchObject({ code: "TOO_LARGE" });
+  });
+
   it("reads what a node says of itself, its connections and its dials", async () => {
     const { world, one, two, inspection } = await inspected();
     expect(await world.settle(inspection.read(NodeSection))).toMatchObject({

@@ -15,7 +15,7 @@ import { diagnosticsLimits } from "../config.ts";
 import type { CloseReason } from "../protocol.ts";
 import type { ServiceContext } from "../service.ts";
 import { proofOf } from "./access.ts";
-import { applyDelta, type Plain } from "./delta.ts";
+import { applyDelta, leastBytesOf, type Plain } from "./delta.ts";
 import type { Action, DiagnosticEvent, MissedEvents, Section } from "./diagnostics.ts";
 import type { DiagnosticsLink, DiagnosticsMessage, failures } from "./wire.ts";
 
@@ -172,7 +172,7 @@ export class DiagnosticsClient implements AsyncDisposable {
    * every `everyMs` milliseconds (default and minimum: 100), and fewer if the section is expensive.
    * A slow reader gets the latest value. Only the differences are sent over the network.
    *
-   * @throws The errors of {@link read}.
+   * @throws The errors of {@link read}, and `TOO_LARGE` if the value grows too large to be read at once.
    */
   async *follow<Value, Query>(
     { name, version, value: schema }: Section<Value, Query>,
@@ -182,8 +182,10 @@ export class DiagnosticsClient implements AsyncDisposable {
     const { query, signal, everyMs = diagnosticsLimits.freshMs } = options;
     const latest = new WatchSource<{ readonly value: Plain } | undefined>(undefined);
     let failure: MosaikError | undefined;
+    let unmeasuredBytes = 0;
     const id = this.#listen({
       message(message) {
+        if (failure !== undefined) return;
         const next =
           message.kind === "value"
             ? { value: message.value }
@@ -191,8 +193,15 @@ export class DiagnosticsClient implements AsyncDisposable {
               ? applyDelta(latest.value.value, message.delta)
               : undefined;
         if (next === undefined) failure = failureOf(message);
-        if (next === undefined) latest.close();
-        else latest.set(next);
+        // Differences could let the value grow for ever. It is measured only after so many that this costs little.
+        if (message.kind === "delta") unmeasuredBytes += leastBytesOf(message.delta);
+        if (unmeasuredBytes > diagnosticsLimits.messageBytesMax) {
+          unmeasuredBytes = 0;
+          if (leastBytesOf(next?.value) > diagnosticsLimits.messageBytesMax)
+            failure = new MosaikError("TOO_LARGE", `the section "${name}" has outgrown a message`);
+        }
+        if (failure === undefined) latest.set(next);
+        else latest.close();
       },
       ended(error) {
         failure = error;

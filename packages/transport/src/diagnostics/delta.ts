@@ -56,6 +56,14 @@ export function applyDelta(before: Plain, delta: Delta): { readonly value: Plain
   return { value: Object.fromEntries(kept) };
 }
 
+/** A lower bound of the bytes that a value or a difference takes in a message. */
+export function leastBytesOf(value: Plain): number {
+  if (typeof value === "string" || value instanceof Uint8Array) return 1 + value.length;
+  if (typeof value !== "object" || value === null) return 1;
+  const parts: readonly Plain[] = isRecord(value) ? partsOf(value).flat() : value;
+  return parts.reduce<number>((sum, part) => sum + leastBytesOf(part), 1);
+}
+
 function isRecord(value: Plain): value is PlainRecord {
   return (
     typeof value === "object" &&
