@@ -1,6 +1,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef } from "preact/hooks";
+import { sanitize } from "../model/sanitize.ts";
 
 /** What a button does and says. */
 export interface ActionProps {
@@ -66,7 +67,7 @@ export function ActionButton(props: Action) {
       </button>
       {discards !== undefined && <span class="discards">Discards {discards}.</span>}
       <span role="status" class={now.state}>
-        {now.state === "running" ? "…" : "text" in now && now.text}
+        {now.state === "running" ? "…" : "text" in now && sanitize(now.text, 1_000)}
       </span>
       {now.state === "confirming" && <Confirmation {...now.action} onAnswer={answer(now.action)} />}
     </div>

@@ -2,6 +2,7 @@ import { isTool } from "@mosaik/primitives";
 import { groupEvents, isOwnEvent, isRoutine, toneOf } from "../model/event-groups.ts";
 import type { NodeEvent } from "../model/fact.ts";
 import { nameIn, peersOf, tagsOf } from "../model/identity.ts";
+import { sanitize } from "../model/sanitize.ts";
 import type { Snapshot } from "../model/snapshot.ts";
 import { EventList } from "../parts/event-list.tsx";
 import { formatClock, formatCount } from "../parts/format.ts";
@@ -73,7 +74,7 @@ function Tools({ areas }: { readonly areas: readonly string[] }) {
         <option value="">All areas</option>
         {areas.map((area) => (
           <option key={area} value={area}>
-            {area.slice(0, 40)}
+            {sanitize(area, 40)}
           </option>
         ))}
       </select>

@@ -46,7 +46,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
     online: true,
   };
   const called = { name: short, function: idOf(number), version: 1, codec: short };
-  const figures = { items: 1, bytes: 1, dropped: 0, uptimeMs: 1 };
+  const figures = { items: 1, bytes: 1, dropped: 0, filtered: 0, uptimeMs: 1 };
   const traffic = { links: 1, bytesSent: 1, bytesReceived: 1, backlogBytes: 0 };
   return [
     {
@@ -112,6 +112,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           sequence: 1,
           lag: { policy: short, itemsMax: 1, bytesMax: 1 },
           consumers: { [other]: { ...figures, waitingItems: 1, waitingBytes: 1 } },
+          lost: { total: 0, lastHour: 0 },
           refused: { [short]: { at: 1, reason: short } },
         },
       },
@@ -187,6 +188,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
   ];
 }
 
-function idOf(number: number): string {
+/** The id of the peer, the stream and the function that have the text with this number. */
+export function idOf(number: number): string {
   return number.toString(16).padStart(64, "0");
 }

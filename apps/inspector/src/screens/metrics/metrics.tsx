@@ -1,5 +1,6 @@
 import { MetricsSection } from "@mosaik/transport/advanced";
 import { nameOf, peersOf } from "../../model/identity.ts";
+import { sanitize } from "../../model/sanitize.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
 import { formatZone } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
@@ -58,7 +59,7 @@ export function Metrics() {
             >
               {names.map((each) => (
                 <option key={each} value={each}>
-                  {each.slice(0, 80)}
+                  {sanitize(each, 80)}
                 </option>
               ))}
             </select>
@@ -77,8 +78,8 @@ export function Metrics() {
           <SafeText text={name} />
         </h2>
         <p class="hint">
-          <SafeText text={metric.help} max={200} /> In{" "}
-          {isCounter ? `${metric.unit} per second` : metric.unit}, by node
+          <SafeText text={metric.help} max={200} /> In <SafeText text={metric.unit} max={20} />
+          {isCounter && " per second"}, by node
           {peersOf(snapshot).length > linesMax && `; only the first ${linesMax} nodes`}. Times are
           in {formatZone(Date.now())}.
         </p>
