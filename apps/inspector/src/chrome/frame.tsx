@@ -16,7 +16,6 @@ export function Frame() {
     return () => removeEventListener("keydown", onKey);
   }, []);
   useEffect(() => {
-    document.title = `${screen.title} · mosaik`;
     document.getElementById("title")?.focus({ preventScroll: true });
   }, [screen.id, hasBegun.value]);
   const Shown = hasBegun.value ? screen.component : Connecting;

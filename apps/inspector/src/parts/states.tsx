@@ -83,6 +83,9 @@ export function ScreenFrame({
 }) {
   const { snapshot } = view.value;
   const peers = peersOf(snapshot);
+  useEffect(() => {
+    document.title = `${title} · mosaik`;
+  }, [title]);
   return (
     <section class="screen" aria-labelledby="title">
       <header class="screen-head">

@@ -50,6 +50,7 @@ describe("the overview of a shop", () => {
       .first()
       .waitFor();
     expect(await page.evaluate(() => document.activeElement?.textContent)).toMatch(/^welcome-\d+$/);
+    await expect.poll(() => page.title()).toMatch(/^welcome-\d+ · mosaik$/);
     const attempts = page.getByRole("list", { name: "Attempts" }).getByRole("listitem");
     expect(await attempts.allTextContents()).toEqual(
       [3, 2, 1].map((attempt) =>

@@ -12,7 +12,9 @@ describe.runIf(isPictured)("the pictures for the README", () => {
     for (let minute = 0; minute < minutes; minute++) {
       const mails = Math.round(150 + 50 * Math.sin(minute / 7) + 25 * Math.sin(minute * 2.3));
       await shop.tell("minute", `mails ${mails}`);
-      await shop.tell(...Array.from({ length: mails % 7 }, () => "webhook https://example.com/hook"));
+      await shop.tell(
+        ...Array.from({ length: mails % 7 }, () => "webhook https://example.com/hook"),
+      );
       if (minute === 18) await shop.tell("pause");
       if (minute === 27) await shop.tell("resume");
       if (minute > 40 && minute < 52) await shop.tell(`mails ${mails >> 3} example.org`);

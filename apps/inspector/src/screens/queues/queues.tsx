@@ -1,5 +1,4 @@
 import { useEffect } from "preact/hooks";
-import { sanitize } from "../../model/sanitize.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { route } from "../../shell/route.ts";
@@ -14,9 +13,7 @@ export function Queues() {
   const { selected: queue, screenState } = route.value;
   const id = screenState["job"] ?? "";
   useEffect(() => {
-    // Each of the three is a page of its own, also for the history, the keyboard and screen readers.
-    const names = [id, queue, "Queues", "mosaik"].filter((name) => name !== "");
-    document.title = names.map((name) => sanitize(name, 60)).join(" · ");
+    // Each of the three is a page of its own, also for the keyboard and screen readers.
     document.getElementById("main")?.scrollTo(0, 0);
     document.getElementById("title")?.focus({ preventScroll: true });
   }, [queue, id]);
