@@ -30,6 +30,16 @@ describe("an item as text", () => {
     const itself: { self?: unknown } = {};
     itself.self = itself;
     expect(summarizeValue(itself, 100)).toBe("(cannot be displayed)");
+    const ownCause = new Error("again");
+    ownCause.cause = ownCause;
+    expect(summarizeValue({ ownCause }, 100)).toBe("(cannot be displayed)");
+  });
+
+  it("shows an error within an object with its message, its fields and its cause", () => {
+    const cause = Object.assign(new Error("refused"), { code: "E1" });
+    expect(summarizeValue({ failure: new TypeError("fetch failed", { cause }) }, 200)).toBe(
+      '{"failure":{"error":"TypeError: fetch failed","cause":{"error":"Error: refused","code":"E1"}}}',
+    );
     fc.assert(
       fc.property(fc.anything({ withBigInt: true, withDate: true, withMap: true }), (item) => {
         expect(summarizeValue(item, 64).length).toBeLessThanOrEqual(64);

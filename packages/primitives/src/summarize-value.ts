@@ -20,5 +20,7 @@ function describe(this: Record<string, unknown>, key: string, value: unknown): u
   if (typeof value === "symbol" || typeof value === "function") return `(${typeof value})`;
   if (value instanceof Map) return { map: [...value] };
   if (value instanceof Set) return { set: [...value] };
+  // JSON leaves out the message and the cause of an error.
+  if (value instanceof Error) return { error: String(value), ...value, cause: value.cause };
   return value;
 }
