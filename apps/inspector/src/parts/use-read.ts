@@ -1,5 +1,6 @@
 import { isMosaikError, MosaikError, superjsonText } from "@mosaik/primitives";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { serverTrouble } from "../shell/app.ts";
 import { changesMade, type InputOf, type OutputOf, type ReadName, read } from "../shell/server.ts";
 
 /** What a component knows about a value that it keeps reading. */
@@ -62,6 +63,7 @@ export function usePoll<Value>(
 
     const readIfDue = async (): Promise<void> => {
       if (!isDue || isReading || document.hidden || stop.signal.aborted) return;
+      if (serverTrouble.peek() !== "") return; // Only the feed keeps asking a server that is away or refuses the page.
       clearTimeout(timer);
       isDue = false;
       isReading = true;
@@ -95,8 +97,10 @@ export function usePoll<Value>(
     refresh.current = readSoon;
     document.addEventListener("visibilitychange", readIfDue, { signal: stop.signal });
     const unsubscribe = changesMade.subscribe(readSoon); // This also makes the first read.
+    const stopWatchingServer = serverTrouble.subscribe(() => void readIfDue());
     return () => {
       stop.abort();
+      stopWatchingServer();
       unsubscribe();
       clearTimeout(timer);
     };

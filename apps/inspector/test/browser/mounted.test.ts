@@ -81,6 +81,13 @@ it("works at /admin/jobs behind a login, and behind a proxy that adds a prefix a
   await page.getByText("logs nothing").waitFor();
   await page.context().clearCookies();
   await page.locator(".notices").getByText("Are you signed in?").waitFor();
+  // From now on, only the feed asks whether the user is back.
+  const asked = new Set<string | undefined>();
+  const nextFeed = () => page.waitForRequest(/api\/feed$/);
+  await nextFeed();
+  page.on("request", (sent) => asked.add(sent.url().split("/").at(-1)));
+  for (let feeds = 0; feeds < 4; feeds++) await nextFeed();
+  expect([...asked]).toEqual(["feed"]);
   expect(faults).toEqual([]);
   await page.context().close();
 });

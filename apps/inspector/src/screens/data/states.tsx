@@ -12,7 +12,7 @@ export function DataStatus({ of: { value, error } }: { readonly of: Polled<unkno
   if (value === undefined && error.code === "UNAVAILABLE" && !hasDataNodes) return <NoDataNodes />;
   return (
     <p class="notice error">
-      This could not be read: <SafeText text={error.message} max={400} />.{" "}
+      This could not be read: <SafeText text={error.message.replace(/[^.?]$/, "$&.")} max={400} />{" "}
       {value !== undefined && "The last known state is shown. "}
       {error.retryable && <Link screen="storage">See the data nodes</Link>}
     </p>
