@@ -170,3 +170,12 @@ test("a failed job is shown with the cause of its error, however narrow the term
   const narrow = { args, columns: 30, show: (out: string) => out.slice(out.indexOf("LAST")) };
   await goldenAt(site(), "queue-show-failed", args, narrow);
 });
+
+test("a large value is cut, unless the job is printed as JSON", async () => {
+  const files = await node.open(defineQueue("files", { schema: z.string() }));
+  await files.add("x".repeat(100_000), { id: "big" });
+  const args = ["queue", "show", "files", "big"];
+  const show = (out: string) => `${/x{10,}/.exec(out)?.[0].length} characters of the value\n`;
+  const runs = [args, [...args, "--json"]].map((args) => ({ args, show, columns: 1_000_000 }));
+  await goldenAt(site(), "queue-show-large", ...runs);
+});

@@ -104,8 +104,18 @@ function describeSignals(signals: readonly JobSignal[]): string {
     .join("; ");
 }
 
-/** Shows a value as JSON. A value that JSON cannot express, such as a `Map`, is shown as Node prints it. */
+/** The most characters of a value, so that it does not push the rest off the screen. */
+const valueLengthMax = 2_000;
+
+/** The text of a value, which is cut if it is long. */
 function readable(value: unknown): string | undefined {
+  const text = wholeText(value);
+  if (text === undefined || text.length <= valueLengthMax) return text;
+  return `${text.slice(0, valueLengthMax).toWellFormed()}… (--json prints all of it)`;
+}
+
+/** Shows a value as JSON. A value that JSON cannot express, such as a `Map`, is shown as Node prints it. */
+function wholeText(value: unknown): string | undefined {
   if (value instanceof OpaqueValue) return "(not text)";
   const text = valueText(value).value;
   if (!text?.startsWith('{"json":')) return text;
