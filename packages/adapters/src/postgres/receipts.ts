@@ -18,7 +18,7 @@ import * as v from "valibot";
 import { RowId } from "./rows.ts";
 
 /** The receipts of all outboxes. A key is the outbox and the first row of a write, and its value lists the rows. */
-export const ReceiptMap: CollectionDefinition<SharedMap<[string, string], string[]>> = defineMap(
+const ReceiptMap: CollectionDefinition<SharedMap<[string, string], string[]>> = defineMap(
   "outbox.receipts",
   { key: v.tuple([v.string(), v.string()]), schema: v.array(RowId) },
 );

@@ -32,7 +32,7 @@ const Row: v.GenericSchema<unknown, Row> = v.object({
 });
 
 /** A row that stays in the table for now. */
-export interface Hold {
+interface Hold {
   readonly id: string;
   readonly error: string;
   readonly retryMs: number;
