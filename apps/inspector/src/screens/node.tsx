@@ -194,14 +194,10 @@ function Streams({ peer }: { readonly peer: Peer }) {
       };
     }),
   ];
+  if (all.length === 0) return null;
   return (
     <section aria-labelledby="streams">
       <h2 id="streams">Streams</h2>
-      {all.length === 0 && (
-        <p class="hint">
-          {reported === undefined ? "This node does not provide this information." : "None."}
-        </p>
-      )}
       <ul class="flows">
         {all.map(({ way, does, name, stream, others, items, bytes }, at) => (
           <li key={`${does} ${stream} ${at}`}>
@@ -229,14 +225,10 @@ function Memberships({ peer }: { readonly peer: Peer }) {
   const reported = sectionOf(peer, GroupsSection);
   const all = Object.entries(reported ?? {});
   const names = new Map(view.value.groups.map(({ id, name }) => [id, name]));
+  if (all.length === 0) return null;
   return (
     <section aria-labelledby="memberships">
       <h2 id="memberships">Groups</h2>
-      {all.length === 0 && (
-        <p class="hint">
-          {reported === undefined ? "This node does not provide this information." : "None."}
-        </p>
-      )}
       <ul class="flows">
         {all.map(([id, { machine, role, applied, state }]) => (
           <li key={id}>
