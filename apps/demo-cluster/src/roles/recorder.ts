@@ -40,8 +40,9 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   );
   followLatest(node, (latest) => reporter.shares(latest));
   whenOpen(node, Reports, (reports) =>
-    reports.work(async ({ from, to }, { progress, signal }) => {
+    reports.work(async ({ from, to }, { progress, log, signal }) => {
       progress(name);
+      log("searching", readings.length, "readings"); // The inspector shows this line on the page of the job.
       await pause(writingMs, undefined, { signal });
       return {
         recorder: name,
