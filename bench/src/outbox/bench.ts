@@ -3,6 +3,7 @@ import { mkdir, mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { createProcessReaper } from "@mosaik/testing/processes";
+import pg from "pg";
 import { compareSides, prefixed } from "../compare-sides.ts";
 import { dataNodesCount } from "../jobs/calls.ts";
 import type { BenchOptions } from "../options.ts";
@@ -35,7 +36,7 @@ async function startSides(options: BenchOptions, seats: Seats, stack: AsyncDispo
   const folder = await mkdtemp(join(diskFolder, "run-"));
   const reaper = createProcessReaper("bench outbox", folder);
   stack.defer(() => reaper.close());
-  const { url, stop } = await startPostgres(folder, reaper);
+  const { url: serverUrl, stop } = await startPostgres(folder, reaper);
   stack.defer(stop);
   const start = (name: string) =>
     stack.adopt(seats.start<Calls>(program, name, []), (child) => child.stop());
@@ -47,6 +48,7 @@ async function startSides(options: BenchOptions, seats: Seats, stack: AsyncDispo
   }
   const runs: Run[] = [];
   for (const side of sides) {
+    const url = await createDatabase(serverUrl, side);
     const [worker, producer] = [start(`${side}-worker`), start(`${side}-producer`)];
     await worker.call("open", { side, url, secret, seeds, concurrency });
     await producer.call("open", { side, url, secret, seeds, concurrency: 0 });
@@ -59,6 +61,14 @@ async function startSides(options: BenchOptions, seats: Seats, stack: AsyncDispo
     runs.push(run);
   }
   return { sides, runs };
+}
+
+/** Creates a database and returns its URL. Two installations of graphile-worker in one database hear each other's notifications. */
+async function createDatabase(serverUrl: string, name: SideName): Promise<string> {
+  const client = new pg.Client(serverUrl);
+  await client.connect();
+  await client.query(`CREATE DATABASE ${name}`).finally(() => client.end());
+  return new URL(name, serverUrl).href;
 }
 
 /** One job at a time, on an idle system. The quantiles are those of all rounds together. */

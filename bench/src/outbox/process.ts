@@ -38,12 +38,10 @@ async function openOurs(place: Place, pool: pg.Pool): Promise<AddJob> {
 }
 
 async function openGraphile({ side, url, concurrency }: Place): Promise<AddJob> {
-  const schema = `worker_${side}`;
   if (concurrency > 0) {
     const { Logger, run } = await import("graphile-worker");
     await run({
       connectionString: url,
-      schema,
       concurrency,
       maxPoolSize: concurrency + 1, // one connection listens
       preset: { worker: side === "batching" ? batching : {} },
@@ -53,7 +51,7 @@ async function openGraphile({ side, url, concurrency }: Place): Promise<AddJob> 
     });
   }
   return (client, number) =>
-    client.query(`SELECT ${schema}.add_job('mail', $1::json)`, [`${number}`]);
+    client.query("SELECT graphile_worker.add_job('mail', $1::json)", [`${number}`]);
 }
 
 const answers: Answers<Calls> = {
