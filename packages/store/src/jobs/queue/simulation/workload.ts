@@ -387,12 +387,14 @@ class Story implements WorkloadRun {
         .stepsOf(job.value?.serial ?? -1)
         .filter((step) => isDeadlineFailure(step) || isFailureOrLoss(step))
         .map(({ before }) => before?.attempt);
+      // An attempt that was taken for lost counts as completed if its result has arrived after all.
+      const isLate = job.state === "completed" && failed.at(-1) === job.attempt;
       const attempts = await queue.attempts(job.id);
       violations.push(...checkLog(journal, job, attempts, await queue.logs(job.id)));
       const kept = attempts
         .filter(({ error }) => error !== undefined)
         .map(({ attempt }) => attempt);
-      if (!isDeepStrictEqual(kept, failed.slice(-20)))
+      if (!isDeepStrictEqual(kept, failed.slice(-20, isLate ? -1 : undefined)))
         violations.push(`${job.id} keeps the errors [${kept}], not [${failed}]`);
     });
     await Promise.all(audits);
