@@ -18,6 +18,7 @@ export interface PgConnection {
   /** Listens for the notifications of `LISTEN`, or for the error that ends the connection. */
   on(event: "notification", listener: () => void): unknown;
   on(event: "error", listener: (error: Error) => void): unknown;
+  /** Removes the listeners for errors, including that of the pool. */
   removeAllListeners(event: "error"): unknown;
   /** Gives the client back to its pool, which closes it if `destroy` is true. */
   release(destroy: boolean): void;

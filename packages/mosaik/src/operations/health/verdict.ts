@@ -1,4 +1,3 @@
-import { keyspaceMachineName } from "@mosaik/store";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
 import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
 import {
@@ -10,6 +9,7 @@ import { roleFrom } from "../snapshot/tags.ts";
 import { countOf, formatMargin } from "./format.ts";
 import type { FoundProblem, Problem } from "./problem.ts";
 import { isDataInMemory } from "./problems/data.ts";
+import { isKeyspace } from "./problems/groups.ts";
 import { findProblems } from "./problems/index.ts";
 import { lostReader } from "./problems/nodes.ts";
 
@@ -174,10 +174,10 @@ function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
   if (nodes.length === 0) return "You are the only node";
   const writable = groups.filter(({ canCommit }) => canCommit);
   // Most applications have no group of their own, and know that of the data nodes only as their shared data.
-  const own = groups.filter(({ name }) => name !== keyspaceMachineName);
+  const own = groups.filter((group) => !isKeyspace(group));
   const ownWritable = own.filter(({ canCommit }) => canCommit).length;
   const healthy = ownWritable === own.length ? "" : `${ownWritable} of `;
-  const isDataStopped = groups.some((group) => !group.canCommit && !own.includes(group));
+  const isDataStopped = groups.some((group) => !group.canCommit && isKeyspace(group));
   const active = streams.filter(({ subscriptions }) => subscriptions.length > 0).length;
   const parts = [
     countOf(nodes.length, "node"),

@@ -73,7 +73,8 @@ function membersOf({ best }: ObservedGroup): readonly string[] {
   return Object.values(best.members).map(({ peer }) => peer);
 }
 
-function isKeyspace({ name }: ObservedGroup): boolean {
+/** True for the group of the data nodes. */
+export function isKeyspace({ name }: ObservedGroup): boolean {
   return name === keyspaceMachineName;
 }
 
