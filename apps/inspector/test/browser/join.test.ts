@@ -13,7 +13,7 @@ describe("the page of mosaik inspect", () => {
 
   it("says what to do if it has no server", async () => {
     const { page, faults } = await network.open();
-    await page.getByRole("alert").getByText("run it again and open its new URL").waitFor();
+    await page.getByRole("alert").getByText("run that again and open its new URL").waitFor();
     expect(faults).toEqual([]);
     await page.context().close();
   });
