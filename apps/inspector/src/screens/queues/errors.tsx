@@ -48,8 +48,19 @@ export function ErrorView({ chain }: { readonly chain: ErrorChain }) {
   );
 }
 
-/** The first line of a text. */
-export function firstLine(text: string): string {
+/** An error in a list: its root cause on one line, which unfolds to the whole error. */
+export function FoldedError({ chain }: { readonly chain: ErrorChain }) {
+  return (
+    <details>
+      <summary class="reason">
+        <SafeText text={firstLine(chain.root.title)} max={200} />
+      </summary>
+      <ErrorView chain={chain} />
+    </details>
+  );
+}
+
+function firstLine(text: string): string {
   return text.split("\n", 1).join();
 }
 

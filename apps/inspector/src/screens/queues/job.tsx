@@ -8,7 +8,7 @@ import { useRead } from "../../parts/use-read.ts";
 import { ValueText } from "../../parts/value-text.tsx";
 import type { OutputOf } from "../../shell/server.ts";
 import { DataStatus } from "../data/states.tsx";
-import { ErrorView, firstLine, Message } from "./errors.tsx";
+import { ErrorView, FoldedError, Message } from "./errors.tsx";
 import { HelpJob, hasEnded, JobDangerZone } from "./job-actions.tsx";
 import { JobLink, type JobPlace, QueueLink, State } from "./links.tsx";
 import { ListLink } from "./queue.tsx";
@@ -183,14 +183,7 @@ function Attempts({ attempts }: Pick<Job, "attempts">) {
                 )}
               </span>
               <Time at={startedAtMs ?? endedAtMs} />
-              {error !== undefined && (
-                <details>
-                  <summary class="reason">
-                    <SafeText text={firstLine(error.root.title)} max={200} />
-                  </summary>
-                  <ErrorView chain={error} />
-                </details>
-              )}
+              {error !== undefined && <FoldedError chain={error} />}
             </li>
           ))}
       </ol>

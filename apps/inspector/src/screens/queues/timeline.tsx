@@ -7,7 +7,7 @@ import { ValueText } from "../../parts/value-text.tsx";
 import { clock } from "../../shell/app.ts";
 import type { OutputOf } from "../../shell/server.ts";
 import { DataStatus } from "../data/states.tsx";
-import { ErrorView, firstLine } from "./errors.tsx";
+import { FoldedError } from "./errors.tsx";
 import { JobLink, type JobPlace, State } from "./links.tsx";
 
 type Step = OutputOf<"job.steps">["steps"][number];
@@ -124,14 +124,7 @@ function Outcome({ step }: { readonly step: Step }) {
       {attempts > 1 && <span>{attempts} attempts</span>}
       {result !== undefined && <FoldedValue value={result} name={`result of ${name}`} />}
       {unreadable !== undefined && <span>The result cannot be read.</span>}
-      {error !== undefined && (
-        <details>
-          <summary class="reason">
-            <SafeText text={firstLine(error.root.title)} max={200} />
-          </summary>
-          <ErrorView chain={error} />
-        </details>
-      )}
+      {error !== undefined && <FoldedError chain={error} />}
     </div>
   );
 }
