@@ -30,15 +30,18 @@ describe("an item as text", () => {
     const itself: { self?: unknown } = {};
     itself.self = itself;
     expect(summarizeValue(itself, 100)).toBe("(cannot be displayed)");
-    const ownCause = new Error("again");
-    ownCause.cause = ownCause;
-    expect(summarizeValue({ ownCause }, 100)).toBe("(cannot be displayed)");
+    const ownField = Object.assign(new Error("again"), { self: {} });
+    ownField.self = ownField;
+    expect(summarizeValue({ ownField }, 100)).toBe("(cannot be displayed)");
   });
 
   it("shows an error within an object with its message, its fields and its cause", () => {
-    const cause = Object.assign(new Error("refused"), { code: "E1" });
-    expect(summarizeValue({ failure: new TypeError("fetch failed", { cause }) }, 200)).toBe(
-      '{"failure":{"error":"TypeError: fetch failed","cause":{"error":"Error: refused","code":"E1"}}}',
+    const socket: { self?: unknown } = {};
+    socket.self = socket;
+    const cause = new Error("refused", { cause: socket });
+    const failure = Object.assign(new TypeError("fetch failed", { cause }), { error: "E1" });
+    expect(summarizeValue({ order: 7, failure }, 200)).toBe(
+      '{"order":7,"failure":{"error":"E1","message":"TypeError: fetch failed, caused by Error: refused, caused by (object)"}}',
     );
     fc.assert(
       fc.property(fc.anything({ withBigInt: true, withDate: true, withMap: true }), (item) => {
