@@ -40,3 +40,8 @@ describe("the root cause of a stored error", () => {
     expect(cause).toBe(title);
   });
 });
+
+it("the root cause of Promise.any is its first member", () => {
+  const text = "AggregateError: All promises were rejected\nIncluding: Error: refused";
+  expect(parseErrorChain(text).root.title).toBe("Error: refused");
+});

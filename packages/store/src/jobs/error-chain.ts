@@ -28,8 +28,10 @@ export function parseErrorChain(text: string): ErrorChain {
   );
   const errors = [first, ...inner];
   const cause = inner.findLast(({ relation }) => relation === "cause") ?? first;
-  // A refused connection is an `AggregateError` without a message, and only its members say what has happened.
-  const isSilent = /^AggregateError(?: \[\w+\])?:?$/.test(cause.title);
+  // A refused connection and `Promise.any` throw an `AggregateError`, of which only the members say what has happened.
+  const isSilent = /^AggregateError(?: \[\w+\])?:?(?: All promises were rejected)?$/.test(
+    cause.title,
+  );
   const root = (isSilent && errors[errors.indexOf(cause) + 1]) || cause;
   return { root, others: errors.filter((error) => error !== root).reverse() };
 }
