@@ -191,10 +191,12 @@ export type {
   PriorityRangeOptions,
 } from "./priority-queue/replica.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
+export { defaultSpace, type SpaceOptions } from "./spaces/names.ts";
+export { dataNodeOffer } from "./spaces/offers.ts";
 export {
   runTransaction,
   type Transact,
   type Transaction,
   type TransactionOptions,
 } from "./transaction/transaction.ts";
-export { type Change, dataNodeOffer, keyspaceMachineName } from "./wire.ts";
+export { type Change, keyspaceMachineName } from "./wire.ts";

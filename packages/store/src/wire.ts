@@ -1,4 +1,4 @@
-import { cborCodec, type Digest, digest, inBatches } from "@mosaik/primitives";
+import { cborCodec, inBatches } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { defineProtocol, type Link, type Protocol } from "@mosaik/transport";
 import { messageBytesMax, messageBytesTarget, peerLimits } from "./config.ts";
@@ -19,12 +19,6 @@ import type { Entry, Key } from "./engine/table.ts";
 
 /** The name of the state machine, under which tools show the group of the key space. */
 export const keyspaceMachineName = "mosaik/keyspace";
-
-/** The offer by which a data node is found in the catalog. */
-export const dataNodeOffer: { readonly kind: string; readonly id: Digest } = {
-  kind: "keyspace",
-  id: digest("mosaik/keyspace"),
-};
 
 /** Encodes plain data. @throws `INVALID_VALUE` for anything else. */
 export function encodeData(value: unknown): Uint8Array {
@@ -178,18 +172,19 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
   reserved: { id },
 });
 
-/** The protocol between a client and a data node. The writes, reads and outcomes in a message may be views of it. */
-export const KeyspaceProtocol: Protocol<KeyspaceMessage, Record<never, number>> = defineProtocol(
-  "keyspace",
-  {
-    version: 1,
-    message: {
-      name: "keyspace",
-      bytesMax: messageBytesMax,
-      ...layout.codec("keyspace/1", messageLayout),
-    },
-  },
-);
+const message = {
+  name: "keyspace",
+  bytesMax: messageBytesMax,
+  ...layout.codec("keyspace/1", messageLayout),
+};
+
+/**
+ * The protocol between a client and a data node of a space. The writes, reads and outcomes in a message may be views
+ * of it.
+ */
+export function keyspaceProtocol(space: string): Protocol<KeyspaceMessage, Record<never, number>> {
+  return defineProtocol(`keyspace/${space}`, { version: 1, message });
+}
 
 /** A link between a client and a data node. */
 export type KeyspaceLink = Link<KeyspaceMessage, Record<never, number>>;

@@ -44,9 +44,11 @@ import {
   renewLeases,
 } from "../../../store/src/lock/lease-operations.ts";
 import { locksCollection } from "../../../store/src/lock/operations.ts";
+import { defaultSpace } from "../../../store/src/spaces/names.ts";
+import { dataNodeOffer, spaceOffer } from "../../../store/src/spaces/offers.ts";
 import { checkReads } from "../../../store/src/transaction/operations.ts";
 import { reserveKeys } from "../../../store/src/transaction/reservation-operations.ts";
-import { dataNodeOffer, type KeyspaceMessage, KeyspaceProtocol } from "../../../store/src/wire.ts";
+import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/wire.ts";
 import { defineMap, defineQueue } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 
@@ -521,6 +523,7 @@ describe("a node without keep:data", () => {
         groupIdentity({ key, signature: keyspaceMachine().signature }).announced,
       );
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
+      discovery.offer(spaceOffer(defaultSpace).kind, spaceOffer(defaultSpace).id);
       await expect(client.open(Prices)).rejects.toThrow('has the grant "keep:data"');
 
       const db = await scene.start({ data: "memory", founders: 1 });
@@ -532,7 +535,7 @@ describe("a node without keep:data", () => {
 
 describe("one peer", () => {
   async function openLink({ raw }: SceneNode, { peer }: SceneNode) {
-    const link = await raw.open(KeyspaceProtocol, peer);
+    const link = await raw.open(keyspaceProtocol(defaultSpace), peer);
     const received: KeyspaceMessage[] = [];
     link.listen({ message: (message) => void received.push(message), closed: () => {} });
     return { link, received };

@@ -10,12 +10,13 @@ import {
 import type { ServiceContext } from "@mosaik/transport";
 import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
 import { keepData } from "../engine/rights.ts";
+import { defaultSpace } from "../spaces/names.ts";
+import { dataNodeOffer } from "../spaces/offers.ts";
 import {
   type DataNodeStatus,
-  dataNodeOffer,
   type KeyspaceLink,
   type KeyspaceMessage,
-  KeyspaceProtocol,
+  keyspaceProtocol,
 } from "../wire.ts";
 
 /** A data node that the client has a link to, or is dialling. */
@@ -312,7 +313,7 @@ export class DataNodeConnection {
     });
     let link: KeyspaceLink;
     try {
-      link = await this.#context.open(KeyspaceProtocol, candidate.peer, {
+      link = await this.#context.open(keyspaceProtocol(defaultSpace), candidate.peer, {
         signal: deadline.signal,
       });
     } catch (error) {

@@ -3,7 +3,8 @@ import type { ServiceContext } from "@mosaik/transport";
 import { clockRate, clockRoundMs, dataNodeDialTimeoutMs } from "../config.ts";
 import type { Stamp } from "../engine/commands.ts";
 import { keepData } from "../engine/rights.ts";
-import { type KeyspaceLink, KeyspaceProtocol } from "../wire.ts";
+import { defaultSpace } from "../spaces/names.ts";
+import { type KeyspaceLink, keyspaceProtocol } from "../wire.ts";
 
 /** A clock reading, and the monotonic time at which it was taken. */
 interface Reading {
@@ -99,7 +100,9 @@ export class AgreedClock {
       signal: this.#closing.signal,
     });
     try {
-      const link = await this.#context.open(KeyspaceProtocol, peer, { signal: deadline.signal });
+      const link = await this.#context.open(keyspaceProtocol(defaultSpace), peer, {
+        signal: deadline.signal,
+      });
       this.#links.set(peer, link);
       link.listen({
         message: (message) => {

@@ -2,7 +2,8 @@ import { every, isMosaikError, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { wasRefused } from "@mosaik/transport/advanced";
 import { crashCheck } from "../config.ts";
-import { KeyspaceProtocol } from "../wire.ts";
+import { defaultSpace } from "../spaces/names.ts";
+import { keyspaceProtocol } from "../wire.ts";
 import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";
 
 /** The holder of non-exclusive leases, to which the leader has no connection. */
@@ -107,7 +108,7 @@ export class CrashedHolders implements Disposable {
     suspect.isDialling = true;
     try {
       // Only the connection matters. A client does not even serve this protocol.
-      (await this.#context.open(KeyspaceProtocol, peer)).close();
+      (await this.#context.open(keyspaceProtocol(defaultSpace), peer)).close();
     } catch (error) {
       if (isMosaikError(error, "UNAVAILABLE", "no-address")) suspect.address = "none";
       else if (!wasRefused(error)) suspect.address = "occupied";

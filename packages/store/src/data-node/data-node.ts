@@ -33,12 +33,9 @@ import { KeyspaceMachine, type MachineHost } from "../engine/machine.ts";
 import { Registry } from "../engine/registry.ts";
 import { keepData } from "../engine/rights.ts";
 import { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";
-import {
-  type DataNodeStatus,
-  dataNodeOffer,
-  KeyspaceProtocol,
-  keyspaceMachineName,
-} from "../wire.ts";
+import { defaultSpace } from "../spaces/names.ts";
+import { dataNodeOffer, spaceOffer } from "../spaces/offers.ts";
+import { type DataNodeStatus, keyspaceMachineName, keyspaceProtocol } from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
@@ -242,7 +239,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
       this.turns,
       this.audits,
       new Reporter(context, this),
-      context.serve(KeyspaceProtocol, (link) => {
+      context.serve(keyspaceProtocol(defaultSpace), (link) => {
         const load = loads.of(link.peer);
         if (load.links >= peerLimits.links) return link.close("overloaded", "too many links");
         const served: ClientLink = new ClientLink(link, this, load, () =>
@@ -254,6 +251,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
         if (context.gate.checksGrants) for (const link of this.#links) link.reviewRights();
       }),
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id),
+      discovery.offer(spaceOffer(defaultSpace).kind, spaceOffer(defaultSpace).id),
       group.overview.subscribe(
         () => this.#flush.schedule(),
         () => this.#stopServing(),

@@ -17,7 +17,9 @@ import {
   splitReportMs,
 } from "../config.ts";
 import { keepData } from "../engine/rights.ts";
-import { type DataNodeStatus, dataNodeOffer, KeyspaceProtocol } from "../wire.ts";
+import { defaultSpace } from "../spaces/names.ts";
+import { dataNodeOffer } from "../spaces/offers.ts";
+import { type DataNodeStatus, keyspaceProtocol } from "../wire.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
 /** What {@link OtherKeyspaces} needs of its data node. */
@@ -268,7 +270,7 @@ async function statusOf(
   const deadline = new Deadline(context.clock, dataNodeDialTimeoutMs, { signal: closing });
   const { signal } = deadline;
   try {
-    const link = await context.open(KeyspaceProtocol, peer, { signal });
+    const link = await context.open(keyspaceProtocol(defaultSpace), peer, { signal });
     // Any peer could otherwise keep the data nodes from starting, by claiming to have a key space of the other kind.
     if (context.gate.checksGrants && !(await context.gate.decide({ peer }, keepData))) {
       link.close();

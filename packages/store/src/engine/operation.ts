@@ -16,6 +16,8 @@ export interface CollectionRef {
    * current limit.
    */
   readonly limit?: CollectionLimit | undefined;
+  /** The space in which a client looks for it first. Default: `"default"`. Data nodes never see it. */
+  readonly space?: string | undefined;
 }
 
 /** The size limit of one collection. If neither `entries` nor `bytes` is set, there is no limit. */

@@ -13,7 +13,9 @@ import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
 import { hasEntry } from "../../../../store/src/map/operations.ts";
-import { dataNodeOffer, KeyspaceProtocol } from "../../../../store/src/wire.ts";
+import { defaultSpace } from "../../../../store/src/spaces/names.ts";
+import { dataNodeOffer, spaceOffer } from "../../../../store/src/spaces/offers.ts";
+import { keyspaceProtocol } from "../../../../store/src/wire.ts";
 import { defineEventLog, defineMap, defineQueue } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
@@ -216,7 +218,8 @@ export const rows: readonly Row[] = [
           hasFailed: false,
         };
         discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
-        raw.serve(KeyspaceProtocol, (link) =>
+        discovery.offer(spaceOffer(defaultSpace).kind, spaceOffer(defaultSpace).id);
+        raw.serve(keyspaceProtocol(defaultSpace), (link) =>
           link.listen({
             message: (message) => {
               if (message.kind === "ping") link.send({ kind: "status", status });

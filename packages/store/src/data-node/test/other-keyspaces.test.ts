@@ -4,7 +4,9 @@ import { describe, expect, test } from "vitest";
 import { type Client, type Cluster, inCluster, type Server } from "../../../test/cluster.ts";
 import { putEntry } from "../../engine/entry-operations.ts";
 import { call, getEntry } from "../../index.ts";
-import { dataNodeOffer, KeyspaceProtocol } from "../../wire.ts";
+import { defaultSpace } from "../../spaces/names.ts";
+import { dataNodeOffer, spaceOffer } from "../../spaces/offers.ts";
+import { keyspaceProtocol } from "../../wire.ts";
 
 const prices = { name: "prices", kind: "map", codec: "raw" };
 const write = ({ data }: Client, byte: number) =>
@@ -74,8 +76,9 @@ describe("a lone data node", () => {
       const client = await cluster.client();
       let links = 0;
       const { context, discovery } = await cluster.manual();
-      context.serve(KeyspaceProtocol, () => links++);
+      context.serve(keyspaceProtocol(defaultSpace), () => links++);
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
+      discovery.offer(spaceOffer(defaultSpace).kind, spaceOffer(defaultSpace).id);
       await cluster.sleep(60_000);
       expect(links).toBe(0);
       await expect(read(client)).rejects.toMatchObject({ code: "UNAVAILABLE" });

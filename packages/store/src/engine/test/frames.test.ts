@@ -3,8 +3,9 @@ import fc from "fast-check";
 import { expect, inject, test } from "vitest";
 import { insertListItems } from "../../list/operations.ts";
 import { getValues, incrementEntry, setEntries } from "../../map/operations.ts";
+import { defaultSpace } from "../../spaces/names.ts";
 import { endReservation, reserveKeys } from "../../transaction/reservation-operations.ts";
-import { type KeyspaceMessage, KeyspaceProtocol } from "../../wire.ts";
+import { type KeyspaceMessage, keyspaceProtocol } from "../../wire.ts";
 import { commandLayout, joinParts, splitParts, type WriteFrame } from "../commands.ts";
 import { catalogCollection, commonOperations, readPage } from "../common-operations.ts";
 import { memoryEngine } from "../engine.ts";
@@ -114,7 +115,7 @@ function applyBetweenGoodWrites(write: Uint8Array): unknown {
 }
 
 test("a damaged message is refused, or holds a frame that the log and a snapshot can store", () => {
-  const { message } = KeyspaceProtocol;
+  const { message } = keyspaceProtocol(defaultSpace);
   const samples: KeyspaceMessage[] = [
     { kind: "write", id: 1, frame: frameOf(writes) },
     { kind: "read", reads: [...reads.entries()] },
