@@ -215,9 +215,9 @@ export function describeGroups(
     );
     return Object.fromEntries(all);
   });
-  // The key of a group protects it from the other peers. Only the group of the data nodes has a public key.
+  // The key of a group protects it from the other peers. Only the groups of the data nodes have a public key.
   const isPrivate = ({ group }: { readonly group: string }): boolean =>
-    memberships.get(group as GroupId)?.machineName !== "mosaik/keyspace"; // as above
+    !/^mosaik\/keyspace(\/|$)/.test(memberships.get(group as GroupId)?.machineName ?? ""); // as above
   const addContent = <Value, Query extends { readonly group: string }>(
     section: Section<Value, Query>,
     describe: (query: Query) => Value | Promise<Value>,

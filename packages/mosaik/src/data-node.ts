@@ -10,11 +10,12 @@ import {
   type PeerId,
 } from "@mosaik/primitives";
 import {
+  checkServedSpaces,
   type DataEngine,
   type DataNode,
   type DataNodeOptions,
   dataNode,
-  quotaBytesMin,
+  defaultSpace,
 } from "@mosaik/store";
 import type { ComposeNodeOptions, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/advanced";
@@ -34,6 +35,17 @@ export interface DataOptions {
    * - `false` makes a node with `dir` a client.
    */
   readonly data?: "memory" | false | undefined;
+  /**
+   * The key space that this data node serves, or a list of up to 16. Each space has its own leader,
+   * and only its own data nodes store it. A name has up to 32 lower-case letters, digits and hyphens.
+   * `founders` applies to each of the spaces, and they share `quotaBytes` equally.
+   *
+   * A node whose folder holds a space that is not listed here refuses to start.
+   *
+   * Default: `"default"`. A node without `space`, `founders`, `secret` and `seeds` also keeps the data
+   * of every other space, until it first sees a data node that serves one of them.
+   */
+  readonly space?: string | readonly string[] | undefined;
   /**
    * The data nodes that bootstrap the key space together. The option is ignored once the key space
    * exists. Data nodes that join later become voters until there are three voters (or as many as
@@ -80,6 +92,8 @@ export interface DataTuning {
 /** A data node with neither a secret nor seeds, as other data nodes on its machine see it. */
 export interface LocalDataNode {
   readonly network: string;
+  /** A data node with several spaces has an entry for each. */
+  readonly space: string;
   readonly peer: PeerId;
   readonly addresses: readonly string[];
   /** The folder of its data, or `undefined` if that is in memory. */
@@ -89,7 +103,7 @@ export interface LocalDataNode {
 
 /** A data node's entry in the register of data nodes on its machine. */
 export interface LocalRegistration {
-  /** The other data nodes of the network that run on this machine. */
+  /** The other data nodes of the space that run on this machine. */
   readonly running: readonly LocalDataNode[];
   /** A data node that has the key space already, or is about to start it. */
   readonly holder: { readonly dir: string | undefined; readonly isRunning: boolean } | undefined;
@@ -98,6 +112,7 @@ export interface LocalRegistration {
   close(): Promise<void>;
 }
 
+type Founding = Pick<DataNodeOptions, "founders" | "remedy">;
 type Dependencies = { discovery: Discovery; groups: Groups };
 
 const tuningNames: OptionNames<DataTuning> = { timings: true, group: true };
@@ -116,9 +131,9 @@ interface HostOptions
   readonly tuning?: { readonly data?: DataTuning | undefined } | undefined;
 }
 
-/** @throws `TypeError` or `RangeError` if `data`, `founders`, `quotaBytes` or `tuning.data` is not valid. */
+/** @throws `TypeError` or `RangeError` if `data`, `space`, `founders`, `quotaBytes` or `tuning.data` is not valid. */
 export function checkDataOptions(options: HostOptions): void {
-  const { data, founders, quotaBytes, tuning } = options;
+  const { data, founders, tuning } = options;
   if (data !== undefined && data !== false && data !== "memory") {
     const got = typeof data === "string" ? `"${data}"` : String(data);
     throw new TypeError(
@@ -126,8 +141,10 @@ export function checkDataOptions(options: HostOptions): void {
     );
   }
   checkOptions("tuning.data", tuning?.data, tuningNames);
-  if ((founders ?? quotaBytes) !== undefined && !isDataNode(options)) {
-    const name = founders === undefined ? "quotaBytes" : "founders";
+  const name = (["space", "founders", "quotaBytes"] as const).find(
+    (one) => options[one] !== undefined,
+  );
+  if (name !== undefined && !isDataNode(options)) {
     throw new TypeError(
       `"${name}" has no effect on a node that keeps no data: leave it out, or make this a data node with ` +
         (data === false
@@ -135,7 +152,7 @@ export function checkDataOptions(options: HostOptions): void {
           : 'dir or data: "memory"'),
     );
   }
-  if (quotaBytes !== undefined) checkInteger("quotaBytes", quotaBytes, quotaBytesMin);
+  checkServedSpaces(options);
   if (founders === undefined) return;
   if (typeof founders === "number") return checkInteger("founders", founders, 1);
   const isList = Array.isArray(founders) && founders.every((tag) => typeof tag === "string");
@@ -168,11 +185,18 @@ export function dataNodeOf(
   diskBytes: number | undefined,
 ): ServiceFactory<DataNode, Dependencies> | undefined {
   if (!isDataNode(options)) return undefined;
-  const { founders, seeds = [], tuning, ...others } = options;
+  const { founders, space, seeds = [], tuning, ...others } = options;
   const isInMemory = options.data === "memory";
-  const withFounders = (start: Pick<DataNodeOptions, "founders" | "remedy">) =>
-    dataNode({
+  const dir = isInMemory ? undefined : options.dir;
+  const spaces = checkServedSpaces(options);
+  const hasSeeds = seeds.length > 0;
+  const isOnLaptop =
+    founders === undefined && !hasSeeds && checkSecrets(options.secret).length === 0;
+  const withFounders = (start: Pick<DataNodeOptions, keyof Founding | "foundingBySpace">) => {
+    const common: DataNodeOptions = {
       ...start,
+      space,
+      standsIn: isOnLaptop && space === undefined,
       mayBeSeed: [options.listen ?? []].flat().some(hasFixedPort),
       storage: isInMemory ? memoryStorage() : undefined,
       engine: isInMemory ? undefined : diskEngine,
@@ -180,16 +204,14 @@ export function dataNodeOf(
         options.quotaBytes ?? (isInMemory ? memoryQuotaBytes() : diskQuotaBytes(diskBytes)),
       timings: tuning?.data?.timings,
       tuning: tuning?.data?.group,
-    });
-  const hasSeeds = seeds.length > 0;
+    };
+    return dir === undefined ? dataNode(common) : dataNodeIn(dir, common);
+  };
   const hasMdns = options.transport === undefined && usesMdns(others, hasSeeds);
-  if (founders !== undefined) {
+  if (!isOnLaptop) {
     // A node that may yet find a running key space must take the time to look for it.
     const isLone = founders === 1 && !hasSeeds && !hasMdns;
-    return withFounders({ founders: isLone ? "this-node" : founders });
-  }
-  if (hasSeeds || checkSecrets(options.secret).length > 0) {
-    return withFounders({ founders: foundersDefault });
+    return withFounders({ founders: isLone ? "this-node" : (founders ?? foundersDefault) });
   }
   const alone = withFounders({ founders: "this-node" });
   // Nodes in memory that cannot find each other, such as those of tests that run in parallel, are separate networks.
@@ -197,35 +219,64 @@ export function dataNodeOf(
   return {
     ...alone,
     create: async (context, dependencies) => {
-      const { registerDataNode } = await import("#platform");
-      const registration = await registerDataNode({
-        network: options.network,
-        peer: context.peer,
-        addresses: context.addresses.value,
-        dir: isInMemory ? undefined : options.dir,
-        usesMdns: hasMdns,
-      });
-      // Without a register, only mDNS can find another data node, and that takes time.
-      if (registration === undefined)
-        return withFounders({ founders: 1 }).create(context, dependencies);
+      const { registerDataNode, openSpaceRecord } = await import("#platform");
+      // The register must not record spaces for a node that will refuse to start.
+      if (dir !== undefined) await openSpaceRecord(dir, spaces);
+      const { peer, addresses } = context;
+      const local = { network: options.network, peer, addresses: addresses.value, dir };
+      const registrations = new Map<string, LocalRegistration>();
       try {
-        await meet(context, dependencies.discovery, registration.running);
-        const start = startOf(registration);
-        const node = await withFounders(start).create(context, dependencies);
-        const isWaiting =
-          registration.holder?.isRunning === false && node.group.status.value.instance === "";
-        if (isWaiting) context.log.warn(`the key space has not started: ${start.remedy}`);
-        return keepRegistered(context, node, registration);
+        for (const name of spaces) {
+          const registration = await registerDataNode({ ...local, space: name, usesMdns: hasMdns });
+          if (registration !== undefined) registrations.set(name, registration);
+        }
+        const running = [...registrations.values()].flatMap((one) => one.running);
+        await meet(context, dependencies.discovery, running);
+        const foundingBySpace = new Map(
+          Array.from(registrations, ([name, one]) => [name, startOf(one)]),
+        );
+        // Without a register, only mDNS can find another data node, and that takes time.
+        const factory = withFounders({ founders: 1, foundingBySpace });
+        return keepRegistered(context, await factory.create(context, dependencies), registrations);
       } catch (error) {
-        await registration.close();
+        await closeAll(registrations);
         throw error;
       }
     },
   };
 }
 
+/** A data node on disk, whose folder remembers its spaces. */
+function dataNodeIn(dir: string, options: DataNodeOptions): ServiceFactory<DataNode, Dependencies> {
+  return {
+    ...dataNode(options),
+    create: async (context, dependencies) => {
+      const { openSpaceRecord } = await import("#platform");
+      const record = await openSpaceRecord(dir, checkServedSpaces(options));
+      const node = await dataNode({
+        ...options,
+        standsIn: options.standsIn && !record.hasMetOtherSpace,
+        onStandInEnded: () => {
+          try {
+            record.metOtherSpace();
+          } catch (error) {
+            context.log.warn("cannot record that the network has several spaces", { error });
+          }
+        },
+      }).create(context, dependencies);
+      try {
+        record.holds(Array.from(node.spaces, ([space, { group }]) => ({ space, group: group.id })));
+      } catch (error) {
+        await node.close();
+        throw error;
+      }
+      return node;
+    },
+  };
+}
+
 /** Who starts the key space, given the other data nodes of this machine. */
-function startOf({ holder }: LocalRegistration): Pick<DataNodeOptions, "founders" | "remedy"> {
+function startOf({ holder }: LocalRegistration): Founding {
   if (holder === undefined) return { founders: "this-node" };
   // Data in memory can vanish. This node joins the running key space, and starts one only if no member has it any more.
   if (holder.dir === undefined) return { founders: 1 };
@@ -262,21 +313,33 @@ async function meet(
 function keepRegistered(
   context: ServiceContext,
   node: DataNode,
-  registration: LocalRegistration,
+  registrations: ReadonlyMap<string, LocalRegistration>,
 ): DataNode {
-  const { group } = node;
-  Promise.resolve(group.when.online()).then(
-    () =>
-      registration.holdsData().catch((error: unknown) => {
-        context.log.warn("cannot update the register of this machine's data nodes", { error });
-      }),
-    () => {}, // the data node has closed first
-  );
+  for (const [space, { group }] of node.spaces) {
+    const registration = registrations.get(space);
+    if (registration === undefined) continue;
+    if (registration.holder?.isRunning === false && group.status.value.instance === "") {
+      const facts = space === defaultSpace ? undefined : { space };
+      context.log.warn(`the key space has not started: ${startOf(registration).remedy}`, facts);
+    }
+    Promise.resolve(group.when.online()).then(
+      () =>
+        registration.holdsData().catch((error: unknown) => {
+          context.log.warn("cannot update the register of this machine's data nodes", { error });
+        }),
+      () => {}, // the data node has closed first
+    );
+  }
   return {
-    group,
+    group: node.group,
+    spaces: node.spaces,
     get settled() {
       return node.settled;
     },
-    close: () => node.close().finally(() => registration.close()),
+    close: () => node.close().finally(() => closeAll(registrations)),
   };
+}
+
+async function closeAll(registrations: ReadonlyMap<string, LocalRegistration>): Promise<void> {
+  await Promise.all(Array.from(registrations.values(), (one) => one.close()));
 }

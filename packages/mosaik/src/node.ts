@@ -206,6 +206,7 @@ export async function startNode(
     diagnostics,
     tuning,
     data: _data,
+    space: _space,
     founders: _founders,
     quotaBytes: _quotaBytes,
     ...rest
@@ -283,6 +284,7 @@ const optionNames: OptionNames<AllOptions> = {
   seeds: true,
   dir: true,
   data: true,
+  space: true,
   founders: true,
   quotaBytes: true,
   tags: true,

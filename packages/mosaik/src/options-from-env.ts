@@ -1,5 +1,6 @@
 import { isLabel } from "@mosaik/discovery";
 import { checkType, checkVariables, isId, MosaikError } from "@mosaik/primitives";
+import { checkServedSpaces } from "@mosaik/store";
 import { isInvite, parseInvite, type TicketRule } from "@mosaik/transport";
 import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/advanced";
 import { isServiceName, libp2pTransport, parseAddress } from "@mosaik/transport/libp2p";
@@ -30,6 +31,7 @@ const variableNames = [
   "SECRET_ENV",
   "SECRET_FILE",
   "SEED",
+  "SPACE",
   "TAG",
   "TICKET_FILE",
 ];
@@ -44,7 +46,7 @@ const variableNames = [
  * | `MOSAIK_NETWORK` | `network`; an invite also becomes a seed |
  * | `MOSAIK_SEED`, `MOSAIK_LISTEN`, `MOSAIK_ANNOUNCE`, `MOSAIK_TAG`, `MOSAIK_ORIGIN` | `seeds`, `listen`, `announce`, `tags`, `origins` |
  * | `MOSAIK_SECRET`, `MOSAIK_SECRET_FILE`, `MOSAIK_SECRET_ENV` | `secret`, given directly, as a file, or as the name of another variable |
- * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `founders`, `quotaBytes` (such as `20G`) |
+ * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `founders`, `quotaBytes` (such as `20G`) |
  * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuer of tickets for joining), `authorities` |
  * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
  * | `MOSAIK_MDNS`, `MOSAIK_RELAY` | `mdns`, `relay` |
@@ -89,6 +91,7 @@ export function optionsFromEnv(
       origins: read.list("ORIGIN", (origin) => libp2pTransport({ origins: [origin] })),
       dir,
       data,
+      space: read.list("SPACE", (space) => checkServedSpaces({ space })),
       founders: read.parsed(
         "FOUNDERS",
         "a number, or tags with commas between them",

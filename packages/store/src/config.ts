@@ -254,6 +254,8 @@ export const quotaBytesDefault: { readonly memory: number; readonly disk: number
   memory: 256 * MiB,
   disk: 8_192 * MiB,
 };
+/** The most spaces of one data node. Each has a group, a change log and caches of its own. */
+export const servedSpacesMax = 16;
 /** The smallest quota, in bytes. */
 export const quotaBytesMin: number = 64 * KiB;
 /**

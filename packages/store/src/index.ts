@@ -51,9 +51,9 @@ export {
   ttlMsMax,
   writeBytesMax,
 } from "./config.ts";
-export type { DataNode, DataNodeOptions } from "./data-node/data-node-api.ts";
-export { type Outlook, outlookOf } from "./data-node/outlook.ts";
-export { dataNode, keyspaceGroupKey } from "./data-node/service.ts";
+export type { DataNode, DataNodeOptions, ServedSpace } from "./data-node/data-node-api.ts";
+export { type Outlook, outlooksOf } from "./data-node/outlook.ts";
+export { checkServedSpaces, dataNode, keyspaceGroupKey } from "./data-node/service.ts";
 export { type ClientFlow, type ClientReport, ClientSection } from "./diagnostics/client-section.ts";
 export { keyspaceMetrics, logMetrics, queueMetrics } from "./diagnostics/metrics.ts";
 export { type DataNodeReport, DataNodeSection } from "./diagnostics/sections.ts";
@@ -191,6 +191,7 @@ export type {
   PriorityRangeOptions,
 } from "./priority-queue/replica.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
+export { keyspaceMachineName, spaceOfMachine } from "./spaces/machine-names.ts";
 export { defaultSpace, type SpaceOptions } from "./spaces/names.ts";
 export { dataNodeOffer } from "./spaces/offers.ts";
 export {
@@ -199,4 +200,4 @@ export {
   type Transaction,
   type TransactionOptions,
 } from "./transaction/transaction.ts";
-export { type Change, keyspaceMachineName } from "./wire.ts";
+export type { Change } from "./wire.ts";

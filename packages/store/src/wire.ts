@@ -17,9 +17,6 @@ import {
 } from "./engine/operation.ts";
 import type { Entry, Key } from "./engine/table.ts";
 
-/** The name of the state machine, under which tools show the group of the key space. */
-export const keyspaceMachineName = "mosaik/keyspace";
-
 /** Encodes plain data. @throws `INVALID_VALUE` for anything else. */
 export function encodeData(value: unknown): Uint8Array {
   return cborCodec.encode(value);

@@ -1,4 +1,4 @@
-import { keyspaceMachineName } from "@mosaik/store";
+import { spaceOfMachine } from "@mosaik/store";
 import type { ComponentType } from "preact";
 import { dataNodesIn } from "../model/data.ts";
 import type { View } from "../model/view.ts";
@@ -62,7 +62,7 @@ const groupsScreen: Screen = {
   title: "Groups",
   key: "g",
   icon: "M8 1.8l5.6 4.1-2.1 6.6H4.5L2.4 5.9zM8 6.2v2.6M8 8.8l2.2 1.4M8 8.8l-2.2 1.4",
-  isInUse: ({ groups }) => groups.some(({ name }) => name !== keyspaceMachineName),
+  isInUse: ({ groups }) => groups.some(({ name }) => spaceOfMachine(name) === undefined),
   component: Groups,
 };
 

@@ -1,5 +1,5 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery";
-import { keyspaceMachineName } from "@mosaik/store";
+import { spaceOfMachine } from "@mosaik/store";
 import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { dataNodesIn } from "../model/data.ts";
@@ -249,7 +249,7 @@ function Roles() {
 /** The application's own groups. The verdict speaks for the group of the data nodes. */
 function Groups() {
   const { health, snapshot } = view.value;
-  const groups = health.groups.filter(({ name }) => name !== keyspaceMachineName);
+  const groups = health.groups.filter(({ name }) => spaceOfMachine(name) === undefined);
   if (groups.length === 0) return null;
   return (
     <section class="card" aria-labelledby="margins">

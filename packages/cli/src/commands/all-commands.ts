@@ -27,6 +27,7 @@ import {
   parsePosition,
   parsePriority,
   parseSize,
+  parseSpaces,
   printing,
   revoking,
   runningNode,
@@ -85,6 +86,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "--data <where>",
           "where to store the shared data (default: disk with --dir, otherwise none)",
         ).choices(["disk", "memory", "none"] as const),
+      )
+      .option(
+        "--space <names>",
+        "the key space that this data node serves, or several with commas between them (default: default)",
+        parseSpaces,
       )
       .option(
         "--founders <number or tags>",

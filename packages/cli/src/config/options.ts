@@ -275,6 +275,11 @@ export function parseFounders(text: string): number | string[] {
   return tags;
 }
 
+/** Parses the names of spaces, which may be separated by commas or given in several options. */
+export function parseSpaces(text: string, before: readonly string[] | undefined): string[] {
+  return [...(before ?? []), ...text.split(",").map((name) => name.trim())];
+}
+
 /** Collects the values of a repeatable option. */
 export function collect(text: string, before: readonly string[] | undefined): string[] {
   return [...(before ?? []), text];

@@ -6,6 +6,7 @@ import { backoffMs, isMosaikError, MosaikError, sleep } from "@mosaik/primitives
 import type { Directory } from "@mosaik/primitives/storage";
 import { openDirectory } from "@mosaik/primitives/storage/node";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
+import { defaultSpace } from "@mosaik/store";
 import type { LocalDataNode, LocalRegistration } from "../data-node.ts";
 
 /*
@@ -29,7 +30,7 @@ interface Entry extends LocalDataNode {
 }
 
 /**
- * Adds a data node to the register, and returns the other data nodes of its network.
+ * Adds a data node to the register, and returns the other data nodes of its space.
  *
  * @returns `undefined` if this user can write neither to the home folder nor to the temporary one.
  * @throws `INCOMPATIBLE` if a data node of the other kind (memory or disk) runs, and mDNS would join the two.
@@ -100,7 +101,7 @@ async function openRegister(): Promise<{ path: string; lock: Directory } | undef
 }
 
 /**
- * Reads the entries of the same network: running nodes, and stopped nodes whose folders still hold
+ * Reads the entries of the same network and space: running nodes, and stopped nodes whose folders still hold
  * the key space. It also removes obsolete entries of any network.
  */
 async function readOthers(
@@ -116,7 +117,7 @@ async function readOthers(
     const hasData =
       entry?.keyWrittenMs !== undefined &&
       entry.keyWrittenMs === (await whenKeyWasWritten(entry.dir));
-    const isOurs = entry?.network === own.network;
+    const isOurs = entry?.network === own.network && entry.space === own.space;
     if (hasData && !isOurs) continue;
     if (await isLocked(folder)) {
       if (isOurs)
@@ -153,10 +154,11 @@ async function whenKeyWasWritten(dir: string | undefined): Promise<number | unde
   return (await stat(join(dir, "node.key")).catch(() => undefined))?.mtimeMs;
 }
 
-function neverMix({ network, dir }: Entry): MosaikError {
+function neverMix({ network, space, dir }: Entry): MosaikError {
+  const owner = `${space === defaultSpace ? "" : `the space "${space}" in `}the network "${network}"`;
   const where = dir === undefined ? "in memory" : `on disk, in ${dir}`;
   const message =
-    `a node on this machine keeps the data of the network "${network}" ${where}, and data nodes in memory and on disk ` +
+    `a node on this machine keeps the data of ${owner} ${where}, and data nodes in memory and on disk ` +
     "never mix: stop that node, use another network name, or make this node its client with data: false";
   return new MosaikError("INCOMPATIBLE", message);
 }

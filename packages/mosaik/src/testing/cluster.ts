@@ -1,5 +1,5 @@
 import { checkOptions, checkType, type Logger, type OptionNames } from "@mosaik/primitives";
-import { outlookOf } from "@mosaik/store";
+import { checkServedSpaces, defaultSpace, outlooksOf } from "@mosaik/store";
 import type { CloseOptions } from "@mosaik/transport";
 import { closeTimeoutOf } from "@mosaik/transport/advanced";
 import { libp2pLog } from "@mosaik/transport/libp2p";
@@ -47,11 +47,12 @@ export async function createTestNode<const Added extends ServiceFactories = Reco
   options: TestNodeOptions<Added> = {},
 ): Promise<TestNode & ServicesOf<Added>> {
   checkOptions("createTestNode()", options, testNodeNames);
-  const { seed, now, patienceMs, log, quotaBytes, ...own } = options;
+  const { seed, now, patienceMs, log, quotaBytes, space, ...own } = options;
   const settings = readClusterSettings({ ...options, dataNodes: 1 });
   const cluster = await SimulatedCluster.start(settings, () => ({
     name: "node",
     hasDisk: false,
+    space,
     options: own,
   }));
   const [node] = cluster.dataNodes;
@@ -86,6 +87,7 @@ export async function createTestCluster(options: TestClusterOptions = {}): Promi
   return SimulatedCluster.start(readClusterSettings(options), (number) => ({
     name: `data-${number}`,
     hasDisk: true,
+    space: options.space,
     options: {},
   }));
 }
@@ -134,7 +136,7 @@ export interface TestCluster extends TestTime, AsyncDisposable {
    * const leader = await cluster.leader();
    * ```
    */
-  leader(): Promise<TestNode>;
+  leader(space?: string): Promise<TestNode>;
   /**
    * Kills a node immediately, as `kill -9` does. The node notifies nobody and releases nothing, and
    * its disk is kept. A running handler cannot be stopped, but its calls never finish and its
@@ -247,7 +249,7 @@ export class SimulatedCluster implements TestCluster {
       patienceMs: settings.patienceMs,
       leadMs: settings.skipsIdleTime ? leadMs : Number.POSITIVE_INFINITY,
       outlooks: () =>
-        this.#running().flatMap(({ node }) => (node.dataNode && outlookOf(node.dataNode)) ?? []),
+        this.#running().flatMap(({ node }) => (node.dataNode ? outlooksOf(node.dataNode) : [])),
     });
     const { world } = driver.timeline;
     const network = createMemoryNetwork({
@@ -258,7 +260,7 @@ export class SimulatedCluster implements TestCluster {
     // Nodes that close together complain of each other's absence.
     const log = whileTrue(settings.log ?? errorsOnly(libp2pLog()), () => !this.#closing);
     this.#driver = driver;
-    this.surroundings = { driver, network, settings, log };
+    this.surroundings = { driver, network, settings, log, standsIn: true };
     ({ now: this.now, advance: this.advance, advanceUntil: this.advanceUntil } = testTime(driver));
   }
 
@@ -272,20 +274,27 @@ export class SimulatedCluster implements TestCluster {
     checkOptions("addNode()", options, addNodeNames);
     checkOpen(this.#driver, "addNode()");
     const clients = this.#lastNumber - this.surroundings.settings.dataNodes;
-    const { name = `node-${clients + 1}`, hasDisk = false, setup, ...own } = options;
+    const { name = `node-${clients + 1}`, space, setup, hasDisk: wantsDisk, ...own } = options;
+    const hasDisk = wantsDisk ?? space !== undefined;
     checkType("name", "a string", name, typeof name === "string");
     checkType("setup", "a function", setup, setup === undefined || typeof setup === "function");
     // The node is started with these services, so it has them.
-    const init = { name, hasDisk, options: own, setup: setup as MachineInit["setup"] };
+    const init = { name, hasDisk, space, options: own, setup: setup as MachineInit["setup"] };
     const machine = await this.#addMachine(init);
     await this.#join(machine);
     return machine.testNode as TestNode & ServicesOf<Added>;
   }
 
-  async leader(): Promise<TestNode> {
+  async leader(space: string = defaultSpace): Promise<TestNode> {
     checkOpen(this.#driver, "leader()");
-    await this.#driver.advance("leader()", waitLimitsMs.call, () => this.#leader() !== undefined);
-    const leader = this.#leader();
+    if (!this.#machines.some(({ node }) => node.dataNode?.spaces.has(space)))
+      throw new RangeError(`leader(): no data node was started with the space "${space}"`);
+    await this.#driver.advance(
+      "leader()",
+      waitLimitsMs.call,
+      () => this.#leader(space) !== undefined,
+    );
+    const leader = this.#leader(space);
     if (leader !== undefined) return leader.testNode;
     throw new Error(
       `no data node was elected within ${describeMs(waitLimitsMs.call)} of virtual time: a majority must run and reach each other`,
@@ -387,6 +396,8 @@ export class SimulatedCluster implements TestCluster {
   }
 
   async #addMachine(init: Omit<MachineInit, "number">): Promise<Machine> {
+    if (checkServedSpaces({ space: init.space }).some((space) => space !== defaultSpace))
+      this.surroundings.standsIn = false;
     const machine = new Machine(this.surroundings, { ...init, number: ++this.#lastNumber });
     await this.#finish(`the start of ${init.name}`, machine.start());
     this.#machines.push(machine);
@@ -399,7 +410,7 @@ export class SimulatedCluster implements TestCluster {
     const knows = (one: Machine, other: Machine): boolean =>
       one === other || one.node.discovery.info(other.node.peer) !== undefined;
     const hasJoined = (): boolean =>
-      node.dataNode?.group.status.value.online !== false &&
+      [...(node.dataNode?.spaces.values() ?? [])].every(({ group }) => group.status.value.online) &&
       this.#running().every((other) => knows(machine, other) && knows(other, machine));
     await this.#driver.advance(`the start of ${init.name}`, joinMs, hasJoined);
     if (init.setup === undefined) return;
@@ -423,9 +434,9 @@ export class SimulatedCluster implements TestCluster {
   }
 
   /** A leader that was cut off may not know yet that it has a successor, so the highest term counts. */
-  #leader(): Machine | undefined {
+  #leader(space: string): Machine | undefined {
     const termOf = ({ node }: Machine): number => {
-      const status = node.dataNode?.group.status.value;
+      const status = node.dataNode?.spaces.get(space)?.group.status.value;
       return status?.role === "leader" && status.online ? status.term : -1;
     };
     const leaders = this.#running().filter((machine) => termOf(machine) >= 0);

@@ -18,14 +18,18 @@ export interface Surroundings {
   readonly network: MemoryNetwork;
   readonly settings: ClusterSettings;
   readonly log: Logger;
+  /** True until a data node is given a space other than the default. */
+  standsIn: boolean;
 }
 
 /** Options of a {@link Machine}. */
 export interface MachineInit {
-  /** Its number in the cluster, from 1. The data nodes come first. */
+  /** Its number in the cluster, from 1. The data nodes that the cluster begins with come first. */
   readonly number: number;
   readonly name: string;
   readonly hasDisk: boolean;
+  /** As in `createNode`. A machine that was added later is a data node only if it has this option. */
+  readonly space?: string | readonly string[] | undefined;
   readonly options: OwnNodeOptions;
   readonly setup?: ((node: TestNode) => unknown) | undefined;
 }
@@ -59,6 +63,10 @@ export class Machine {
   }
 
   get isDataNode(): boolean {
+    return this.#isFounder || this.init.space !== undefined;
+  }
+
+  get #isFounder(): boolean {
     return this.init.number <= this.#surroundings.settings.dataNodes;
   }
 
@@ -130,7 +138,9 @@ export class Machine {
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
   #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
-    const { driver, settings } = this.#surroundings;
+    const { driver, settings, standsIn } = this.#surroundings;
+    const { space } = this.init;
+    const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
       ...standard,
       ...(this.init.hasDisk && {
@@ -138,7 +148,9 @@ export class Machine {
       }),
       ...(this.isDataNode && {
         dataNode: dataNode({
-          founders: settings.dataNodes === 1 ? "this-node" : settings.dataNodes,
+          space,
+          standsIn: standsIn && space === undefined,
+          founders: this.#isFounder ? founders : 1,
           quotaBytes: settings.quotaBytes,
           timings: { bootstrapDelayMs: 500 },
         }),

@@ -38,10 +38,15 @@ export interface OwnNodeOptions<Added = ServiceFactories>
 export interface TestNodeOptions<Added = ServiceFactories>
   extends SimulationOptions,
     OwnNodeOptions<Added>,
-    Pick<NodeOptions, "quotaBytes"> {}
+    Pick<NodeOptions, "quotaBytes" | "space"> {}
 
 /** Options of `createTestCluster()`. */
 export interface TestClusterOptions extends SimulationOptions, Pick<NodeOptions, "quotaBytes"> {
+  /**
+   * The space or spaces of the data nodes that the cluster begins with. Default: they keep the data of every space,
+   * until `addNode({ space })` adds a data node of another space than the default.
+   */
+  readonly space?: NodeOptions["space"];
   /** How many data nodes the cluster begins with. Default: 3. */
   readonly dataNodes?: number | undefined;
   /**
@@ -61,6 +66,11 @@ export interface AddNodeOptions<Added = ServiceFactories, Services = unknown>
    * they survive a crash. Default: false.
    */
   readonly hasDisk?: boolean | undefined;
+  /**
+   * Makes the node a data node of this space, or of these spaces, with a simulated disk. The first data node of a space
+   * starts it alone, and from the third on it survives a failure. Default: the node is a client.
+   */
+  readonly space?: NodeOptions["space"];
   /** What your process does when it starts, such as starting workers. It runs again after each restart. */
   readonly setup?: ((node: TestNode & Services) => unknown) | undefined;
 }
@@ -76,11 +86,13 @@ const ownNames: OptionNames<OwnNodeOptions> = { tags: true, telemetry: true, ser
 export const testNodeNames: OptionNames<TestNodeOptions> = {
   ...simulationNames,
   ...ownNames,
+  space: true,
   quotaBytes: true,
 };
 export const testClusterNames: OptionNames<TestClusterOptions> = {
   ...simulationNames,
   quotaBytes: true,
+  space: true,
   dataNodes: true,
   latencyMs: true,
 };
@@ -88,6 +100,7 @@ export const addNodeNames: OptionNames<AddNodeOptions> = {
   ...ownNames,
   name: true,
   hasDisk: "boolean",
+  space: true,
   setup: true,
 };
 

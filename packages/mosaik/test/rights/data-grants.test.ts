@@ -520,7 +520,7 @@ describe("a node without keep:data", () => {
       const key = keyspaceGroupKey(raw.network, false);
       discovery.offer(
         "group.member",
-        groupIdentity({ key, signature: keyspaceMachine().signature }).announced,
+        groupIdentity({ key, signature: keyspaceMachine("default").signature }).announced,
       );
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);
       discovery.offer(spaceOffer(defaultSpace).kind, spaceOffer(defaultSpace).id);

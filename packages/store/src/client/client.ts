@@ -393,7 +393,7 @@ export class KeyspaceClient implements Executor {
 
   /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
   #readLocally(request: Uint8Array): Uint8Array | undefined {
-    const local = localReaders.get(this.#discovery);
+    const local = localReaders.get(this.#discovery)?.get("default");
     if (local === undefined || this.#connection.link?.peer !== this.context.peer) return undefined;
     // A read must not overtake the reads and the subscriptions that are still on the link.
     if (this.#reads.isBusy || !this.#subscriptions.haveAllStarted) return undefined;

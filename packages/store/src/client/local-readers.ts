@@ -10,7 +10,7 @@ export interface LocalReader {
 }
 
 /**
- * The data nodes that are serving in this process. A node may have a client without a data node and
+ * The data nodes that are serving in this process, by space. A node may have a client without a data node and
  * the other way round, so neither depends on the other, and they meet by the discovery that they share.
  */
-export const localReaders: WeakMap<Discovery, LocalReader> = new WeakMap();
+export const localReaders: WeakMap<Discovery, Map<string, LocalReader>> = new WeakMap();

@@ -3,7 +3,6 @@ import type { ServiceContext } from "@mosaik/transport";
 import { clockRate, clockRoundMs, dataNodeDialTimeoutMs } from "../config.ts";
 import type { Stamp } from "../engine/commands.ts";
 import { keepData } from "../engine/rights.ts";
-import { defaultSpace } from "../spaces/names.ts";
 import { type KeyspaceLink, keyspaceProtocol } from "../wire.ts";
 
 /** A clock reading, and the monotonic time at which it was taken. */
@@ -22,6 +21,7 @@ interface Reading {
  */
 export class AgreedClock {
   readonly #context: ServiceContext;
+  readonly #space: string;
   readonly #clock: Clock;
   readonly #agreed: () => void;
   /** The links to the other voters. A voter that is still being dialled has no link yet. */
@@ -37,7 +37,8 @@ export class AgreedClock {
   #now: Reading;
 
   /** @param agreed - called when the first round has succeeded. */
-  constructor(context: ServiceContext, agreed: () => void) {
+  constructor(context: ServiceContext, space: string, agreed: () => void) {
+    this.#space = space;
     this.#context = context;
     this.#clock = context.clock;
     this.#agreed = agreed;
@@ -100,7 +101,7 @@ export class AgreedClock {
       signal: this.#closing.signal,
     });
     try {
-      const link = await this.#context.open(keyspaceProtocol(defaultSpace), peer, {
+      const link = await this.#context.open(keyspaceProtocol(this.#space), peer, {
         signal: deadline.signal,
       });
       this.#links.set(peer, link);

@@ -2,7 +2,6 @@ import { every, isMosaikError, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { wasRefused } from "@mosaik/transport/advanced";
 import { crashCheck } from "../config.ts";
-import { defaultSpace } from "../spaces/names.ts";
 import { keyspaceProtocol } from "../wire.ts";
 import type { LeaseTimers, TimedHolder } from "./lease-timers.ts";
 
@@ -37,6 +36,7 @@ interface Suspect {
  */
 export class CrashedHolders implements Disposable {
   readonly #context: ServiceContext;
+  readonly #space: string;
   readonly #leases: LeaseTimers;
   readonly #found: () => void;
   readonly #suspects = new Map<PeerId, Suspect>();
@@ -45,7 +45,8 @@ export class CrashedHolders implements Disposable {
   #isLeading = false;
 
   /** @param found - called after the timer of a lease was cut short. */
-  constructor(context: ServiceContext, leases: LeaseTimers, found: () => void) {
+  constructor(context: ServiceContext, space: string, leases: LeaseTimers, found: () => void) {
+    this.#space = space;
     this.#context = context;
     this.#leases = leases;
     this.#found = found;
@@ -108,7 +109,7 @@ export class CrashedHolders implements Disposable {
     suspect.isDialling = true;
     try {
       // Only the connection matters. A client does not even serve this protocol.
-      (await this.#context.open(keyspaceProtocol(defaultSpace), peer)).close();
+      (await this.#context.open(keyspaceProtocol(this.#space), peer)).close();
     } catch (error) {
       if (isMosaikError(error, "UNAVAILABLE", "no-address")) suspect.address = "none";
       else if (!wasRefused(error)) suspect.address = "occupied";

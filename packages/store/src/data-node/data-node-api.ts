@@ -3,8 +3,8 @@ import type { Service } from "@mosaik/transport";
 import type { DataEngine } from "../disk/disk-machine.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
-/** Options of `dataNode`. */
-export interface DataNodeOptions {
+/** How a space that does not exist yet is started. */
+export interface Founding {
   /**
    * The data nodes that start the key space together: their number, or their tags or peer ids (see `groups.join`).
    *
@@ -18,6 +18,21 @@ export interface DataNodeOptions {
    * start the other founders.
    */
   readonly remedy?: string | undefined;
+}
+
+/** Options of `dataNode`. */
+export interface DataNodeOptions extends Founding {
+  /** The space that this data node serves, or a list of up to 16. Each has its own group. Default: `"default"`. */
+  readonly space?: string | readonly string[] | undefined;
+  /** Replaces `founders` and `remedy` for some of the spaces. Default: all spaces are started alike. */
+  readonly foundingBySpace?: ReadonlyMap<string, Founding> | undefined;
+  /**
+   * Whether the default space also keeps the data of every other space, so that definitions run unchanged on a laptop.
+   * That ends when the node sees a data node of another space, and cannot be combined with `space`. Default: false.
+   */
+  readonly standsIn?: boolean | undefined;
+  /** Called when the node stops standing in. It should be started without `standsIn` from then on. */
+  readonly onStandInEnded?: (() => void) | undefined;
   /**
    * Whether running data nodes may have this node's address as their seed. A data node in memory cannot know that it
    * has run before, so it then waits three seconds for them before it serves a key space alone. Default: false.
@@ -31,8 +46,8 @@ export interface DataNodeOptions {
    */
   readonly engine?: DataEngine | undefined;
   /**
-   * How much data this node can hold, in bytes. The smallest value among the data nodes is the quota of the key space.
-   * Default: 8 GiB with an `engine` on disk, and otherwise 256 MiB.
+   * How much data this node can hold, in bytes. Its spaces get equal shares, and the smallest share among the data
+   * nodes of a space is the quota of that space. Default: 8 GiB with an `engine` on disk, and otherwise 256 MiB.
    */
   readonly quotaBytes?: number | undefined;
   /** The timings of a new key space. Default: a heartbeat every 250 ms, and an election after 1 to 1.5 s of silence. */
@@ -45,8 +60,18 @@ export interface DataNodeOptions {
 export interface DataNode extends Service {
   /**
    * True if this data node serves requests, has caught up, and reaches every voter, so that another data node may be
-   * stopped now. `/readyz` waits for it.
+   * stopped now. With several spaces, that holds for all of them. `/readyz` waits for it.
    */
+  readonly settled: boolean;
+  /** This node's membership of the group that replicates the key space. With several spaces, it is that of the first. */
+  readonly group: ServedSpace["group"];
+  /** The spaces that it serves, by name and in the order of the option `space`. */
+  readonly spaces: ReadonlyMap<string, ServedSpace>;
+}
+
+/** One of the spaces of a data node. */
+export interface ServedSpace {
+  /** As {@link DataNode.settled}, for this space alone. */
   readonly settled: boolean;
   /** This node's membership of the group that replicates the key space. */
   readonly group: Pick<

@@ -14,7 +14,7 @@ import { OncePerTurn } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import type { ServiceContext } from "@mosaik/transport";
 import type { LocalReader } from "../client/local-readers.ts";
-import { logMemoryBytes, peerLimits, quotaBytesDefault } from "../config.ts";
+import { logMemoryBytes, peerLimits } from "../config.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { type DataEngine, DiskMachine } from "../disk/disk-machine.ts";
 import type { LoggedChange } from "../engine/change-log.ts";
@@ -33,14 +33,15 @@ import { KeyspaceMachine, type MachineHost } from "../engine/machine.ts";
 import { Registry } from "../engine/registry.ts";
 import { keepData } from "../engine/rights.ts";
 import { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";
+import { keyspaceMachineName } from "../spaces/machine-names.ts";
 import { defaultSpace } from "../spaces/names.ts";
 import { dataNodeOffer, spaceOffer } from "../spaces/offers.ts";
-import { type DataNodeStatus, keyspaceMachineName, keyspaceProtocol } from "../wire.ts";
+import { type DataNodeStatus, keyspaceProtocol } from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
 import { ClientRights } from "./client-rights.ts";
 import { CrashedHolders } from "./crashed-holders.ts";
-import type { DataNode, DataNodeOptions } from "./data-node-api.ts";
+import type { DataNodeOptions, ServedSpace } from "./data-node-api.ts";
 import { FailoverLog } from "./failover-log.ts";
 import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseAudits } from "./lease-audits.ts";
@@ -69,7 +70,7 @@ const keyspaceTimings: Partial<GroupTimings> = {
 const loneFounderTag = "mosaik-founder";
 
 /** What a data node is started with. */
-interface DataNodeInit {
+export interface DataNodeInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
   readonly groups: Groups;
@@ -78,12 +79,24 @@ interface DataNodeInit {
   // Under tsx in a CommonJS project, this file has second copies of the modules that it imports. The
   // key must be of the class that `groups` knows, and the readers must be those that the client asks.
   readonly key: GroupKey;
-  readonly localReaders: WeakMap<Discovery, LocalReader>;
+  readonly readers: Map<string, LocalReader>;
 }
 
-/** Joins the group of the key space, and serves it. */
-export async function startDataNode(init: DataNodeInit): Promise<DataNode> {
-  const { context, discovery, groups, options, storage, key, localReaders } = init;
+/** What one space of a data node is started with. */
+interface SpaceInit extends DataNodeInit {
+  readonly space: string;
+  /** Its share of the capacity of the data node. */
+  readonly quotaBytes: number;
+  /** The reporters of the spaces that are running, which it joins. */
+  readonly reporters: Set<Reporter>;
+}
+
+/** A space that a data node serves. */
+export type RunningSpace = ServedSpace & KeyspaceMember & { close(): Promise<void> };
+
+/** Joins the group of a space, and serves it. */
+export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
+  const { discovery, groups, options, storage, key, space, context } = init;
   // The member starts to apply its log before `join` resolves. The running node then loads what it has missed.
   let running: RunningDataNode | undefined;
   const host: MachineHost = {
@@ -92,9 +105,11 @@ export async function startDataNode(init: DataNodeInit): Promise<DataNode> {
     failed: (error) =>
       context.log.error("an operation of the key space failed; please report this", { error }),
   };
-  const machine = keyspaceMachine(host, options.engine);
-  const { founders, remedy } = options;
-  const named = typeof founders === "string" ? [loneFounderTag] : founders;
+  const machine = keyspaceMachine(space, host, options.engine);
+  const { founders, remedy } = options.foundingBySpace?.get(space) ?? options;
+  // The spaces of a node start side by side, and it may be the founder of only some of them.
+  const loneFounder = space === defaultSpace ? loneFounderTag : `${loneFounderTag}-${space}`;
+  const named = typeof founders === "string" ? [loneFounder] : founders;
   const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
   const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
     key,
@@ -108,9 +123,9 @@ export async function startDataNode(init: DataNodeInit): Promise<DataNode> {
     tuning: { logMemoryBytes, ...(hasOneFounder && { minVoters: 1 }), ...options.tuning },
   };
   // The group reads the tags when it is joined, and nobody else needs this tag.
-  if (founders === "this-node") discovery.addTags(loneFounderTag);
+  if (founders === "this-node") discovery.addTags(loneFounder);
   const group = await groups.join(joining);
-  if (founders === "this-node") discovery.removeTags(loneFounderTag);
+  if (founders === "this-node") discovery.removeTags(loneFounder);
   const current = await group.query(null).then(
     ({ value }) => value,
     (error: unknown) => {
@@ -122,28 +137,24 @@ export async function startDataNode(init: DataNodeInit): Promise<DataNode> {
     },
   );
   running = new RunningDataNode({
-    context,
-    discovery,
-    localReaders,
+    ...init,
     group,
     machine: current,
     isDurable: storage.durable,
-    quotaBytes:
-      options.quotaBytes ??
-      quotaBytesDefault[storage.durable && options.engine ? "disk" : "memory"],
     remedy,
     mayBeSeed: options.mayBeSeed ?? false,
   });
   return running;
 }
 
-/** The definition of the state machine. Without a host it serves to read a backup. */
+/** The state machine of a space. Without a host it serves to read a backup. */
 export function keyspaceMachine(
+  space: string,
   host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
   engine?: DataEngine,
 ): MachineDefinition<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
   const registry = new Registry(builtInKinds);
-  return defineMachine(keyspaceMachineName, {
+  return defineMachine(keyspaceMachineName(space), {
     commandCodec: layout.codec("keyspace-command/1", commandLayout),
     resultCodec: layout.codec("keyspace-result/1", resultLayout),
     authorOf: (command) => (command.kind === "frame" ? command.peer : undefined),
@@ -152,19 +163,16 @@ export function keyspaceMachine(
   });
 }
 
-interface RunningInit {
-  readonly context: ServiceContext;
-  readonly discovery: Discovery;
-  readonly localReaders: WeakMap<Discovery, LocalReader>;
+interface RunningInit extends SpaceInit {
   readonly group: KeyspaceGroup;
   readonly machine: KeyspaceMachine;
   readonly isDurable: boolean;
-  readonly quotaBytes: number;
   readonly remedy: string | undefined;
   readonly mayBeSeed: boolean;
 }
 
-class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode {
+class RunningDataNode implements RunningSpace, Server, ReportedNode {
+  readonly space: string;
   readonly context: ServiceContext;
   readonly group: KeyspaceGroup;
   readonly clock: AgreedClock;
@@ -203,6 +211,8 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
 
   constructor(init: RunningInit) {
     const { context, discovery, group, machine, isDurable, quotaBytes, remedy, mayBeSeed } = init;
+    const { space, readers, reporters } = init;
+    this.space = space;
     this.context = context;
     this.group = group;
     this.machine = machine;
@@ -222,24 +232,35 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
     this.#quota = new QuotaKeeper(context, this);
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
-    this.clock = new AgreedClock(context, () => this.#flush.schedule());
+    this.clock = new AgreedClock(context, space, () => this.#flush.schedule());
     const changed = (): void => this.#flush.schedule();
-    this.#others = new OtherKeyspaces({ context, discovery, group, isDurable, mayBeSeed, changed });
+    this.#others = new OtherKeyspaces({
+      context,
+      space,
+      discovery,
+      group,
+      isDurable,
+      mayBeSeed,
+      changed,
+    });
     this.audits = new LeaseAudits(context, this, this.registry);
-    this.#crashes = new CrashedHolders(context, this.leases, changed);
+    this.#crashes = new CrashedHolders(context, space, this.leases, changed);
     const loads = new PeerLoads(context.clock);
     const ownRights = new ClientRights(context.gate, this.registry, context.peer);
-    init.localReaders.set(discovery, {
+    readers.set(space, {
       readNow: (request, epoch) => this.#readNow(request, epoch, ownRights),
     });
+    const reporter = new Reporter(context, this);
+    reporters.add(reporter);
     this.#resources = [
-      { [Symbol.dispose]: () => void init.localReaders.delete(discovery) },
+      { [Symbol.dispose]: () => void readers.delete(space) },
+      { [Symbol.dispose]: () => void reporters.delete(reporter) },
       this.#crashes,
       new FailoverLog(context, group.overview),
       this.turns,
       this.audits,
-      new Reporter(context, this),
-      context.serve(keyspaceProtocol(defaultSpace), (link) => {
+      reporter,
+      context.serve(keyspaceProtocol(space), (link) => {
         const load = loads.of(link.peer);
         if (load.links >= peerLimits.links) return link.close("overloaded", "too many links");
         const served: ClientLink = new ClientLink(link, this, load, () =>
@@ -251,7 +272,7 @@ class RunningDataNode implements DataNode, KeyspaceMember, Server, ReportedNode 
         if (context.gate.checksGrants) for (const link of this.#links) link.reviewRights();
       }),
       discovery.offer(dataNodeOffer.kind, dataNodeOffer.id),
-      discovery.offer(spaceOffer(defaultSpace).kind, spaceOffer(defaultSpace).id),
+      discovery.offer(spaceOffer(space).kind, spaceOffer(space).id),
       group.overview.subscribe(
         () => this.#flush.schedule(),
         () => this.#stopServing(),

@@ -11,13 +11,15 @@ export type KeyspaceGroup = Group<KeyspaceCommand, CommandResult, null, Keyspace
 
 /** What the parts of a data node share: its membership of the group, and what it derives from that. */
 export interface KeyspaceMember {
+  /** The name of the space. */
+  readonly space: string;
   readonly group: KeyspaceGroup;
   /** The current state machine. It is replaced when a snapshot is loaded. */
   readonly machine: KeyspaceMachine;
   readonly clock: AgreedClock;
   readonly leases: LeaseTimers;
   readonly schedules: ScheduleTimers;
-  /** How much this data node can hold. */
+  /** How much of the space this data node can hold. */
   readonly capacity: Capacity;
   readonly isDurable: boolean;
   /** Whether the state has begun an epoch for the present instance of the group. */

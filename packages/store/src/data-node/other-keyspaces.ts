@@ -17,8 +17,7 @@ import {
   splitReportMs,
 } from "../config.ts";
 import { keepData } from "../engine/rights.ts";
-import { defaultSpace } from "../spaces/names.ts";
-import { dataNodeOffer } from "../spaces/offers.ts";
+import { dataNodeOffer, spaceOffer } from "../spaces/offers.ts";
 import { type DataNodeStatus, keyspaceProtocol } from "../wire.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
@@ -26,6 +25,7 @@ import type { KeyspaceGroup } from "./member.ts";
 export interface OtherKeyspacesInit {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
+  readonly space: string;
   readonly group: KeyspaceGroup;
   readonly isDurable: boolean;
   /** As `DataNodeOptions.mayBeSeed`. */
@@ -58,13 +58,14 @@ const messages = {
     'them. Stop the nodes with data: "memory", or give them another network name',
 } as const;
 
-/** The id under which data nodes announce where they keep the key space. */
-function storageOffer(isDurable: boolean): Digest {
-  return digest("mosaik/keyspace/storage", isDurable ? "disk" : "memory");
+/** The id under which data nodes announce where they keep a space. */
+function storageOffer(space: string, isDurable: boolean): Digest {
+  return digest("mosaik/keyspace/storage", space, isDurable ? "disk" : "memory");
 }
 
 /**
- * Keeps a data node from adding a second key space to its network, and reports when there are two all the same.
+ * Keeps a data node from starting its space a second time, and reports when there are two instances all the same.
+ * Spaces with other names, and their data nodes, are no concern of it.
  *
  * A newcomer is refused: a data node without data that meets data nodes of the other kind (memory or disk), or one
  * whose folder holds another instance and that has not served anybody yet. If both sides have served, either may hold
@@ -101,7 +102,7 @@ export class OtherKeyspaces implements Disposable {
       this.#review();
     };
     this.#resources = [
-      discovery.offer(dataNodeOffer.kind, storageOffer(isDurable)),
+      discovery.offer(dataNodeOffer.kind, storageOffer(init.space, isDurable)),
       discovery.catalog.subscribe(catalogChanged),
       discovery.joined.subscribe(() => this.#review()),
       group.overview.subscribe(() => this.#review()),
@@ -179,13 +180,13 @@ export class OtherKeyspaces implements Disposable {
     if (this.problem !== before) this.#init.changed();
   }
 
-  /** True if every data node in the catalog is a member of this instance. A lone process knows that at once. */
+  /** True if every data node of the space in the catalog is a member of this instance. A lone process knows that at once. */
   #knowsAllDataNodes({ members }: GroupStatus): boolean {
     const { discovery, isDurable, mayBeSeed } = this.#init;
     PLANTED: if (globalThis.plantedBug === "seed-serves-at-once") return true;
     // After a restart, the others are not in the catalog until they have dialled this node again.
     if (mayBeSeed && !isDurable) return false;
-    const { kind, id } = dataNodeOffer;
+    const { kind, id } = spaceOffer(this.#init.space);
     if (!discovery.joined.value || discovery.isAsking(kind, id)) return false;
     return discovery.catalog.value
       .offering(kind, id)
@@ -213,7 +214,7 @@ export class OtherKeyspaces implements Disposable {
     if (this.#closing.signal.aborted) return;
     const { context, discovery, isDurable } = this.#init;
     const others = discovery.catalog.value
-      .offering(dataNodeOffer.kind, storageOffer(!isDurable))
+      .offering(dataNodeOffer.kind, storageOffer(this.#init.space, !isDurable))
       .map(({ peer }) => peer);
     for (const peer of this.#otherKind.keys()) {
       if (!others.includes(peer)) this.#otherKind.delete(peer);
@@ -235,7 +236,7 @@ export class OtherKeyspaces implements Disposable {
   async #ask(peer: PeerId): Promise<void> {
     const { context, group, isDurable } = this.#init;
     this.#otherKind.set(peer, "asking");
-    const other = await statusOf(context, peer, this.#closing.signal);
+    const other = await statusOf(context, this.#init.space, peer, this.#closing.signal);
     if (this.#closing.signal.aborted || !this.#otherKind.has(peer)) return;
     const hasStarted = other !== undefined && other.origin !== "";
     this.#otherKind.set(peer, hasStarted ? "started" : "blank");
@@ -264,13 +265,14 @@ export class OtherKeyspaces implements Disposable {
 /** The status of another data node, or `undefined` if it does not answer or may not keep data. */
 async function statusOf(
   context: ServiceContext,
+  space: string,
   peer: PeerId,
   closing: AbortSignal,
 ): Promise<DataNodeStatus | undefined> {
   const deadline = new Deadline(context.clock, dataNodeDialTimeoutMs, { signal: closing });
   const { signal } = deadline;
   try {
-    const link = await context.open(keyspaceProtocol(defaultSpace), peer, { signal });
+    const link = await context.open(keyspaceProtocol(space), peer, { signal });
     // Any peer could otherwise keep the data nodes from starting, by claiming to have a key space of the other kind.
     if (context.gate.checksGrants && !(await context.gate.decide({ peer }, keepData))) {
       link.close();

@@ -6,7 +6,7 @@ import {
   schedulesCollection,
 } from "../jobs/schedule/record-operations.ts";
 import { timesOf } from "../jobs/schedule/schedule-plan.ts";
-import type { DataNode } from "./data-node-api.ts";
+import type { DataNode, ServedSpace } from "./data-node-api.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /** What will happen next in a key space if no client does anything. */
@@ -21,11 +21,15 @@ export interface Outlook {
 }
 
 /**
- * Looks ahead from a data node, so that a simulation can skip the time in which nothing happens. Returns `undefined`
- * unless the node leads and reaches a majority.
+ * Looks ahead from a data node, so that a simulation can skip the time in which nothing happens. Returns an outlook for
+ * each space that the node leads while it reaches a majority.
  */
-export function outlookOf(node: DataNode): Outlook | undefined {
-  const { group, clock, machine, leases } = node as DataNode & KeyspaceMember; // as `dataNode()` creates it
+export function outlooksOf(node: DataNode): Outlook[] {
+  return [...node.spaces.values()].flatMap((served) => outlookOf(served) ?? []);
+}
+
+function outlookOf(served: ServedSpace): Outlook | undefined {
+  const { group, clock, machine, leases } = served as ServedSpace & KeyspaceMember; // as `dataNode()` creates it
   const { role, online } = group.status.value;
   const stamp = role === "leader" && online ? clock.stamp() : undefined;
   if (stamp === undefined) return undefined;

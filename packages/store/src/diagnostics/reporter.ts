@@ -10,20 +10,20 @@ import type { DataNodeStatus } from "../wire.ts";
 import { reportLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";
 import { QueueSurvey } from "./queue-survey.ts";
-import { type DataNodeReport, DataNodeSection } from "./sections.ts";
+import type { DataNodeReport } from "./sections.ts";
 
 /** What the diagnostics need from their data node. */
-export interface ReportedNode extends Pick<KeyspaceMember, "group" | "machine" | "capacity"> {
+export interface ReportedNode
+  extends Pick<KeyspaceMember, "space" | "group" | "machine" | "capacity"> {
   /** The number of clients that are linked to it, and of their watches. */
   readonly load: { readonly clients: number; readonly watches: number };
   status(): Omit<DataNodeStatus, "areWatchesCurrent">;
 }
 
-/** Publishes the diagnostics section and the metrics of a data node. */
+/** Describes one space of a data node, and publishes its metrics. */
 export class Reporter implements Disposable {
   readonly #context: ServiceContext;
   readonly #node: ReportedNode;
-  readonly #registered: Disposable[];
   readonly #stopMeasuring: () => void;
   readonly #queues: QueueSurvey;
   /** The labels of the schedules at the last measurement. A gauge cannot be removed, only set to zero. */
@@ -32,23 +32,18 @@ export class Reporter implements Disposable {
   constructor(context: ServiceContext, node: ReportedNode) {
     this.#context = context;
     this.#node = node;
-    const { diagnostics } = context;
     this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
       unlessEngineFails(() => this.#measure()),
     );
     this.#queues = new QueueSurvey(context, node);
-    this.#registered = [
-      this.#queues,
-      diagnostics.addSection(DataNodeSection, () => this.#report()),
-    ];
   }
 
   [Symbol.dispose](): void {
     this.#stopMeasuring();
-    for (const registered of this.#registered.splice(0)) registered[Symbol.dispose]();
+    this.#queues[Symbol.dispose]();
   }
 
-  #report(): DataNodeReport {
+  report(): DataNodeReport {
     const { group, machine, load } = this.#node;
     const { problem, isDurable, origin, epoch, version, now } = this.#node.status();
     const { role, members } = group.status.value;
@@ -58,6 +53,7 @@ export class Reporter implements Disposable {
     const [smallest] = machine.head.quota.capacities;
     const troubled = unlessEngineFails(() => this.#queues.troubled()) ?? [];
     return {
+      space: this.#node.space,
       group: group.id,
       role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
       ...(problem !== undefined && { problem: problem.slice(0, reportLimits.textLength) }),
@@ -103,7 +99,7 @@ export class Reporter implements Disposable {
   #measure(): void {
     this.#measureSchedules();
     const { meter } = this.#context;
-    const report = this.#report();
+    const report = this.report();
     for (const name of ["collections", "entries", "bytes", "leases", "clients", "watches"] as const)
       meter.gauge(keyspaceMetrics[name]).set(report[name]);
     if (report.quota !== undefined) {

@@ -1,5 +1,6 @@
 import { defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
+import { servedSpacesMax } from "../config.ts";
 import { reportLimits } from "./limits.ts";
 
 const text = v.pipe(v.string(), v.maxLength(reportLimits.textLength));
@@ -22,6 +23,8 @@ const consumerGroup = v.object({
 });
 
 const dataNode = v.object({
+  /** The name of the space that the other fields describe. */
+  space: text,
   /** The id of the group that replicates the key space, as in `GroupsSection`. */
   group: text,
   role: v.picklist(["leader", "voter", "spare"]),
@@ -53,7 +56,7 @@ const dataNode = v.object({
       /** The quota, and the peer id of the data node that sets it by having the smallest capacity. */
       limitBytes: count,
       setBy: text,
-      /** The capacity of this data node: its `quotaBytes`. */
+      /** The capacity of this data node: the share of its `quotaBytes` that this space has. */
       capacityBytes: count,
       /** `nearly-full` from 80 % of the quota, and `full` from 99 %. */
       level: v.picklist(["ok", "nearly-full", "full"]),
@@ -89,8 +92,11 @@ const dataNode = v.object({
   ),
 });
 
-/** A data node as {@link DataNodeSection} reports it. */
+/** One space of a data node, as {@link DataNodeSection} reports it. */
 export type DataNodeReport = v.InferOutput<typeof dataNode>;
 
-/** The state of a data node. Only data nodes have this section. */
-export const DataNodeSection = defineSection("keyspace", { version: 1, value: dataNode });
+/** The state of a data node, with a report for each space that it serves. Only data nodes have this section. */
+export const DataNodeSection = defineSection("keyspace", {
+  version: 1,
+  value: v.pipe(v.array(dataNode), v.maxLength(servedSpacesMax)),
+});

@@ -1,5 +1,5 @@
 import { GroupsSection } from "@mosaik/groups";
-import { keyspaceMachineName } from "@mosaik/store";
+import { spaceOfMachine } from "@mosaik/store";
 import { StreamsSection } from "@mosaik/streams";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
 import { formatSpan } from "mosaik/internal";
@@ -84,7 +84,7 @@ function columnsInUse(): Column<Peer>[] {
   return [
     ...peerColumns,
     ...(streams.length > 0 ? streamColumns : []),
-    ...(groups.some(({ name }) => name !== keyspaceMachineName) ? [groupsColumn] : []),
+    ...(groups.some(({ name }) => spaceOfMachine(name) === undefined) ? [groupsColumn] : []),
   ];
 }
 

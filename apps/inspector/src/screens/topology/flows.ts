@@ -1,5 +1,5 @@
 import { givenName } from "@mosaik/primitives";
-import { type ClientFlow, ClientSection, keyspaceMachineName, parseGroupName } from "@mosaik/store";
+import { type ClientFlow, ClientSection, parseGroupName, spaceOfMachine } from "@mosaik/store";
 import { TopicsSection } from "@mosaik/streams/topics";
 import { ConnectionsSection } from "@mosaik/transport/advanced";
 import { type ObservedGroup, type ObservedMember, perSecond, sumOf } from "mosaik/internal";
@@ -247,7 +247,7 @@ function offeredFlows(snapshot: Snapshot, peer: Peer, known: ReadonlyMap<string,
 
 /** The requests of clients to their data nodes, and the replication between the data nodes. */
 export function storageFlows({ snapshot, groups }: View): Flow[] {
-  const group = groups.find(({ name }) => name === keyspaceMachineName);
+  const group = groups.find(({ name }) => spaceOfMachine(name) !== undefined);
   const members = new Map(group?.members.map((member) => [member.peer, member]));
   const dataNode = (id: string): NodeEnd => {
     const member = members.get(id);
@@ -297,7 +297,7 @@ export function storageFlows({ snapshot, groups }: View): Flow[] {
 
 /** The commands of the application's own groups, from each leader to the other members. */
 export function groupFlows({ snapshot, groups }: View): Flow[] {
-  const own = groups.filter(({ name }) => name !== keyspaceMachineName);
+  const own = groups.filter(({ name }) => spaceOfMachine(name) === undefined);
   return own.flatMap((group) => {
     const channel = groupChannel(group, group.name);
     return group.members.map((member): Flow => {

@@ -4,7 +4,7 @@ import { snapshotFromFiles } from "@mosaik/groups/node";
 import { formatBytes, networkId } from "@mosaik/primitives";
 import { openIdentity } from "@mosaik/primitives/storage/node";
 import { ed25519 } from "@mosaik/primitives/system";
-import { keyspaceGroupKey, keyspaceMachineName } from "@mosaik/store";
+import { defaultSpace, keyspaceGroupKey, keyspaceMachineName } from "@mosaik/store";
 import { keyspaceMachine } from "@mosaik/store/machine";
 import { sqliteEngine } from "@mosaik/store/node";
 import type { ActFlags, InspectFlags } from "../../config/options.ts";
@@ -77,7 +77,7 @@ async function saveFolder(
     const { peer } = ed25519.identity(identity.secretKey);
     const chunks = snapshotFromFiles(join(folder, "groups"), {
       key: keyspaceGroupKey(networkId(network), true),
-      machine: keyspaceMachine(undefined, sqliteEngine),
+      machine: keyspaceMachine(defaultSpace, undefined, sqliteEngine),
       peer,
     });
     const { result, size } = await saveFile(file, chunks, { deadline: environment.signal });
@@ -101,7 +101,7 @@ export async function restore(
   const printer = new Printer(environment, options);
   const verified = await verifyFile(environment, file);
   const { path, head } = verified;
-  if (head.machine !== keyspaceMachineName) {
+  if (head.machine !== keyspaceMachineName(defaultSpace)) {
     const message = `${path} is a snapshot of the group '${head.machine}', not a backup of the shared data`;
     throw new CliError("USAGE", message, { hint: "mosaik groups restore GROUP FILE" });
   }
@@ -125,5 +125,5 @@ export async function restore(
  * Recovers the key space after a majority was permanently lost, or has halted before an entry.
  */
 export function recover(environment: Environment, options: ActFlags): Promise<void> {
-  return recoverGroup(environment, keyspaceMachineName, options);
+  return recoverGroup(environment, keyspaceMachineName(defaultSpace), options);
 }

@@ -35,7 +35,7 @@ export async function readDataNodes(
   const results = await inspectNodes(node, peers, init, (inspection) =>
     inspection.read(DataNodeSection, { signal }),
   );
-  const reports: { readonly peer: PeerId; readonly dataNode: DataNodeReport }[] = [];
+  const reports: { readonly peer: PeerId; readonly dataNode: readonly DataNodeReport[] }[] = [];
   let failure: unknown;
   for (const [peer, result] of results) {
     if (result.ok) reports.push({ peer, dataNode: result.value });

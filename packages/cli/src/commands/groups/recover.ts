@@ -11,7 +11,7 @@ import {
   verifySnapshot,
 } from "@mosaik/groups";
 import { formatBytes, type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
-import { DataNodeSection, keyspaceMachineName } from "@mosaik/store";
+import { DataNodeSection, spaceOfMachine } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -161,8 +161,10 @@ async function awaitService(
   const isServing = async (): Promise<boolean> => {
     const report = (await client.read(GroupsSection, { signal }))[id];
     if (report?.instance !== instance || !report.online) return false;
-    if (name !== keyspaceMachineName) return true;
-    return (await client.read(DataNodeSection, { signal })).problem === undefined;
+    const space = spaceOfMachine(name);
+    if (space === undefined) return true;
+    const reports = await client.read(DataNodeSection, { signal });
+    return reports.some((report) => report.space === space && report.problem === undefined);
   };
   try {
     while (!(await isServing())) await pause(followEveryMs, signal);

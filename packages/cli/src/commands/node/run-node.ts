@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { quotaBytesMin } from "@mosaik/store";
+import { checkServedSpaces, quotaBytesMin } from "@mosaik/store";
 import { formatAddress } from "@mosaik/transport/advanced";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import { createNode } from "mosaik";
@@ -19,6 +19,7 @@ type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
 type RunFlags = NodeFlags & {
   readonly relay?: Relay | undefined;
   readonly data?: "disk" | "memory" | "none" | undefined;
+  readonly space?: readonly string[] | undefined;
   readonly founders?: number | readonly string[] | undefined;
   readonly quota?: number | undefined;
 };
@@ -65,6 +66,7 @@ export async function runNode(
       metrics: measured && `${measured.url}/metrics`,
       limits: options.limits,
       data: data === "none" ? undefined : data,
+      spaces: options.space,
     });
     await ended(environment.signal);
   } finally {
@@ -75,12 +77,14 @@ export async function runNode(
 }
 
 /** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
-function placeOfData({ dir, data, founders, quota }: RunFlags): NonNullable<RunFlags["data"]> {
+function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
+  const { dir, data, space, quota } = flags;
   const place = data ?? (dir === undefined ? "none" : "disk");
   if (place === "disk" && dir === undefined)
     throw new CliError("USAGE", "--data disk needs a folder", { hint: "add --dir FOLDER" });
-  if (place === "none" && (founders ?? quota) !== undefined) {
-    const flag = founders === undefined ? "--quota" : "--founders";
+  const given = (["space", "founders", "quota"] as const).find((name) => flags[name] !== undefined);
+  if (place === "none" && given !== undefined) {
+    const flag = `--${given}`;
     throw new CliError("USAGE", `${flag} has no effect on a node that keeps no shared data`, {
       hint: `add --dir FOLDER or --data memory, or leave ${flag} out`,
     });
@@ -93,6 +97,11 @@ function placeOfData({ dir, data, founders, quota }: RunFlags): NonNullable<RunF
         hint: "add a unit, as in --quota 500M",
       },
     );
+  }
+  try {
+    checkServedSpaces({ space, quotaBytes: quota });
+  } catch (error) {
+    throw new CliError("USAGE", (error as RangeError).message); // the options have the right types
   }
   return place;
 }
@@ -119,6 +128,7 @@ async function startNode(
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
     ...(data !== "disk" && { data: data === "memory" ? data : false }),
     ...(founders !== undefined && { founders }),
+    space: options.space,
     quotaBytes: options.quota,
     diagnostics: {
       loopback: options.behindProxy === undefined,
@@ -136,10 +146,11 @@ interface Service {
   readonly limits: object | undefined;
   /** Where it keeps the shared data, if it is a data node. */
   readonly data: "disk" | "memory" | undefined;
+  readonly spaces: readonly string[] | undefined;
 }
 
 function announce(printer: Printer, node: CliNode, service: Service): void {
-  const { health, metrics, limits, data } = service;
+  const { health, metrics, limits, data, spaces } = service;
   const { name: network, peer, addresses } = node;
   const name = node.nameOf(peer);
   const invite = addresses.length > 0 ? node.invite() : undefined;
@@ -160,6 +171,7 @@ function announce(printer: Printer, node: CliNode, service: Service): void {
     [{ text: `peer     ${peer}` }],
     ...addresses.map((address) => [{ text: `address  ${formatAddress(address)}` }]),
     ...(data === undefined ? [] : [[{ text: `data     ${data}` }]]),
+    ...(spaces === undefined ? [] : [[{ text: `space    ${spaces.join(", ")}` }]]),
     ...(health === undefined ? [] : [[{ text: `health   ${health}` }]]),
     ...(metrics === undefined ? [] : [[{ text: `metrics  ${metrics}` }]]),
     ...(limits === undefined ? [] : [[{ text: `limits   ${limited.join(", ")}` }]]),

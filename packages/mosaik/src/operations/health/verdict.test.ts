@@ -74,7 +74,7 @@ test("a healthy network has no problem, and says how many losses it survives", (
 });
 
 test("the summary calls the group of the data nodes the shared data, and does not count it", () => {
-  const data = { machine: keyspaceMachineName };
+  const data = { machine: keyspaceMachineName("default") };
   expect(assess(members(trio, [], data)).summary).toBe(
     "3 nodes, no problems; survives 1 more loss",
   );

@@ -33,7 +33,7 @@ async function problemsOf(tool: DiagnosticsClient) {
     groups: {},
     dataNode,
   } as const;
-  return assessNetwork({ at: dataNode.now, nodes: [observed] }).problems;
+  return assessNetwork({ at: dataNode[0]?.now ?? 0, nodes: [observed] }).problems;
 }
 
 /** Gauges are updated every five seconds. A longer step would be skipped as idle time. */

@@ -190,7 +190,7 @@ export const rows: readonly Row[] = [
       const key = keyspaceGroupKey(visitor.raw.network, false);
       const copy = await visitor.groups.join({
         key,
-        machine: keyspaceMachine(),
+        machine: keyspaceMachine("default"),
         preference: "observer",
       });
       return async () => {

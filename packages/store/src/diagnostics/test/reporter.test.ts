@@ -40,7 +40,7 @@ test("a data node reports its role, its collections and its load, also as metric
     await prices.set("nail", 3);
     await prices.replica();
     await cluster.sleep(5_000);
-    const report = await tool.read(DataNodeSection);
+    const [report] = await tool.read(DataNodeSection);
     expect(report).toMatchObject({
       role: "leader",
       durable: false,
@@ -49,9 +49,9 @@ test("a data node reports its role, its collections and its load, also as metric
       clients: 1,
       watches: 1,
     });
-    expect(report.problem).toBeUndefined();
+    expect(report?.problem).toBeUndefined();
     const metrics = await tool.read(MetricsSection);
-    expect(metrics["mosaik_keyspace_bytes"]?.numbers).toEqual({ "": report.bytes });
+    expect(metrics["mosaik_keyspace_bytes"]?.numbers).toEqual({ "": report?.bytes });
     expect(metrics["mosaik_keyspace_watches"]?.numbers).toEqual({ "": 1 });
   }));
 

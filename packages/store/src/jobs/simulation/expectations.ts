@@ -38,9 +38,10 @@ export function mayResync(sim: Simulation, seenVersion: number): boolean {
   // The data node that sent the resync may have stopped since.
   return sim.dataNodes
     .flatMap(({ processes }) => processes)
-    .some(({ node }) => {
+    .flatMap(({ node }) => [...(node.dataNode?.spaces.values() ?? [])])
+    .some((served) => {
       // The public type of a data node hides its state machine.
-      const { machine } = node.dataNode as unknown as KeyspaceMember;
+      const { machine } = served as unknown as KeyspaceMember;
       return !machine.store.log.covers(Math.max(seenVersion, machine.head.epoch));
     });
 }

@@ -11,7 +11,9 @@ function dataNode(name: string, of: Partial<DataNodeReport> = {}): ObservedNode 
   const counts = { clients: 0, watches: 0, collections: 0, entries: 0, bytes: 0, leases: 0 };
   const head = { origin: "o", epoch: 1, version: 1, now: 1 };
   return node(name, {
-    dataNode: { group: "g", role: "leader", durable: true, ...head, ...counts, ...of },
+    dataNode: [
+      { space: "default", group: "g", role: "leader", durable: true, ...head, ...counts, ...of },
+    ],
   });
 }
 

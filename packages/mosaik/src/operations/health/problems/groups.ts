@@ -1,4 +1,4 @@
-import { keyspaceMachineName } from "@mosaik/store";
+import { spaceOfMachine } from "@mosaik/store";
 import type { ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
@@ -75,7 +75,7 @@ function membersOf({ best }: ObservedGroup): readonly string[] {
 
 /** True for the group of the data nodes. */
 export function isKeyspace({ name }: ObservedGroup): boolean {
-  return name === keyspaceMachineName;
+  return spaceOfMachine(name) !== undefined;
 }
 
 const namesOf = (groups: Groups): string => listOf(groups.map(({ name }) => name));

@@ -35,7 +35,7 @@ async function start(cluster: Cluster) {
 it("a data node reports declined jobs as trouble after a minute", () =>
   inCluster(async (cluster) => {
     const { client, queue, tool } = await start(cluster);
-    const troubles = async () => (await tool.read(DataNodeSection)).troubledQueues;
+    const troubles = async () => (await tool.read(DataNodeSection))[0]?.troubledQueues;
     (await client.open(numbers({ schema: z.number().min(0) }))).work(() => {});
     await queue.add(-1);
     await cluster.sleep(30_000);
@@ -49,7 +49,7 @@ it("a data node reports declined jobs as trouble after a minute", () =>
 it("a data node reports dead letters, stuck handlers and jobs without a worker", () =>
   inCluster(async (cluster) => {
     const { queue, tool } = await start(cluster);
-    const troubles = async () => (await tool.read(DataNodeSection)).troubledQueues;
+    const troubles = async () => (await tool.read(DataNodeSection))[0]?.troubledQueues;
     const worker = queue.work(hang, { concurrency: 2 });
     await queue.waitFor(await queue.add(1)).catch(() => {});
     await queue.add(2);
@@ -79,16 +79,16 @@ it("a queue behind many others gets its metrics, and is reported while it is in 
     await queue.waitFor(await queue.add(1, { id: "bad" })).catch(String);
     await cluster.sleep(6_000);
     expect((await tool.read(MetricsSection))[queueMetrics.failed.name]?.numbers["jobs"]).toBe(1);
-    expect((await tool.read(DataNodeSection)).troubledQueues).toMatchObject([{ name: "jobs" }]);
+    expect((await tool.read(DataNodeSection))[0]?.troubledQueues).toMatchObject([{ name: "jobs" }]);
     await queue.remove("bad");
     await cluster.sleep(1_000);
-    expect((await tool.read(DataNodeSection)).troubledQueues).toBeUndefined();
+    expect((await tool.read(DataNodeSection))[0]?.troubledQueues).toBeUndefined();
   }));
 
 it("handlers that are each stuck for a moment are no trouble, however long they overlap", () =>
   inCluster(async (cluster) => {
     const { queue, tool } = await start(cluster);
-    const stuck = async () => (await tool.read(DataNodeSection)).troubledQueues?.[0]?.stuck;
+    const stuck = async () => (await tool.read(DataNodeSection))[0]?.troubledQueues?.[0]?.stuck;
     queue.work((ms) => cluster.sleep(ms), { concurrency: 4 });
     for (const ms of [30_000, 30_000, 100_000, 30_000]) {
       await queue.add(ms, { retry: { attempts: 1 } });

@@ -467,15 +467,15 @@ class Story implements WorkloadRun {
     const { head, timer, sample, profile, formerWorkers } = queueKeys;
     const lasting: readonly string[] = [head, timer, sample, profile, formerWorkers];
     const leftovers = (): string[] =>
-      this.#sim.dataNodes.flatMap(({ process }) => {
-        const dataNode = process?.node.dataNode;
-        if (dataNode === undefined) return [];
-        const { machine } = dataNode as unknown as { readonly machine: KeyspaceMachine };
-        return queueNames
-          .flatMap((name) => [...machine.view(defineWorkflows(name, this.#plan)).scan({})])
-          .map(([key]) => key)
-          .filter((key) => !lasting.includes(key.charAt(0)));
-      });
+      this.#sim.dataNodes
+        .flatMap(({ process }) => [...(process?.node.dataNode?.spaces.values() ?? [])])
+        .flatMap((served) => {
+          const { machine } = served as unknown as { readonly machine: KeyspaceMachine };
+          return queueNames
+            .flatMap((name) => [...machine.view(defineWorkflows(name, this.#plan)).scan({})])
+            .map(([key]) => key)
+            .filter((key) => !lasting.includes(key.charAt(0)));
+        });
     await this.#sim.until(() => leftovers().length === 0, 20_000);
     const prefixes = new Set(leftovers().map((key) => key.charAt(0)));
     const isAllEnded = this.#journal.changes.every(({ serial }) => this.#journal.endOf(serial));
