@@ -261,7 +261,10 @@ function placeOf(queue: QueueWrite, job: NewJob, pending: JobRecord | undefined)
     // of a job with signals cannot be used again, because it names a journal that is being deleted.
     if (pending?.flow === null && dueByMs <= context.now) {
       const atMs = Math.min(pending.atMs, context.now);
-      return { state: "waiting", atMs, order: pending.order, addedIn: context.version, dueByMs };
+      const { order } = pending;
+      // The time for which the earlier job has waited does not count against the deadline of this one.
+      const countsFromMs = context.now;
+      return { state: "waiting", atMs, order, addedIn: context.version, dueByMs, countsFromMs };
     }
   }
   const due = queue.dueIn(delayMs);

@@ -19,7 +19,10 @@ export interface JobContent {
 }
 
 /** When a new job may start, and where it stands among the other jobs. */
-export type JobPlace = Pick<JobRecord, "state" | "atMs" | "order" | "addedIn" | "dueByMs">;
+export type JobPlace = Pick<JobRecord, "state" | "atMs" | "order" | "addedIn" | "dueByMs"> & {
+  /** When its `deadlineMs` begins to count, if that is later than `atMs`. */
+  readonly countsFromMs?: number;
+};
 
 /** The record of a new job. If its value is too large for the record, the caller stores that. */
 export function newRecord(job: JobContent, place: JobPlace): JobRecord {
@@ -47,7 +50,7 @@ export function newRecord(job: JobContent, place: JobPlace): JobRecord {
     logPages: 0,
     failureGroup: 0,
     settings: job.settings ?? null,
-    deadline: deadlineFrom(place.atMs, job.deadlineMs),
+    deadline: deadlineFrom(place.countsFromMs ?? place.atMs, job.deadlineMs),
     output: null,
     trace: job.trace ?? null,
     key: job.key ?? null,

@@ -112,6 +112,8 @@ export class Journal {
   hasDataNodeRestarted = false;
   /** The number of times that a worker was killed, restarted or paused. */
   disturbances = 0;
+  /** The date at which the run began, in milliseconds since 1970. */
+  epochMs = 0;
 
   /** Notes a change that the watch has yielded. */
   see(id: string, after: JobStatus<Outcome> | undefined, version: number, seenMs: number): void {

@@ -5,6 +5,8 @@ import { settings } from "./plan.ts";
 
 /** How late a job may fail while the data nodes work, in milliseconds. */
 const lateMsMax = 100;
+/** How far the time of healthy data nodes may be from the true time, in milliseconds. */
+const skewMsMax = 50;
 
 /** No job starts while a job has paused the queue. */
 export function* checkPauses(journal: Journal): Generator<string> {
@@ -21,16 +23,25 @@ export function* checkPauses(journal: Journal): Generator<string> {
 
 /** A job fails at its deadline and not before, and nothing else happens to it after that time. */
 export function* checkDeadlines(journal: Journal): Generator<string> {
-  for (const { serial, deadlineMs } of journal.additions) {
+  for (const { serial, deadlineMs, hasMaxDelay, sentMs } of journal.additions) {
     if (deadlineMs === undefined) continue;
-    let deadlineAt = 0;
+    // The deadline lies between these times.
+    let [earliest, latest] = [0, 0];
     for (const step of journal.stepsOf(serial)) {
       const { after } = step;
       if (after === undefined) continue;
-      if (startsClock(step)) deadlineAt = after.atMs + deadlineMs;
-      const lateMs = after.atMs - deadlineAt;
+      if (startsClock(step)) earliest = latest = after.atMs + deadlineMs;
+      // An overdue replacement shows the time of the job whose place it keeps, but its clock starts when it is added.
+      if (hasMaxDelay && step.before === undefined && after.state !== "delayed") {
+        const { epochMs, isCalm } = journal;
+        if (isCalm) earliest = Math.max(earliest, epochMs + sentMs - skewMsMax + deadlineMs);
+        latest = Math.max(latest, epochMs + step.seenMs + skewMsMax + deadlineMs);
+      }
+      const lateMs = after.atMs - latest;
       if (isDeadlineFailure(step)) {
-        if (lateMs < 0 || (journal.isCalm && lateMs > lateMsMax))
+        if (after.atMs < earliest)
+          yield `job ${serial} failed ${earliest - after.atMs} ms before its deadline`;
+        if (journal.isCalm && lateMs > lateMsMax)
           yield `job ${serial} failed ${lateMs} ms after its deadline`;
       } else if (after.state !== "delayed" && lateMs >= 0) {
         // The time of a delayed job lies in the future.

@@ -70,6 +70,7 @@ class Story implements WorkloadRun {
   constructor(stage: Stage) {
     const { sim, plan, dice } = stage;
     this.#stage = stage;
+    stage.journal.epochMs = sim.world.clock().now();
     this.#application = sim.addMachine({ name: "queue application", isSpared: true });
     const addWorker = (slot: number, readsAll: boolean): Machine =>
       sim.addMachine({

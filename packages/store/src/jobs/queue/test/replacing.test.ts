@@ -80,6 +80,18 @@ describe("a replacement", () => {
       expect(await queue.add(5, debounced)).toMatchObject({ state: "delayed" });
     }));
 
+  it("has its whole deadlineMs, although it keeps the place of a job that has waited for longer", () =>
+    withQueue({}, async (queue, cluster) => {
+      const debounced = { ...same, delayMs: 100, maxDelayMs: 200 };
+      await queue.add(1, debounced);
+      await cluster.sleep(5_000);
+      await queue.add(2, { ...debounced, deadlineMs: 1_000 });
+      await cluster.sleep(900);
+      expect(await queue.get("same")).toMatchObject({ value: 2, state: "waiting" });
+      await cluster.sleep(200);
+      expect(await queue.get("same")).toMatchObject({ value: 2, state: "failed" });
+    }));
+
   it.each([1, 5])("runs instead of the retries of a failing job with %i attempts", (attempts) =>
     withQueue({ retry: { attempts, backoffMs: 60_000 } }, async (queue, cluster) => {
       queue.work(async (value) => {
