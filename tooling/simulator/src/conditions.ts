@@ -4,7 +4,9 @@ import type { FaultName } from "./faults/index.ts";
 
 /** The cluster and the faults of a seed. */
 export interface Conditions {
-  /** How many data nodes the cluster begins with. Up to three are founders, and the others are spares. */
+  /** The key spaces, each of which has data nodes of its own. The first is `"default"`. */
+  readonly spaces: readonly string[];
+  /** How many data nodes each space begins with. Up to three are founders, and the others are spares. */
   readonly dataNodes: number;
   /** Whether the data nodes keep their data on disk rather than in memory. */
   readonly isDurable: boolean;
@@ -25,6 +27,7 @@ export interface Conditions {
 }
 
 const defaults: Conditions = {
+  spaces: ["default"],
   dataNodes: 3,
   isDurable: true,
   seedsPointOneWay: false,
@@ -46,6 +49,7 @@ export function combineConditions(
   // With the faults of every workload, no seed would be calm, and the checks that need calm would never apply.
   const faults = dice.sample(all, dice.between(1, all.length)).flatMap((one) => one.faults);
   return {
+    spaces: [...new Set(all.flatMap((one) => one.spaces))],
     dataNodes: Math.max(...all.map((one) => one.dataNodes)),
     isDurable: all.some((one) => one.isDurable),
     seedsPointOneWay: all.some((one) => one.seedsPointOneWay),

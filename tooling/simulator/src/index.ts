@@ -7,6 +7,7 @@ export type { Conditions } from "./conditions.ts";
 export { Dice } from "./dice.ts";
 export { type FaultName, faultNames } from "./faults/index.ts";
 export type { CrashMode, Machine, MachineOptions } from "./machine.ts";
+export type { MovableSet, MoveStep } from "./movable-set.ts";
 export type { FaultRecord } from "./nemesis.ts";
 export { overlaps, type Period } from "./period.ts";
 export type { Process, Program } from "./process.ts";

@@ -27,7 +27,8 @@ export type CrashMode = "killed" | CrashOutcome;
 /** Options of a {@link Machine}. */
 export interface MachineOptions {
   readonly name: string;
-  readonly isDataNode?: boolean;
+  /** Makes it a data node of this space. */
+  readonly space?: string;
   /** Keeps the nemesis from choosing it as a victim, as an observer needs. Faults of the whole network still reach it. */
   readonly isSpared?: boolean;
   /** Whether every process has the same key. Default: a data node does unless the seeds point one way, and any other node gets a new key in half of its lives. */
@@ -52,6 +53,8 @@ type DataGroup = NonNullable<Node["dataNode"]>["group"];
 export class Machine {
   readonly number: number;
   readonly name: string;
+  /** The space whose data it keeps. A client has none. */
+  readonly space: string | undefined;
   readonly isDataNode: boolean;
   readonly isSpared: boolean;
   readonly isTwin: boolean;
@@ -83,7 +86,8 @@ export class Machine {
     this.#clockErrorMs = options.clockErrorMs ?? 0;
     this.number = number;
     this.name = options.name;
-    this.isDataNode = options.isDataNode ?? false;
+    this.space = options.space;
+    this.isDataNode = options.space !== undefined;
     this.isSpared = options.isSpared ?? false;
     this.isTwin = twinOf !== undefined;
     const diskOptions = { random: this.#dice, onCall: (call: DiskCall) => this.#diskCall(call) };

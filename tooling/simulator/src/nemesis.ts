@@ -7,7 +7,8 @@ import type { Simulation } from "./simulation.ts";
 
 /** A fault that has begun. */
 export interface FaultRecord extends Period {
-  readonly name: FaultName;
+  /** A move between spaces counts as a fault, because it delays calls and ends leases. */
+  readonly name: FaultName | "move";
   /** It is missing if the fault may hit any number of machines. */
   readonly victim: Machine | undefined;
   /** How long it is meant to last, in milliseconds. A fault of several steps can take longer. */
@@ -17,6 +18,8 @@ export interface FaultRecord extends Period {
 /** What a workload may decide about a fault that it asks for. The seed decides the rest. */
 export interface InflictOptions {
   readonly victim?: Machine | undefined;
+  /** The space whose leader or data nodes it hits, unless the victim is a data node. */
+  readonly space?: string | undefined;
   readonly ms?: number | undefined;
 }
 
@@ -42,7 +45,7 @@ export class Nemesis {
 
   /** The faults that have not ended yet. */
   get ongoing(): FaultRecord[] {
-    return this.faults.filter(({ to }) => to === Number.POSITIVE_INFINITY);
+    return [...this.#running.keys()];
   }
 
   /** The machines that faults may hit. */
@@ -79,7 +82,11 @@ export class Nemesis {
   inflict(name: FaultName, options: InflictOptions = {}): Promise<void> {
     const sim = this.#sim;
     const fault: Fault = faults[name];
-    const { victim = this.#chooseVictim(fault), ms = this.drawMs() } = options;
+    const { spaces } = sim.conditions;
+    // With one space, nothing is drawn.
+    const [only = "default"] = spaces;
+    const { space = spaces.length === 1 ? only : this.#dice.pick(spaces) } = options;
+    const { victim = this.#chooseVictim(fault, space), ms = this.drawMs() } = options;
     if (victim === undefined) return Promise.resolve();
     const named = fault.victim === "several" ? undefined : victim;
     const record = { name, victim: named, ms, from: sim.now, to: Number.POSITIVE_INFINITY };
@@ -88,7 +95,7 @@ export class Nemesis {
     this.faults.push(record);
     for (const listener of this.listeners) listener(record);
     const running = fault
-      .inflict({ sim, nemesis: this, dice: this.#dice, victim, ms })
+      .inflict({ sim, nemesis: this, dice: this.#dice, victim, space: victim.space ?? space, ms })
       .catch((error: unknown) => void sim.errors.push(error))
       .finally(() => {
         record.to = sim.now;
@@ -96,6 +103,15 @@ export class Nemesis {
       });
     this.#running.set(record, running);
     return running;
+  }
+
+  /** Lists a move among the faults. The caller ends the period that is returned. */
+  noteMove(): Period {
+    const from = this.#sim.now;
+    const record = { name: "move" as const, victim: undefined, ms: 0, from, to: Infinity };
+    this.faults.push(record);
+    for (const listener of this.listeners) listener(record);
+    return record;
   }
 
   /** How long a fault lasts, in milliseconds. Many outlast a lease, and some the timeout of a silent connection. */
@@ -125,8 +141,9 @@ export class Nemesis {
     }
   }
 
-  #chooseVictim({ victim }: Fault): Machine | undefined {
-    const { dataNodes, leader } = this.#sim;
+  #chooseVictim({ victim }: Fault, space: string): Machine | undefined {
+    const dataNodes = this.#sim.dataNodesOf(space);
+    const leader = this.#sim.leaderOf(space);
     const candidates = {
       any: this.targets,
       several: this.targets,

@@ -29,6 +29,7 @@ export function simulatedServices(machine: Machine, conditions: Conditions): Ser
   return {
     ...services,
     dataNode: dataNode({
+      space: machine.space,
       founders: isOnlySeed ? "this-node" : Math.min(dataNodes, 3),
       mayBeSeed: isOnlySeed,
       storage: isDurable ? onDisk : memoryStorage(),

@@ -5,6 +5,7 @@ import type { Conditions } from "./conditions.ts";
 import { Dice } from "./dice.ts";
 import type { FaultName } from "./faults/index.ts";
 import { Machine, type MachineOptions } from "./machine.ts";
+import type { MovableSet, MoveStep } from "./movable-set.ts";
 import { type FaultRecord, type InflictOptions, Nemesis } from "./nemesis.ts";
 import type { Period } from "./period.ts";
 import type { SimulatedCluster } from "./test-kit.ts";
@@ -18,8 +19,12 @@ export class Simulation {
   readonly world: World;
   readonly network: MemoryNetwork;
   readonly nemesis: Nemesis;
-  /** When an operator was restoring or recovering the key space, until all data nodes had followed. */
-  readonly restores: Period[] = [];
+  /** When an operator was restoring or recovering a space, until all its data nodes had followed. */
+  readonly restores: (Period & { readonly space: string })[] = [];
+  /** What may be moved from space to space. A workload adds its sets when it is created. */
+  readonly sets: MovableSet[] = [];
+  /** They are called when a mover begins a step, which is the moment for a well-aimed fault. */
+  readonly moveListeners: ((step: MoveStep) => void)[] = [];
   /** When a data node had started while the clock of one was behind, so that no majority may have known the time. */
   readonly timeUnknown: Period[] = [];
   readonly violations: string[] = [];
@@ -38,7 +43,8 @@ export class Simulation {
     this.network = cluster.surroundings.network;
     this.#print = print;
     this.nemesis = new Nemesis(this);
-    for (let left = conditions.dataNodes; left > 0; left--) this.addDataNode();
+    for (const space of conditions.spaces)
+      for (let left = conditions.dataNodes; left > 0; left--) this.addDataNode(space);
   }
 
   /** The true time, in virtual milliseconds since the run began. */
@@ -56,26 +62,33 @@ export class Simulation {
     return this.#machines.filter(({ isRemoved }) => !isRemoved);
   }
 
+  /** The data nodes of all spaces. */
   get dataNodes(): Machine[] {
     return this.machines.filter(({ isDataNode }) => isDataNode);
   }
 
-  /** The data node that leads. A leader that was cut off may not know yet that it has a successor, so the highest term counts. */
-  get leader(): Machine | undefined {
-    const leaders = this.dataNodes.filter(({ status }) => status?.role === "leader");
+  dataNodesOf(space: string): Machine[] {
+    return this.machines.filter((machine) => machine.space === space);
+  }
+
+  /** The data node that leads a space. A leader that was cut off may not know yet that it has a successor, so the highest term counts. */
+  leaderOf(space: string): Machine | undefined {
+    const leaders = this.dataNodesOf(space).filter(({ status }) => status?.role === "leader");
     return leaders.sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0))[0];
   }
 
-  /** Whether all data nodes run in one instance of the key space, and each says that another may be stopped. */
+  /** Whether all data nodes run in one instance of their space, and each says that another may be stopped. */
   get isSettled(): boolean {
-    const instance = this.leader?.status?.instance;
-    return this.dataNodes.every(
-      ({ status, process }) =>
-        status?.settled &&
-        status.instance === instance &&
-        !process?.isClosing &&
-        !process?.isPaused,
-    );
+    return this.conditions.spaces.every((space) => {
+      const instance = this.leaderOf(space)?.status?.instance;
+      return this.dataNodesOf(space).every(
+        ({ status, process }) =>
+          status?.settled &&
+          status.instance === instance &&
+          !process?.isClosing &&
+          !process?.isPaused,
+      );
+    });
   }
 
   /** Whether the nemesis still begins faults. */
@@ -105,9 +118,9 @@ export class Simulation {
     return machine;
   }
 
-  addDataNode(twinOf?: MachineOptions["twinOf"]): Machine {
-    const name = `data node ${this.#machines.length}`;
-    return this.addMachine({ name, isDataNode: true, ...(twinOf && { twinOf }) });
+  addDataNode(space: string, twinOf?: MachineOptions["twinOf"]): Machine {
+    const name = `data node ${this.#machines.length}${space === "default" ? "" : ` of ${space}`}`;
+    return this.addMachine({ name, space, ...(twinOf && { twinOf }) });
   }
 
   /** The addresses that a machine dials first: those of the data nodes, or without data nodes those of the first clients. */

@@ -23,7 +23,7 @@ import { Line, Members, Ranking, showRanked } from "./structures.ts";
 export const Book = defineMap("book", { schema: z.union([z.string(), z.number()]) });
 /** Entries with a TTL: cached texts, and seats. */
 export const Cache = defineMap("cache", { schema: z.string() });
-const Receipts = defineQueue("receipts", { schema: z.string() });
+export const Receipts = defineQueue("receipts", { schema: z.string() });
 /** The queue of `queue.schedule`. It keeps no completed job, whose id would hide that a time is added again. */
 export const Ticks = defineQueue("ticks", { schema: z.string(), retain: { jobs: 0 } });
 export const tickEveryMs = 1_000;

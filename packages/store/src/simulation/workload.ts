@@ -24,8 +24,8 @@ import { FinalLog } from "./final-log.ts";
 import { Journal } from "./journal.ts";
 import { drawPlan, type Plan } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { Book, Program, type Role, Ticks } from "./program.ts";
-import { checkStructures } from "./structures.ts";
+import { Book, Cache, Program, Receipts, type Role, Syncs, Ticks } from "./program.ts";
+import { checkStructures, Line, Members, Ranking } from "./structures.ts";
 
 /** Collections, transactions, TTLs, locks, elections, schedules and watches, on clients and on data nodes. */
 export const data: Workload<Plan> = {
@@ -60,6 +60,10 @@ class DataRun implements WorkloadRun {
 
   constructor(sim: Simulation, plan: Plan) {
     this.#sim = sim;
+    // All of it moves together, because the model puts its writes in order by their versions.
+    const definitions = [Book, Cache, Receipts, Ticks, Syncs, Line, Members, Ranking];
+    const leases = { locks: ["door"], elections: ["importer"], schedules: ["report"] };
+    sim.sets.push({ collections: definitions.map(({ name }) => name), ...leases });
     this.#endsLeases = plan.endsLeases;
     this.#journal = new Journal(sim);
     this.#log = new FinalLog(() => sim.now);
@@ -82,7 +86,7 @@ class DataRun implements WorkloadRun {
   async #operate(): Promise<void> {
     const sim = this.#sim;
     for (; !this.#isResting; await sim.sleep(2_000)) {
-      const process = sim.leader?.process;
+      const process = sim.leaderOf("default")?.process;
       // A run without faults must have no errors, and the holder of an ended lease gets one.
       if (process === undefined || sim.faults.length === 0) continue;
       this.#endLease(process).catch((error: unknown) => {

@@ -70,8 +70,8 @@ async function corrupt(strike: Strike): Promise<void> {
 }
 
 /** Keeps a data node away for longer than a silent voter is waited for, and removes the state of another one meanwhile. */
-async function corruptWhileAway({ sim, nemesis, dice, ms }: Strike): Promise<void> {
-  const [away, harmed] = dice.sample(sim.dataNodes, 2);
+async function corruptWhileAway({ sim, nemesis, dice, space, ms }: Strike): Promise<void> {
+  const [away, harmed] = dice.sample(sim.dataNodesOf(space), 2);
   // Another fault could keep the third data node from getting what the harmed one has confirmed.
   if (away === undefined || harmed === undefined || nemesis.ongoing.length > 1) return;
   away.crash();

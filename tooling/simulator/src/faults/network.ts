@@ -27,8 +27,8 @@ function isolate(strike: Strike): Promise<void> {
 
 /** The client still reaches the old leader, which is the only node that could give it a stale answer. */
 function isolateLeaderWithClient(strike: Strike): Promise<void> {
-  const { sim, nemesis, dice, victim } = strike;
-  const minority = [sim.leader ?? victim, ...dice.sample(nemesis.clients, 1)];
+  const { sim, nemesis, dice, victim, space } = strike;
+  const minority = [sim.leaderOf(space) ?? victim, ...dice.sample(nemesis.clients, 1)];
   return keep(strike, sim.network.partition(peersOf(minority)));
 }
 

@@ -19,13 +19,13 @@ function delicately(inflict: Fault["inflict"]): Fault["inflict"] {
   return (strike) => strike.nemesis.delicately(() => inflict(strike));
 }
 
-async function scale({ sim }: Strike): Promise<void> {
-  if (sim.dataNodes.length < 5) await sim.addDataNode().start();
+async function scale({ sim, space }: Strike): Promise<void> {
+  if (sim.dataNodesOf(space).length < 5) await sim.addDataNode(space).start();
 }
 
 /** Takes a data node out for good, after adding another if fewer than three would be left. */
-async function leave({ sim, victim }: Strike): Promise<void> {
-  if (sim.dataNodes.length <= 3) await sim.addDataNode().start();
+async function leave({ sim, victim, space }: Strike): Promise<void> {
+  if (sim.dataNodesOf(space).length <= 3) await sim.addDataNode(space).start();
   if (!(await sim.until(() => sim.isSettled, 10_000))) return;
   await victim.group?.leave().catch(ignoreMosaikError);
   if (victim.status?.state !== "closed") return;
@@ -35,8 +35,8 @@ async function leave({ sim, victim }: Strike): Promise<void> {
 }
 
 /** Makes the victim the leader. */
-async function transfer({ sim, victim }: Strike): Promise<void> {
-  if (victim.group !== undefined) sim.leader?.group?.transferLeadership(victim.group.me);
+async function transfer({ sim, victim, space }: Strike): Promise<void> {
+  if (victim.group !== undefined) sim.leaderOf(space)?.group?.transferLeadership(victim.group.me);
 }
 
 async function configure({ dice, victim }: Strike): Promise<void> {
@@ -46,16 +46,16 @@ async function configure({ dice, victim }: Strike): Promise<void> {
 }
 
 /** Starts a second process with the key of a data node, on a copy of its disk. */
-async function clone({ sim, nemesis, victim, ms }: Strike): Promise<void> {
+async function clone({ sim, nemesis, victim, space, ms }: Strike): Promise<void> {
   // Until it is noticed, a clone votes too, so a new leader could lose what the original has confirmed. The
   // documentation says so. The clone is therefore started only while the leader can be expected to stay.
-  if (sim.leader === victim || nemesis.ongoing.length > 1) return;
-  const twin = sim.addDataNode({ machine: victim, disk: "copied" });
+  if (sim.leaderOf(space) === victim || nemesis.ongoing.length > 1) return;
+  const twin = sim.addDataNode(space, { machine: victim, disk: "copied" });
   await twin.startOnce();
   sim.count("twins");
   await sim.sleep(ms + nemesis.drawMs());
   // The operator throws away the one without a vote, because the group counts on the data of the other.
-  const own = sim.leader?.status?.members.find(({ id }) => id === twin.group?.me);
+  const own = sim.leaderOf(space)?.status?.members.find(({ id }) => id === twin.group?.me);
   const hasReplaced = own?.voting === true && own.id !== victim.group?.me;
   const [kept, discarded] = hasReplaced ? [twin, victim] : [victim, twin];
   discarded.crash();
@@ -66,8 +66,8 @@ async function clone({ sim, nemesis, victim, ms }: Strike): Promise<void> {
 }
 
 /** Tries to start a second process on the disk of a data node. */
-async function shareDisk({ sim, victim }: Strike): Promise<void> {
-  const twin = sim.addDataNode({ machine: victim, disk: "shared" });
+async function shareDisk({ sim, victim, space }: Strike): Promise<void> {
+  const twin = sim.addDataNode(space, { machine: victim, disk: "shared" });
   const refusal = await twin.startOnce().catch((error: unknown) => error);
   if (!isMosaikError(refusal, "STORAGE_LOCKED"))
     sim.violation(`a second process on a disk that is in use was not locked out: ${refusal}`);
@@ -78,7 +78,7 @@ async function shareDisk({ sim, victim }: Strike): Promise<void> {
 /** Restores a backup that was taken a moment ago. */
 async function restore(strike: Strike): Promise<void> {
   const { sim, dice, ms } = strike;
-  const member = quietMember(strike, dice.sample(sim.dataNodes, 1)[0]);
+  const member = quietMember(strike, dice.sample(sim.dataNodesOf(strike.space), 1)[0]);
   if (member === undefined) return;
   await using inspection = await member.node.diagnostics.inspect(member.node.peer);
   const backup: Uint8Array[] = [];
@@ -93,7 +93,7 @@ async function restore(strike: Strike): Promise<void> {
 /** Lets the leader continue alone, as if the other data nodes were lost. */
 async function recover(strike: Strike): Promise<void> {
   const { sim } = strike;
-  const member = quietMember(strike, sim.leader);
+  const member = quietMember(strike, sim.leaderOf(strike.space));
   if (member === undefined) return;
   await using inspection = await member.node.diagnostics.inspect(member.node.peer);
   // A healthy group may refuse to be recovered, which changes nothing.
@@ -116,13 +116,16 @@ function quietMember({ nemesis }: Strike, machine: Machine | undefined) {
 }
 
 /** Begins a new epoch of the key space. Half of the time, a client is cut off meanwhile and still relies on its leases. */
-async function startEpoch({ sim, nemesis, dice }: Strike, act: () => Promise<void>): Promise<void> {
+async function startEpoch(
+  { sim, nemesis, dice, space }: Strike,
+  act: () => Promise<void>,
+): Promise<void> {
   if (!sim.isSettled) return;
   const cutOff = dice.sample(nemesis.clients, dice.between(0, 1));
   const cuts = cutOff.map(({ peer }) =>
     keep({ sim, ms: nemesis.drawMs() }, sim.network.partition([peer])),
   );
-  const period = { from: sim.now, to: Number.POSITIVE_INFINITY };
+  const period = { space, from: sim.now, to: Number.POSITIVE_INFINITY };
   sim.restores.push(period);
   await act();
   await sim.sleep(100);

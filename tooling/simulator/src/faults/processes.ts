@@ -42,7 +42,8 @@ function kill({ nemesis, victim, ms }: Strike): Promise<void> {
 /** The new leader has never heard from the client, and has to find out that it is dead. */
 async function killLeaderWithClient(strike: Strike): Promise<void> {
   const { sim, nemesis, dice } = strike;
-  const victims: Machine[] = [sim.leader ?? strike.victim, ...dice.sample(nemesis.clients, 1)];
+  const leader = sim.leaderOf(strike.space) ?? strike.victim;
+  const victims: Machine[] = [leader, ...dice.sample(nemesis.clients, 1)];
   await Promise.all(victims.map((victim) => kill({ ...strike, victim })));
 }
 

@@ -9,7 +9,10 @@ import type { Stage } from "./journal.ts";
 
 /** Each item is its own number in the run of its producer. */
 const Counts = defineStream("counts", { schema: z.number() });
-const Recorded = defineEventLog("recorded-counts", { schema: z.number(), duplicateWindowMs: 0 });
+export const Recorded = defineEventLog("recorded-counts", {
+  schema: z.number(),
+  duplicateWindowMs: 0,
+});
 
 /** Produces a stream until the faults stop beginning, and records the items of all its producers. */
 export async function produceAndRecord({ sim }: Stage, process: Process): Promise<void> {

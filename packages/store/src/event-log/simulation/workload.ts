@@ -18,7 +18,7 @@ import { type GroupName, groupNames, type Plan, planOf, type Release, settings }
 import { plantedBugs } from "./planted-bugs.ts";
 import { Producer } from "./producer.ts";
 import { Bookmark, Reader } from "./reader.ts";
-import { checkRecording, produceAndRecord } from "./recording.ts";
+import { checkRecording, produceAndRecord, Recorded } from "./recording.ts";
 import { Viewer } from "./viewer.ts";
 import { WorkerProcess } from "./worker-process.ts";
 
@@ -55,6 +55,10 @@ class Story implements WorkloadRun {
     const { sim, plan } = stage;
     this.#stage = stage;
     this.#dice = dice;
+    sim.sets.push(
+      { collections: [defineLog(plan).name, Commits.name, Effects.name] },
+      { collections: [Recorded.name] },
+    );
     this.#operator = sim.addMachine({ name: "events operator", isSpared: true });
     for (let slot = 0; slot < 2; slot++) {
       const bookmark = new Bookmark();

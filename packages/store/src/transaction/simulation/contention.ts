@@ -98,7 +98,7 @@ class ContentionRun implements WorkloadRun {
         sim.dataNodes.every(({ peer }) => process?.node.discovery.catalog.value.peers.has(peer)),
       ),
     );
-    const { leader } = sim;
+    const leader = sim.leaderOf("default");
     if (this.#plan.avoidsLeader && leader !== undefined)
       this.#stalls = this.#writers.map(({ peer }) => sim.network.stall(peer, leader.peer));
     // The time that they take to find a data node is not spent waiting for a reservation.

@@ -1,6 +1,5 @@
 import type {
   Dice,
-  FaultName,
   FaultRecord,
   Machine,
   Simulation,
@@ -16,7 +15,7 @@ import { plantedBugs } from "./planted-bugs.ts";
 /** A flood that is not awaited overflows a queue of this size, and a long flood also the room for a burst. */
 const tuning = { queueBytes: 4 * 1024 * 1024, burstBytes: 6 * 1024 * 1024 };
 /** The faults after which nodes disagree about who can be reached. */
-const partialCuts: readonly FaultName[] = ["mute", "deafen", "stall"];
+const partialCuts: readonly FaultRecord["name"][] = ["mute", "deafen", "stall"];
 
 /**
  * Runs topics and presence through their public API. Processes publish, subscribe, track and watch while others join,

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
-import type { FaultName, FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
+import type { FaultRecord, Machine, Workload, WorkloadRun } from "@mosaik/simulator";
 import { type JobOptions, jobStates, type Queue } from "../../index.ts";
 import {
   affects,
@@ -29,9 +29,13 @@ import { defineJobs, Ledger, type Stage, WorkerProcess } from "./worker-process.
 /** How long the jobs of a seed may take to end after its last fault, in milliseconds. */
 const endingMsMax = 300_000;
 /** The faults that leave the network and the data nodes alone. */
-const calmFaults: readonly FaultName[] = ["kill-client", "restart-client", "pause-client"];
+const calmFaults: readonly FaultRecord["name"][] = [
+  "kill-client",
+  "restart-client",
+  "pause-client",
+];
 /** The faults that cut their victim off. */
-const cuts: readonly FaultName[] = ["isolate", "isolate-client", "mute", "deafen"];
+const cuts: readonly FaultRecord["name"][] = ["isolate", "isolate-client", "mute", "deafen"];
 
 /**
  * Runs a queue through its public API. An application adds and changes jobs while their handlers
@@ -70,6 +74,7 @@ class Story implements WorkloadRun {
   constructor(stage: Stage) {
     const { sim, plan, dice } = stage;
     this.#stage = stage;
+    sim.sets.push({ collections: [defineJobs(plan).name, Ledger.name] });
     stage.journal.epochMs = sim.world.clock().now();
     this.#application = sim.addMachine({ name: "queue application", isSpared: true });
     const addWorker = (slot: number, readsAll: boolean): Machine =>

@@ -79,6 +79,7 @@ class Story implements WorkloadRun {
     this.#sim = sim;
     this.#plan = plan;
     this.#dice = dice;
+    sim.sets.push({ collections: [...queueNames, Ledger.name, Squatters.name] });
     this.#application = sim.addMachine({ name: "workflow application", isSpared: true });
     this.#machines = Array.from({ length: plan.workers }, (_, slot) =>
       sim.addMachine({
