@@ -92,6 +92,8 @@ test("a node with a folder is a data node, which has the data after a restart", 
 test.each([
   ["--data disk", "--data disk needs a folder"],
   ["--founders 3", "--founders has no effect on a node that keeps no shared data"],
+  ["--space events", "--space has no effect on a node that keeps no shared data"],
+  ["--data memory --space a --space b,a", "space must list 1 to 16 different names"],
   ["--quota 1G", "--quota has no effect on a node that keeps no shared data"],
   ["--data memory --quota 500", "--quota must be at least 64k"],
   ["--data memory --founders 0", "expected an integer of at least 1"],

@@ -1,5 +1,5 @@
 import type { PeerPreference, PeerRule } from "@mosaik/discovery";
-import type { Condition, GroupId, PeerId, Watch } from "@mosaik/primitives";
+import type { Condition, GroupId, LogFacts, PeerId, Watch } from "@mosaik/primitives";
 import type { Grant, Service } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
@@ -98,6 +98,8 @@ export interface JoinOptions<Command, Result, Query, Answer, Input = Command> {
    * Default: the younger instance joins the older one, and proposes its commands again there.
    */
   readonly givesWay?: (other: { readonly isOlder: boolean }) => boolean;
+  /** Facts that this member adds to its log lines and problems, such as `{ shard: 3 }`. Default: none. */
+  readonly logFacts?: LogFacts | undefined;
   /**
    * The timings of a new group, in milliseconds. Use {@link lanTimings} within one data centre.
    * Default: {@link groupTimings}.

@@ -14,6 +14,7 @@ import {
 } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { missingGrant, type ServiceContext, type ServiceFactory } from "@mosaik/transport";
+import { withFacts } from "@mosaik/transport/advanced";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { type GroupIdentity, groupIdentity } from "./group-key.ts";
@@ -202,7 +203,7 @@ class GroupsService implements Groups {
     const { storage, machine: definition, allow, prefer } = options;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
     const read = allRules(definition.allow?.read, allow);
-    const context = this.#context;
+    const context = withFacts(this.#context, options.logFacts);
     const membership: JoinedGroup = new code.JoinedGroup({
       context,
       storage,
@@ -289,6 +290,7 @@ const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
   machine: true,
   founders: true,
   givesWay: true,
+  logFacts: true,
   timings: true,
   storage: true,
   preference: true,

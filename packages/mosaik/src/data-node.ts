@@ -31,7 +31,7 @@ export interface DataOptions {
    *
    * - `"memory"` makes the node a data node that keeps the data in memory. **The data is lost if a
    *   majority of the data nodes stops at once.** With `dir`, the node's identity and
-   *   groups are still on disk. A network cannot mix data nodes in memory and on disk.
+   *   groups are still on disk. The data nodes of a key space cannot mix memory and disk.
    * - `false` makes a node with `dir` a client.
    */
   readonly data?: "memory" | false | undefined;
@@ -221,7 +221,7 @@ export function dataNodeOf(
     create: async (context, dependencies) => {
       const { registerDataNode, openSpaceRecord } = await import("#platform");
       // The register must not record spaces for a node that will refuse to start.
-      if (dir !== undefined) await openSpaceRecord(dir, spaces);
+      if (dir !== undefined) await openSpaceRecord(dir, spaces, () => {});
       const { peer, addresses } = context;
       const local = { network: options.network, peer, addresses: addresses.value, dir };
       const registrations = new Map<string, LocalRegistration>();
@@ -252,24 +252,20 @@ function dataNodeIn(dir: string, options: DataNodeOptions): ServiceFactory<DataN
     ...dataNode(options),
     create: async (context, dependencies) => {
       const { openSpaceRecord } = await import("#platform");
-      const record = await openSpaceRecord(dir, checkServedSpaces(options));
+      const failed = (error: unknown): void =>
+        context.log.warn("cannot update the file data.json in this node's folder", { error });
+      const record = await openSpaceRecord(dir, checkServedSpaces(options), failed);
       const node = await dataNode({
         ...options,
         standsIn: options.standsIn && !record.hasMetOtherSpace,
-        onStandInEnded: () => {
-          try {
-            record.metOtherSpace();
-          } catch (error) {
-            context.log.warn("cannot record that the network has several spaces", { error });
-          }
-        },
+        onStandInEnded: record.metOtherSpace,
       }).create(context, dependencies);
-      try {
-        record.holds(Array.from(node.spaces, ([space, { group }]) => ({ space, group: group.id })));
-      } catch (error) {
-        await node.close();
-        throw error;
-      }
+      // A space that never starts, perhaps because its name is misspelt, must not bind the folder.
+      for (const [space, { group }] of node.spaces)
+        Promise.resolve(group.when.online()).then(
+          () => record.holds({ space, group: group.id }),
+          () => {}, // the data node has closed first
+        );
       return node;
     },
   };

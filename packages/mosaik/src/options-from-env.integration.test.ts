@@ -50,6 +50,7 @@ test.each([
   [{ MOSAIK_DATA: "ssd" }, 'MOSAIK_DATA is "ssd": expected disk, memory or none'],
   [{ MOSAIK_DATA: "disk" }, "needs a folder: set MOSAIK_DIR"],
   [{ MOSAIK_FOUNDERS: "0" }, 'MOSAIK_FOUNDERS is "0"'],
+  [{ MOSAIK_SPACE: "default,Events" }, "MOSAIK_SPACE is not valid: space must have"],
   [{ MOSAIK_SEED: "db-1" }, 'MOSAIK_SEED is not valid: invalid address "db-1"'],
   [{ MOSAIK_LISTEN: "db-1:4180" }, "MOSAIK_LISTEN is not valid"],
   [{ MOSAIK_ANNOUNCE: "db-1" }, "MOSAIK_ANNOUNCE is not valid"],

@@ -193,7 +193,7 @@ export type {
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
 export { keyspaceMachineName, spaceOfMachine } from "./spaces/machine-names.ts";
 export { defaultSpace, type SpaceOptions } from "./spaces/names.ts";
-export { dataNodeOffer } from "./spaces/offers.ts";
+export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./spaces/offers.ts";
 export {
   runTransaction,
   type Transact,

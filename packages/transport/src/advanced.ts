@@ -22,6 +22,7 @@ export {
 } from "./connections/coordinates.ts";
 export { dialFailure } from "./connections/joining.ts";
 export { replyOf } from "./connections/reply.ts";
+export { withFacts } from "./context-facts.ts";
 // For services that limit the data in flight on a link.
 export { framesCost, itemCost, payloadBytes, ReceiveCredit, SendCredit } from "./credit.ts";
 // For services that report their state, and for tools that read it.

@@ -20,18 +20,20 @@ export interface SpaceRecord {
   /** True if the node has stood in for every space, and has seen a data node of another space since. */
   readonly hasMetOtherSpace: boolean;
   metOtherSpace(): void;
-  holds(held: readonly HeldSpace[]): void;
+  holds(held: HeldSpace): void;
 }
 
 /**
  * Reads the record of a folder that this process has locked.
  *
+ * @param failed - called if a change cannot be written. A full disk must not keep the node from starting.
  * @throws `INVALID_CONFIG` if the folder has the files of a space that is not among `spaces`. A misspelt or forgotten
  * name would otherwise start an empty space, and leave the real one a data node short.
  */
 export async function openSpaceRecord(
   dir: string,
   spaces: readonly string[],
+  failed: (error: unknown) => void,
 ): Promise<SpaceRecord> {
   const file = join(dir, "data.json");
   let content: Content = { held: [], hasMetOtherSpace: false };
@@ -54,15 +56,20 @@ export async function openSpaceRecord(
   }
   // The writes are rare and small. They are synchronous, so that none overtakes another or outlives the folder's lock.
   const update = (changes: Partial<Content>): void => {
-    const next = { ...content, ...changes };
-    if (JSON.stringify(next) === JSON.stringify(content)) return;
-    writeFileSync(`${file}.new`, `${JSON.stringify(next)}\n`, { mode: 0o600, flush: true });
-    renameSync(`${file}.new`, file);
-    content = next;
+    content = { ...content, ...changes };
+    try {
+      writeFileSync(`${file}.new`, `${JSON.stringify(content)}\n`, { mode: 0o600, flush: true });
+      renameSync(`${file}.new`, file);
+    } catch (error) {
+      failed(error);
+    }
   };
   return {
     hasMetOtherSpace: content.hasMetOtherSpace,
     metOtherSpace: () => update({ hasMetOtherSpace: true }),
-    holds: (held) => update({ held }),
+    holds: (added) => {
+      if (content.held.some(({ group }) => group === added.group)) return;
+      update({ held: [...content.held, added] });
+    },
   };
 }

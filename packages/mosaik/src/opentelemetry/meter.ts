@@ -119,7 +119,7 @@ class Instruments {
 }
 
 function attributesOf({ label: name }: Metric, label = ""): api.Attributes {
-  return name === undefined ? {} : { [name]: label };
+  return name === undefined || label === "" ? {} : { [name]: label };
 }
 
 /** OpenTelemetry writes units in UCUM, in which a count of things stands in braces. */

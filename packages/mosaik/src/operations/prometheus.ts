@@ -56,7 +56,7 @@ function samples(name: string, labels: Labels, metric: NodeMetrics[string] | und
   if (metric === undefined) return [];
   const { label, buckets = [], numbers, distributions } = metric;
   const withLabel = (value: string): Labels =>
-    label === undefined ? labels : { ...labels, [label]: value };
+    label === undefined || value === "" ? labels : { ...labels, [label]: value };
   const numbered = Object.entries(numbers).map(([of, number]) =>
     sample(name, withLabel(of), number),
   );

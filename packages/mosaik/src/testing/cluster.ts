@@ -127,10 +127,11 @@ export interface TestCluster extends TestTime, AsyncDisposable {
     options?: AddNodeOptions<Added, ServicesOf<Added>>,
   ): Promise<TestNode & ServicesOf<Added>>;
   /**
-   * Returns the data node that is currently the leader. If there is no leader, time advances until
-   * one is elected.
+   * Returns the data node that is currently the leader of a space, by default of the default space.
+   * If there is no leader, time advances until one is elected.
    *
-   * @throws `Error` if no leader is elected within two virtual minutes.
+   * @throws `Error` if no leader is elected within two virtual minutes, and `RangeError` if no data node
+   * was started with that space.
    * @example
    * ```ts
    * const leader = await cluster.leader();

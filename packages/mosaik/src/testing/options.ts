@@ -63,11 +63,11 @@ export interface AddNodeOptions<Added = ServiceFactories, Services = unknown>
   readonly name?: string | undefined;
   /**
    * Keeps the logs of the node's groups on a simulated disk, as `dir` does in production, so that
-   * they survive a crash. Default: false.
+   * they survive a crash. Default: false, or true with `space`.
    */
   readonly hasDisk?: boolean | undefined;
   /**
-   * Makes the node a data node of this space, or of these spaces, with a simulated disk. The first data node of a space
+   * Makes the node a data node of this space, or of these spaces. The first data node of a space
    * starts it alone, and from the third on it survives a failure. Default: the node is a client.
    */
   readonly space?: NodeOptions["space"];

@@ -10,7 +10,7 @@ import {
   type MachineDefinition,
   peerOf,
 } from "@mosaik/groups";
-import { OncePerTurn } from "@mosaik/primitives";
+import { type LogFacts, OncePerTurn } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import type { ServiceContext } from "@mosaik/transport";
 import type { LocalReader } from "../client/local-readers.ts";
@@ -85,6 +85,8 @@ export interface DataNodeInit {
 /** What one space of a data node is started with. */
 interface SpaceInit extends DataNodeInit {
   readonly space: string;
+  /** What names the space in log lines and problems. */
+  readonly logFacts: LogFacts | undefined;
   /** Its share of the capacity of the data node. */
   readonly quotaBytes: number;
   /** The reporters of the spaces that are running, which it joins. */
@@ -117,6 +119,7 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     storage,
     founders: named,
     givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
+    logFacts: init.logFacts,
     preference: "normal",
     grant: keepData.grant,
     timings: { ...keyspaceTimings, ...options.timings },

@@ -1,5 +1,5 @@
-import { invariant, type LogFacts, type Logger } from "@mosaik/primitives";
-import type { ServiceContext } from "@mosaik/transport";
+import { invariant } from "@mosaik/primitives";
+import { withFacts } from "@mosaik/transport/advanced";
 import { quotaBytesDefault } from "../config.ts";
 import type { Reporter } from "../diagnostics/reporter.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
@@ -31,9 +31,11 @@ export async function startDataNode(
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
   };
   const outcomes = await Promise.allSettled(
-    names.map((space) =>
-      startSpace({ ...init, context: contextOf(context, space), space, quotaBytes, reporters }),
-    ),
+    names.map((space) => {
+      const logFacts = space === defaultSpace ? undefined : { space };
+      const own = { context: withFacts(context, logFacts), space, logFacts, quotaBytes };
+      return startSpace({ ...init, ...own, reporters });
+    }),
   );
   for (const outcome of outcomes)
     if (outcome.status === "fulfilled") spaces.set(outcome.value.space, outcome.value);
@@ -51,20 +53,5 @@ export async function startDataNode(
       return [...spaces.values()].every(({ settled }) => settled);
     },
     close,
-  };
-}
-
-/** Outside the default space, every log line has the name of the space among its facts. */
-function contextOf(context: ServiceContext, space: string): ServiceContext {
-  return space === defaultSpace ? context : { ...context, log: withFacts(context.log, { space }) };
-}
-
-function withFacts(log: Logger, always: LogFacts): Logger {
-  return {
-    error: (message, facts) => log.error(message, { ...always, ...facts }),
-    warn: (message, facts) => log.warn(message, { ...always, ...facts }),
-    info: (message, facts) => log.info(message, { ...always, ...facts }),
-    debug: (message, facts) => log.debug(message, { ...always, ...facts }),
-    child: (name) => withFacts(log.child(name), always),
   };
 }

@@ -1,8 +1,9 @@
 import { defineMetric } from "@mosaik/primitives";
 import type { JobState } from "../jobs/queue/operations/job-record.ts";
 
+/** The label is empty in the default space, and exporters leave an empty label out. */
 const gauge = (name: string, unit: string, help: string) =>
-  defineMetric(`mosaik_keyspace_${name}`, { kind: "gauge", unit, help });
+  defineMetric(`mosaik_keyspace_${name}`, { kind: "gauge", unit, help, label: "space" });
 
 const scheduleTime = (run: "last" | "next") =>
   defineMetric(`mosaik_schedule_${run}_run_timestamp_seconds`, {

@@ -6,6 +6,7 @@ import { unlessEngineFails } from "../engine/engine.ts";
 import { schedulePage } from "../jobs/schedule/operations.ts";
 import { noNextMs, schedulesCollection, unplannedMs } from "../jobs/schedule/record-operations.ts";
 import { leasesCollection } from "../lock/lease-operations.ts";
+import { defaultSpace } from "../spaces/names.ts";
 import type { DataNodeStatus } from "../wire.ts";
 import { reportLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";
@@ -88,9 +89,11 @@ export class Reporter implements Disposable {
       meter.gauge(keyspaceMetrics.scheduleNext, label).set(nextMs / 1_000);
     };
     for (const label of this.#schedules.splice(0)) set(label);
+    // The name of a queue is unique in the network, but two spaces may each have a schedule of the same name.
+    const prefix = this.#node.space === defaultSpace ? "" : `${this.#node.space}:`;
     const { schedules } = schedulePage(this.#node.machine.view(schedulesCollection), {});
     for (const { queue, name, lastMs, nextMs } of schedules) {
-      const label = queue === "" ? name : `${queue}/${name}`;
+      const label = queue === "" ? `${prefix}${name}` : `${queue}/${name}`;
       set(label, lastMs ?? 0, nextMs === unplannedMs || nextMs === noNextMs ? 0 : nextMs);
       this.#schedules.push(label);
     }
@@ -100,11 +103,12 @@ export class Reporter implements Disposable {
     this.#measureSchedules();
     const { meter } = this.#context;
     const report = this.report();
+    const space = report.space === defaultSpace ? "" : report.space;
     for (const name of ["collections", "entries", "bytes", "leases", "clients", "watches"] as const)
-      meter.gauge(keyspaceMetrics[name]).set(report[name]);
+      meter.gauge(keyspaceMetrics[name], space).set(report[name]);
     if (report.quota !== undefined) {
-      meter.gauge(keyspaceMetrics.quotaUsed).set(report.quota.usedBytes);
-      meter.gauge(keyspaceMetrics.quota).set(report.quota.limitBytes);
+      meter.gauge(keyspaceMetrics.quotaUsed, space).set(report.quota.usedBytes);
+      meter.gauge(keyspaceMetrics.quota, space).set(report.quota.limitBytes);
     }
   }
 }

@@ -32,6 +32,7 @@ export function spaceOffer(space: string): Offer {
 /** The spaces that the ids of a node's offers of the kind {@link spaceOfferKind} name. */
 export function offeredSpaces(ids: Iterable<string> = []): string[] {
   return [...ids]
+    .filter((id) => /^[0-9a-f]{64}$/.test(id)) // diagnostics pass on any text
     .map((id) => String.fromCharCode(...decodeHex(id)).replace(/\0+$/, ""))
     .filter(isSpaceName);
 }

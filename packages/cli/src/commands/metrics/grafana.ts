@@ -62,7 +62,8 @@ interface Expression {
 
 function expressionsOf({ kind, name, label }: Metric): readonly Expression[] {
   const by = label ?? "instance";
-  const legend = `{{${by}}}`;
+  // The default space has no label, and each data node has its own values.
+  const legend = by === "space" ? "{{instance}} {{space}}" : `{{${by}}}`;
   if (kind === "gauge") return [{ expr: `max by (instance, ${by}) (${name})`, legend }];
   if (kind === "counter") {
     return [{ expr: `sum by (${by}) (rate(${name}[$__rate_interval]))`, legend }];

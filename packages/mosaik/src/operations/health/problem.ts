@@ -30,7 +30,8 @@ export interface Problem {
   readonly endedAt: number | undefined;
   /**
    * What is affected. A queue and an event log have their name as `id`, and `jobs` is the state of the jobs that need
-   * attention. The id is empty for the shared data, and for a `node` if the whole network is affected.
+   * attention. The id of `data` is the name of the space. It is empty for the default space, and for a `node` if
+   * the whole network is affected.
    */
   readonly subject:
     | { readonly kind: "node" | "group" | "stream" | "data" | "log"; readonly id: string }

@@ -1,3 +1,4 @@
+import { spaceOfMachine } from "@mosaik/store";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
 import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
 import {
@@ -6,9 +7,8 @@ import {
   snapshotOf,
 } from "../snapshot/network-snapshot.ts";
 import { roleFrom } from "../snapshot/tags.ts";
-import { countOf, formatMargin } from "./format.ts";
+import { countOf, formatMargin, listOf } from "./format.ts";
 import type { FoundProblem, Problem } from "./problem.ts";
-import { isDataInMemory } from "./problems/data.ts";
 import { isKeyspace } from "./problems/groups.ts";
 import { findProblems } from "./problems/index.ts";
 import { lostReader } from "./problems/nodes.ts";
@@ -177,21 +177,32 @@ function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
   const own = groups.filter((group) => !isKeyspace(group));
   const ownWritable = own.filter(({ canCommit }) => canCommit).length;
   const healthy = ownWritable === own.length ? "" : `${ownWritable} of `;
-  const isDataStopped = groups.some((group) => !group.canCommit && isKeyspace(group));
+  const { spaces, namesSpaces } = snapshot;
+  const stopped = groups.flatMap(({ name, canCommit }) =>
+    canCommit ? [] : (spaceOfMachine(name) ?? []),
+  );
+  const inMemory = spaces
+    .filter(({ dataNodes }) => dataNodes.length > 0 && dataNodes.every(({ durable }) => !durable))
+    .map(({ name }) => name);
+  const dataOf = (names: readonly string[]): string =>
+    namesSpaces ? `the ${names.length === 1 ? "space" : "spaces"} ${listOf(names)}` : "shared data";
   const active = streams.filter(({ subscriptions }) => subscriptions.length > 0).length;
   const parts = [
     countOf(nodes.length, "node"),
+    ...(namesSpaces ? [countOf(spaces.length, "space")] : []),
     ...(own.length > 0 ? [`${healthy}${countOf(own.length, "group")} healthy`] : []),
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
-    ...(isDataStopped ? ["shared data unavailable"] : []),
+    ...(stopped.length > 0 ? [`${dataOf([...new Set(stopped)])} unavailable`] : []),
     // Keeping data in memory is a deliberate choice. As a problem, it would raise an alert that
     // never ends.
-    ...(isDataInMemory(snapshot) ? ["shared data in memory only"] : []),
+    ...(inMemory.length > 0 ? [`${dataOf(inMemory)} in memory only`] : []),
     problems === 0 ? "no problems" : countOf(problems, "problem"),
   ];
   const [weakest] = [...writable].sort((a, b) => a.mayLose - b.mayLose);
   if (weakest === undefined) return parts.join(", ");
-  const name = own.includes(weakest) ? weakest.name : "the shared data";
+  const space = spaceOfMachine(weakest.name);
+  const data = namesSpaces ? `the space ${space}` : "the shared data";
+  const name = space === undefined ? weakest.name : data;
   const which = weakest.mayLose <= 0 && groups.length > 1 ? ` to ${name}` : "";
   return `${parts.join(", ")}; ${formatMargin(weakest)}${which}`;
 }

@@ -12,7 +12,9 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 export interface ProbedNode extends Pick<NodeHandle, "closing"> {
   readonly discovery: Pick<Discovery, "joined">;
   readonly groups?: Pick<Groups, "settled">;
-  readonly dataNode?: { readonly settled: boolean } | undefined;
+  readonly dataNode?:
+    | { readonly spaces: ReadonlyMap<string, { readonly settled: boolean }> }
+    | undefined;
 }
 
 /** Options of {@link serveHealth}. */
@@ -32,7 +34,7 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
  *
  * - `GET /healthz` answers 200 as long as the process is running.
  * - `GET /readyz` answers 200 if the node has joined its network, is not closing, and all its
- *   groups are settled. On a data node, that includes the group that holds the shared data. A group
+ *   groups are settled. On a data node, that includes the groups that hold its shared data. A group
  *   is settled when another member can safely be stopped, so a rolling restart that waits for
  *   `/readyz` never loses the quorum.
  *
@@ -86,7 +88,10 @@ function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpRe
   // Check this first: a closing node has left its groups, so none of them would count as unsettled.
   if (closing.aborted) return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
-  if (dataNode?.settled === false) return textResponse(503, "the data node is not settled");
+  for (const [space, { settled }] of dataNode?.spaces ?? []) {
+    const where = dataNode?.spaces.size === 1 ? "" : ` in the space ${space}`;
+    if (!settled) return textResponse(503, `the data node is not settled${where}`);
+  }
   if (groups?.settled === false) return textResponse(503, "a group is not settled");
   return textResponse(200, "ready");
 }

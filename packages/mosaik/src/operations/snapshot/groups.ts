@@ -7,7 +7,7 @@ import { perSecond } from "./rates.ts";
 export interface GroupHealth {
   /** The group's id. */
   readonly id: string;
-  /** The name of its state machine. The group of the shared data is `mosaik/keyspace`. */
+  /** The name of its state machine. The group of the shared data is `mosaik/keyspace`, or `mosaik/keyspace/SPACE`. */
   readonly name: string;
   /** The peer id of the leader, or `undefined` if there is none. */
   readonly leader: string | undefined;

@@ -1,9 +1,10 @@
 import { isTool } from "@mosaik/primitives";
+import { defaultSpace } from "@mosaik/store";
 import type { EventFact } from "@mosaik/transport/advanced";
-import { dataNodesOf } from "./data-nodes.ts";
 import { type Disappearances, findGone } from "./disappeared.ts";
 import { groupsOf, type ObservedGroup } from "./groups.ts";
 import type { ObservedNode } from "./observed-node.ts";
+import { type ObservedSpace, spacesOf, spacesOffered } from "./spaces.ts";
 import { type ObservedStream, streamsOf } from "./streams.ts";
 import { nameFrom } from "./tags.ts";
 
@@ -41,8 +42,9 @@ export interface NetworkSnapshot extends Disappearances {
   readonly nodes: readonly ObservedNode[];
   readonly groups: readonly ObservedGroup[];
   readonly streams: readonly ObservedStream[];
-  /** The reports of the data nodes, starting with the report to rely on. */
-  readonly dataNodes: ReturnType<typeof dataNodesOf<string>>;
+  readonly spaces: readonly ObservedSpace[];
+  /** False in a network that has only the default space, whose users must never meet the word. */
+  readonly namesSpaces: boolean;
   /** Peers that offer to produce a stream, by its id. */
   readonly producers: ReadonlyMap<string, readonly string[]>;
   readonly events: readonly ObservedEvent[];
@@ -62,6 +64,7 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
   }
   const counted = nodes.filter((node) => !isTool(node.tags));
   const groups = groupsOf(counted);
+  const spaces = spacesOf(counted);
   const members = new Map(groups.flatMap(({ members }) => members.map((one) => [one.peer, one])));
   const nameOf = (peer: string): string => {
     const known = tags.get(peer);
@@ -75,7 +78,10 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
     nodes: counted,
     groups,
     streams: streamsOf(counted),
-    dataNodes: dataNodesOf(counted),
+    spaces,
+    namesSpaces: [...spaces.map(({ name }) => name), ...gone.flatMap(spacesOffered)].some(
+      (space) => space !== defaultSpace,
+    ),
     producers,
     gone,
     departures,

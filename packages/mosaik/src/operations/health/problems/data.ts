@@ -1,7 +1,8 @@
 import { formatBytes } from "@mosaik/primitives";
-import { dataNodeOffer } from "@mosaik/store";
+import { dataNodeOffer, defaultSpace } from "@mosaik/store";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
+import type { ObservedSpace } from "../../snapshot/spaces.ts";
 import { countOf, formatSpan, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
 
@@ -11,24 +12,35 @@ import { type FoundProblem, found } from "../problem.ts";
 const startMs = 5_000;
 
 /**
- * Finds problems with the shared data. A lost quorum and a split brain are not among them, because
- * they are reported as problems of the group `mosaik/keyspace`.
+ * Finds problems with the shared data, in each space by itself. A lost quorum and a split brain are
+ * not among them, because they are reported as problems of the group of the space.
  */
 export function dataProblems(snapshot: NetworkSnapshot): FoundProblem[] {
   return [
     ...withoutDataNode(snapshot),
-    ...mixed(snapshot),
     ...lost(snapshot),
-    ...full(snapshot),
-    ...unserved(snapshot),
-    ...ofQueues(snapshot),
-    ...ofConsumerGroups(snapshot),
+    ...snapshot.spaces.flatMap((space) => [
+      ...mixed(snapshot, space),
+      ...full(snapshot, space),
+      ...unserved(snapshot, space),
+      ...ofQueues(space),
+      ...ofConsumerGroups(space),
+    ]),
   ];
 }
 
-/** True if the network has data nodes, and none of them has a disk. */
-export function isDataInMemory({ dataNodes }: NetworkSnapshot): boolean {
-  return dataNodes.length > 0 && dataNodes.every(({ durable }) => !durable);
+/** The option with which a command is told the space, in a network that needs it. */
+export function spaceFlag({ namesSpaces }: NetworkSnapshot, space: string): string {
+  return namesSpaces ? ` --space ${space}` : "";
+}
+
+/** The end of a title that says which space it is about. */
+function inSpace({ namesSpaces }: NetworkSnapshot, space: string): string {
+  return namesSpaces ? ` in the space ${space}` : "";
+}
+
+function dataOf(space: string): FoundProblem["subject"] {
+  return { kind: "data", id: space === defaultSpace ? "" : space };
 }
 
 const network = { kind: "node", id: "" } as const;
@@ -70,16 +82,16 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
   ];
 }
 
-function mixed(snapshot: NetworkSnapshot): FoundProblem[] {
-  const onDisk = snapshot.dataNodes.filter(({ durable }) => durable);
-  const inMemory = snapshot.dataNodes.filter(({ durable }) => !durable);
+function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): FoundProblem[] {
+  const onDisk = dataNodes.filter(({ durable }) => durable);
+  const inMemory = dataNodes.filter(({ durable }) => !durable);
   if (onDisk.length === 0 || inMemory.length === 0) return [];
   return [
     found({
-      id: "mixed data nodes",
+      id: `mixed data nodes ${name}`,
       severity: "error",
       subject: network,
-      title: "Data nodes in memory and on disk run in one network",
+      title: `Data nodes in memory and on disk run${inSpace(snapshot, name) || " in one network"}`,
       evidence: `they never share their data; on disk: ${namesOf(snapshot, onDisk)}; in memory: ${namesOf(snapshot, inMemory)}`,
       remedy: `restart ${namesOf(snapshot, inMemory)} without \`data: "memory"\``,
     }),
@@ -102,7 +114,7 @@ function lost(snapshot: NetworkSnapshot): FoundProblem[] {
   ];
 }
 
-function full({ dataNodes, nameOf }: NetworkSnapshot): FoundProblem[] {
+function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): FoundProblem[] {
   // All data nodes have the same quota, but a node that is catching up reports an outdated size.
   const [latest] = dataNodes;
   if (latest?.quota === undefined || latest.quota.level === "ok") return [];
@@ -110,12 +122,12 @@ function full({ dataNodes, nameOf }: NetworkSnapshot): FoundProblem[] {
   const isFull = level === "full";
   return [
     found({
-      id: `data ${level}`,
+      id: `data ${level} ${name}`,
       severity: isFull ? "error" : "warning",
-      subject: { kind: "data", id: "" },
-      title: isFull ? "The key space is full" : "The key space is nearly full",
+      subject: dataOf(name),
+      title: `The ${snapshot.namesSpaces ? `space ${name}` : "key space"} is ${isFull ? "full" : "nearly full"}`,
       evidence:
-        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, the quota of ${nameOf(setBy)}` +
+        `it uses ${formatBytes(usedBytes)} of ${formatBytes(limitBytes)}, the quota of ${snapshot.nameOf(setBy)}` +
         (isFull ? "; writes that add data are refused" : "") +
         (areJobsHeld ? ", and no job starts, because results have used up the reserve" : ""),
       remedy:
@@ -126,17 +138,17 @@ function full({ dataNodes, nameOf }: NetworkSnapshot): FoundProblem[] {
 }
 
 /** Data nodes whose group works, but which cannot serve requests for another reason. */
-function unserved({ dataNodes, groups }: NetworkSnapshot): FoundProblem[] {
+function unserved(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): FoundProblem[] {
   const leader = dataNodes.find(({ role }) => role === "leader");
-  const isWorking = groups.some(({ id, canCommit }) => id === leader?.group && canCommit);
+  const isWorking = snapshot.groups.some(({ id, canCommit }) => id === leader?.group && canCommit);
   if (leader?.problem === undefined || !isWorking) return [];
   if (dataNodes.some(({ problem }) => problem === undefined)) return [];
   return [
     found({
-      id: "data unserved",
+      id: `data unserved ${name}`,
       severity: "error",
       subject: { kind: "group", id: leader.group },
-      title: "No data node serves requests",
+      title: `No data node serves requests${inSpace(snapshot, name)}`,
       evidence: leader.problem,
       remedy: "read the warnings in the logs of the data nodes",
       graceMs: startMs,
@@ -144,8 +156,8 @@ function unserved({ dataNodes, groups }: NetworkSnapshot): FoundProblem[] {
   ];
 }
 
-/** Finds dead letters and stuck jobs. All data nodes report the same queues, so one report is enough. */
-function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
+/** Finds dead letters and stuck jobs. All data nodes of a space report the same queues, so one report is enough. */
+function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
   const problems: FoundProblem[] = [];
   for (const { name, deadLetters, stuck, unserved, declined, group } of report?.troubledQueues ??
     []) {
@@ -189,7 +201,7 @@ function ofQueues({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
 }
 
 /** Finds the consumer groups of event logs that miss events, will soon miss some, or do not get on. */
-function ofConsumerGroups({ dataNodes: [report] }: NetworkSnapshot): FoundProblem[] {
+function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
   const problems: FoundProblem[] = [];
   for (const trouble of report?.troubledQueues ?? []) {
     const { name, group, isAtRisk, isOutOfRoom, stuck, unserved, declined } = trouble;

@@ -3,6 +3,7 @@ import type { ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
+import { spaceFlag } from "./data.ts";
 
 /**
  * How many log entries a member may be behind the leader, and how long it has to catch up, in
@@ -160,24 +161,28 @@ function halted(snapshot: NetworkSnapshot): FoundProblem[] {
         id: `halted ${peer}`,
         title: `${snapshot.nameOf(peer)} halted in ${listOf(all.map(({ group }) => group.name))}`,
         evidence: [withNames(snapshot, first.reason), ...margins].join("; "),
-        remedy: remedyFor(first.haltedBy, first.group),
+        remedy: remedyFor(snapshot, first.haltedBy, first.group),
         causedBy: [peer],
       }),
     ];
   });
 }
 
-function recoverCommand(group: ObservedGroup): string {
-  return isKeyspace(group)
-    ? "mosaik data recover"
-    : `mosaik groups recover ${group.id.slice(0, 8)}`;
+function recoverCommand(snapshot: NetworkSnapshot, group: ObservedGroup): string {
+  const space = spaceOfMachine(group.name);
+  if (space === undefined) return `mosaik groups recover ${group.id.slice(0, 8)}`;
+  return `mosaik data recover${spaceFlag(snapshot, space)}`;
 }
 
-function remedyFor(haltedBy: string | undefined, group: ObservedGroup): string {
+function remedyFor(
+  snapshot: NetworkSnapshot,
+  haltedBy: string | undefined,
+  group: ObservedGroup,
+): string {
   if (haltedBy === "entry") {
     const other = group.canCommit
       ? "start it with an empty folder"
-      : `stop the entry's author, and discard the entry: ${recoverCommand(group)}`;
+      : `stop the entry's author, and discard the entry: ${recoverCommand(snapshot, group)}`;
     return `restart the node with more memory to try the entry once more, or ${other}`;
   }
   if (haltedBy === "full-disk") {
@@ -291,7 +296,10 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: Groups): FoundProblem 
     (peer) => reports.get(peer)?.state === "running" && !gone.includes(peer),
   );
   const without = `; ${listOf(reset.map(snapshot.nameOf))} is running again, but without its data`;
-  const recover = recoverCommand(groups.find(isKeyspace) ?? first);
+  const spaces = groups.filter(isKeyspace);
+  const recover = (spaces.length > 0 ? spaces : [first])
+    .map((group) => recoverCommand(snapshot, group))
+    .join(", and ");
   return found({
     ...about("stopped", first, "error"),
     title: `${namesOf(groups)} cannot commit`,

@@ -21,5 +21,5 @@ test("a test node serves a list of spaces", async () => {
   await using node = await createTestNode({ space: ["events", "default"] });
   expect([...(node.dataNode?.spaces.keys() ?? [])]).toEqual(["events", "default"]);
   expect(node.dataNode?.group.id).toBe(node.dataNode?.spaces.get("events")?.group.id);
-  await node.advanceUntil(() => node.dataNode?.settled);
+  await node.advanceUntil(() => node.dataNode?.settled === true);
 });
