@@ -37,12 +37,9 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   // It uses `Sessions`, which is pure code of the groups.
   "packages/store/src/engine/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
   "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
-  "packages/mosaik/src/operations/health/": [],
-  // These two use the names by which the key space appears in the catalog and among the groups.
-  "packages/mosaik/src/operations/health/problems/data.ts": ["@mosaik/store", "@mosaik/primitives"],
-  "packages/mosaik/src/operations/health/problems/groups.ts": ["@mosaik/store"],
-  "packages/mosaik/src/operations/health/problems/nodes.ts": ["@mosaik/primitives"],
-  "packages/mosaik/src/operations/snapshot/": ["@mosaik/primitives"],
+  // These two use the names by which spaces appear in the catalog and among the groups.
+  "packages/mosaik/src/operations/health/": ["@mosaik/store", "@mosaik/primitives"],
+  "packages/mosaik/src/operations/snapshot/": ["@mosaik/store", "@mosaik/primitives"],
   "packages/primitives/src/binary/": [
     "packages/primitives/src/bytes.ts",
     "packages/primitives/src/codec/cbor.ts",
