@@ -167,7 +167,9 @@ interface Details {
     | "no-address"
     | "handshake-timeout"
     | "connection-lost"
-    | "limited-relay";
+    | "limited-relay"
+    | "moving";
+  REJECTED: "across-spaces";
   OVERLOADED: "no-capacity";
   TIMEOUT: "settings";
   INVALID_VALUE:

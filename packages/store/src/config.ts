@@ -416,3 +416,34 @@ export const flowsMax = 256;
 export const retentionUsedWarning = 0.5;
 /** A job that has been declined for this long appears in the health verdict, in milliseconds. */
 export const queueDeclinedMs = 60_000;
+
+/** How many places of collections and locks a client remembers, apart from the collections that have been moved. */
+export const placesMax = 10_000;
+/** How long a client waits for a space to say whether it has a collection that is new in another, in milliseconds. */
+export const whereaboutsWaitMs = 3_000;
+/** How often those who wait for a move look whether it is over, in milliseconds. */
+export const movePollMs = 25;
+/** The pauses between the repetitions of a request that a move has held up. */
+export const moveBackoff: BackoffPolicy = { firstMs: 20, longestMs: 250 };
+/** How long a move waits for running jobs, and then for held locks, in milliseconds. */
+export const moveDrainMsDefault = 30_000;
+
+/** The limits of moves. */
+export const moveLimits = {
+  /** The names in one set. */
+  names: 128,
+  /** The collections in one set, including companions such as consumer groups. */
+  collections: 1_024,
+  /** The names and patterns of locks that have left one space. */
+  lockRules: 256,
+  /** How many other things a collection remembers having been used with, and how many collections are listed at once. */
+  ties: 16,
+  tiesPage: 128,
+  /** A page of the copy ends after this many entries or bytes, and a larger value is cut into parts of that size. */
+  pageEntries: 2_000,
+  pageBytes: 192 * KiB,
+  pagesInFlight: 4,
+} as const;
+
+/** How fast a set is copied, for the estimate of its pause: records and bytes per second, and the time of the other steps. */
+export const copyRates = { records: 50_000, bytes: 20_000_000, leastMs: 200 } as const;

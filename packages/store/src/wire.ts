@@ -16,6 +16,8 @@ import {
   keyLayout,
 } from "./engine/operation.ts";
 import type { Entry, Key } from "./engine/table.ts";
+import type { Subject } from "./spaces/names.ts";
+import { subjectLayout } from "./spaces/whereabouts.ts";
 
 /** Encodes plain data. @throws `INVALID_VALUE` for anything else. */
 export function encodeData(value: unknown): Uint8Array {
@@ -94,8 +96,12 @@ export type Request =
       readonly collection: CollectionRef;
       readonly prefix: Key;
       readonly after?: number | undefined;
+      /** Set if another space has referred the client here, which a data node that lags must not miss. */
+      readonly isReferred?: boolean | undefined;
     }
   | { readonly kind: "unwatch"; readonly id: number }
+  /** Asks where a subject is. The data node answers from its own state, even if it has no majority. */
+  | { readonly kind: "find"; readonly subject: Subject }
   /** Asked by another data node. */
   | { readonly kind: "what-time"; readonly round: number };
 
@@ -128,6 +134,8 @@ export type Reply =
   | { readonly kind: "not-watched"; readonly id: number; readonly outcome: Uint8Array }
   /** The turn of one of the client's reservations has come. */
   | { readonly kind: "reserved"; readonly id: number }
+  /** The outcome of `findWhereabouts`. */
+  | { readonly kind: "found"; readonly outcome: Uint8Array }
   | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
 
 /** Any message of the protocol. */
@@ -144,7 +152,13 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
   read: { reads: numbered },
   answers: { answers: numbered },
   "not-read": { ids: layout.list(id, peerLimits.reads) },
-  watch: { id, collection: collectionLayout, prefix: keyLayout, after: layout.optional(version) },
+  watch: {
+    id,
+    collection: collectionLayout,
+    prefix: keyLayout,
+    after: layout.optional(version),
+    isReferred: layout.optional(layout.flag),
+  },
   unwatch: { id },
   changes: { id, version, changes: bytes },
   resync: { id, version },
@@ -167,6 +181,8 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
   "what-time": { round: id },
   time: { round: id, wallMs: layout.float },
   reserved: { id },
+  find: { subject: subjectLayout },
+  found: { outcome: bytes },
 });
 
 const message = {

@@ -131,7 +131,7 @@ export class ElectedRelay implements OutboxRelay {
     const { context } = client;
     let { signal } = leadership;
     PLANTED: if (globalThis.plantedBug === "unfenced-relay") signal = this.#stop.signal;
-    if (client.isDurable === false) this.#report.inMemory();
+    if (client.inSpace().isDurable === false) this.#report.inMemory();
     using connection = await connect(this.#database, context.clock, signal);
     const rows = new OutboxRows(connection, table);
     if ((await rows.identify()) !== name)

@@ -201,7 +201,7 @@ export class MessageLog {
       const log = await node.open(this.#definition, { signal });
       const { firstOffset, nextOffset } = await log.status({ signal });
       // Older messages are only kept. Clients may have connected since, while the data nodes were out of reach.
-      const liveFromMs = client.time().now - (clock.monotonic() - createdMs);
+      const liveFromMs = client.inSpace().time().now - (clock.monotonic() - createdMs);
       // After a failure, reading the past again could deliver a message twice, or fail again.
       const start = { offset: hasBegun ? nextOffset : firstOffset };
       if (hasBegun) this.append("hole");

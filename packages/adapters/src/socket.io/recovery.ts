@@ -133,7 +133,15 @@ export class Recovery {
     const sent = events.filter((event) => event.holes === holes).map(({ id }) => id);
     if (offset === undefined || sent.length === 0) return;
     this.#log.append("mark");
-    const session = { sid, rooms, data, sent, offset, mark, epoch: node.data.client.epoch.value };
+    const session = {
+      sid,
+      rooms,
+      data,
+      sent,
+      offset,
+      mark,
+      epoch: node.data.client.inSpace().epoch.value,
+    };
     const storing = openSessions()
       .then((sessions) => sessions.set(this.#keyOf(pid), session, { ttlMs }))
       .catch(this.#cluster.report)
@@ -214,7 +222,7 @@ export class Recovery {
     const later = this.#log.since(offset);
     // Without the mark, the log was dropped, and the offset means nothing.
     const isSameLog =
-      epoch === this.#settings.node.data.client.epoch.value && this.#log.find(idOf(mark));
+      epoch === this.#settings.node.data.client.inSpace().epoch.value && this.#log.find(idOf(mark));
     if (later === undefined || !isSameLog || !sent.includes(lastId)) return undefined;
 
     const missed: MissedEvent[] = [];

@@ -113,7 +113,10 @@ export class Handles {
     };
     if (!isPromise(result)) return returned(result);
     if (steps.test(path)) return this.#step(what, result);
-    return this.awaitable(what, kind, result.then(returned));
+    const promise = this.awaitable(what, kind, result.then(returned));
+    // As on a real node, an election that the node's close ends is no unhandled rejection.
+    if (key === "elect") promise.catch(() => {});
+    return promise;
   }
 
   /** Follows the promise of a step or a wait without awaiting it, which would put its job to sleep too early. */

@@ -584,8 +584,9 @@ describe("one peer", () => {
       const terms = {
         session: new Uint8Array(8),
         settled: 0,
-        sentAfterVersion: db.data.client.epoch.value,
-        epoch: db.data.client.epoch.value,
+        sentAfterVersion: db.data.client.inSpace().epoch.value,
+        placedAfter: db.data.client.inSpace().epoch.value,
+        epoch: db.data.client.inSpace().epoch.value,
         writes: joinParts(writes),
       };
       for (let id = 1; id <= 20; id++) {

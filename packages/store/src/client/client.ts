@@ -1,53 +1,26 @@
 import type { Discovery } from "@mosaik/discovery";
-import {
-  abortable,
-  every,
-  MosaikError,
-  onAbort,
-  type Watch,
-  WatchSource,
-  waitAtMost,
-} from "@mosaik/primitives";
+import { abortable, backoffMs, MosaikError, onAbort, sleep } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import {
-  clientCloseWaitMs,
-  localReadsMax,
-  pingIntervalMs,
-  readBytesMax,
-  requestTimeoutMs,
-  reservedPrefix,
-  writeBytesMax,
-} from "../config.ts";
+import { moveBackoff, requestTimeoutMs } from "../config.ts";
 import type { ClientReport } from "../diagnostics/client-section.ts";
-import { catalogCollection, probe } from "../engine/common-operations.ts";
+import { catalogCollection } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
-import {
-  decodeReadOutcome,
-  decodeWriteOutcome,
-  encodeRead,
-  encodeWrite,
-  type ReadPoint,
-  type ReadResult,
-  versionOfOutcome,
-  type Written,
-} from "../engine/requests.ts";
-import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
-import { DataNodeConnection } from "./connection.ts";
+import { decodeWriteOutcome, type ReadPoint, type Written } from "../engine/requests.ts";
+import type { LeaseTerms } from "../lock/lease-operations.ts";
+import type { Placed } from "../spaces/names.ts";
+import { defaultSpace, describeSubject, type Subject, subjectOf } from "../spaces/names.ts";
+import { findWhereabouts, moveNoticeOf, movingError } from "../spaces/whereabouts.ts";
+import { servedSpaces } from "./data-nodes.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
-import { Leases } from "./leases.ts";
-import { localReaders } from "./local-readers.ts";
-import { ReadQueue } from "./read-queue.ts";
-import type { PendingRequest, QueueHost } from "./requests.ts";
-import { Reserver } from "./reserver.ts";
-import { type ChangeListener, type SubscribeOptions, Subscriptions } from "./subscriptions.ts";
+import type { Lease } from "./leases.ts";
+import { Places } from "./places.ts";
+import type { WaitOptions } from "./requests.ts";
+import { collectionsOf, encodeCheckedWrite, type RoutedWrite } from "./requests.ts";
+import { SpaceClient, type SpaceRead } from "./space-client.ts";
+import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
 import { Usage } from "./usage.ts";
-import { WriteSession } from "./write-session.ts";
 
-/** Options of every call that waits for the data nodes. */
-export interface WaitOptions {
-  /** Ends the wait with the signal's reason. A write that has been sent may still be applied. */
-  readonly signal?: AbortSignal | undefined;
-}
+export type { WaitOptions };
 
 /** Carries out calls: a client does so on the data nodes, and a transaction on its own view of them. */
 export interface Executor {
@@ -59,25 +32,8 @@ export interface Executor {
 }
 
 /**
- * What the client knows about the key space, from the last status of a data node that was ready.
- */
-interface Known extends Pick<DataNodeStatus, "origin" | "isDurable" | "epoch" | "now" | "wallMs"> {
-  version: number;
-  /** When that status arrived, on the monotonic clock. */
-  readonly monotonicMs: number;
-}
-
-/** The key space that a client has lost, and the key space that it found instead. */
-interface Loss {
-  readonly lostOrigin: string;
-  foundOrigin: string;
-  readonly error: MosaikError;
-  readonly problem: Disposable;
-}
-
-/**
- * A client of the key space. It keeps no data: it sends reads and writes to a data node, and follows the leader. The
- * handles of collections, transactions and locks are all built on it.
+ * A client of the shared data. The handles of collections, transactions and locks are all built on it. It keeps no
+ * data: it passes each call to the {@link SpaceClient} of the space that has its collection, and follows moves.
  *
  * A request waits while those before it are being answered, and for ten seconds if nothing is. It ends with its outcome
  * or with one of these errors:
@@ -90,134 +46,95 @@ interface Loss {
  */
 export class KeyspaceClient implements Executor {
   readonly context: ServiceContext;
-  readonly leases: Leases;
-  readonly reserver: Reserver;
   readonly usage: Usage = new Usage();
-  readonly #connection: DataNodeConnection;
-  readonly #writes: WriteSession;
-  /** The writes of leases and reservations, which must not wait behind a write that a reservation holds up. */
-  readonly #leaseWrites: WriteSession;
-  readonly #renewals: WriteSession;
-  /** All three sessions, the most urgent first. */
-  readonly #sessions: readonly WriteSession[];
-  readonly #gatherer: Gatherer;
-  readonly #reads: ReadQueue;
   readonly #discovery: Discovery;
-  #localReads = 0;
-  readonly #subscriptions: Subscriptions;
-  readonly #catalog: Disposable;
-  readonly #reviews: Disposable;
-  readonly #epoch = new WatchSource(0);
-  #known: Known | undefined;
-  /** The leader that was last named over the present link. */
-  #leader: string | undefined;
-  #firstVersion: number | undefined;
-  /**
-   * Set once a data node has reported a different key space from the key space that this client was
-   * using.
-   */
-  #loss: Loss | undefined;
-  /** The origin of another key space that the client is willing to switch to. */
-  #nextOrigin: string | undefined;
-  #stopPinging: (() => void) | undefined;
-  /**
-   * The clock that deadlines use. It counts pings, so that data nodes are not blamed for time in
-   * which this process was paused.
-   */
-  #waitedMs = 0;
+  readonly #places: Places;
+  readonly #gatherer: Gatherer;
+  /** The clients of the spaces that have been used. On a laptop, they are all the client of the default space. */
+  readonly #clients = new Map<string, SpaceClient>();
   #closing: Promise<void> | undefined;
-  #isClosed = false;
 
   constructor(context: ServiceContext, discovery: Discovery) {
     this.context = context;
     this.#discovery = discovery;
-    this.#connection = new DataNodeConnection(context, discovery, {
-      accepts: (status) => this.#accepts(status),
-      metOther: (status) => this.#metOther(status),
-      detached: () => {
-        this.#leader = undefined;
-        for (const part of [...this.#sessions, this.#reads, this.#subscriptions]) part.detached();
-      },
-      refused: (error) => this.#subscriptions.fail(error, () => true),
-      cannotJoin: (error) => {
-        for (const queue of [...this.#sessions, this.#reads]) queue.failAll(error);
-      },
-      status: (status) => this.#learn(status),
-      message: (message) => this.#receive(message),
-    });
-    const host: QueueHost = {
-      clock: context.clock,
-      random: context.random,
-      link: () => this.#connection.link,
-      position: () => this.#known ?? { epoch: 0, version: 0 },
-      explain: () => this.#connection.explain(),
-      waitedMs: () => this.#waitedMs,
-    };
-    let lastId = 0;
-    this.#writes = new WriteSession(host, () => ++lastId);
-    this.#leaseWrites = new WriteSession(host, () => ++lastId);
-    this.#renewals = new WriteSession(host, () => ++lastId);
-    this.#sessions = [this.#renewals, this.#leaseWrites, this.#writes];
+    this.#places = new Places(context, discovery, (space) => this.inSpace(space));
     this.#gatherer = new Gatherer(context.clock, (gathered) => this.run(gathered));
-    this.#reads = new ReadQueue(host);
-    this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
-    this.leases = new Leases(context, {
-      firstVersion: async () => {
-        if (this.#closing !== undefined) throw closed();
-        if (this.#connection.link === undefined)
-          await this.read(call(catalogCollection, probe, null));
-        return this.#firstVersion ?? 0;
-      },
-      write: (calls) => this.#write(this.#leaseWrites, calls, undefined),
-      writeRenewal: (renewal) => this.#write(this.#renewals, [renewal], undefined),
-      wake: () => this.#wake(),
-    });
-    this.reserver = new Reserver(context, (calls, signal) =>
-      this.#write(this.#leaseWrites, calls, signal),
-    );
-    this.#catalog = discovery.catalog.subscribe(() => {
-      if (this.#stopPinging !== undefined) this.#connection.review();
-    });
-    this.#reviews = context.gate.onReview(() => {
-      if (!context.gate.checksGrants) return;
-      this.#connection.dropUntrusted();
-      if (this.#stopPinging !== undefined) this.#connection.review();
-    });
+    this.inSpace();
   }
 
-  /** The version at which the key space was last started, restored or recovered; 0 before the first contact. */
-  get epoch(): Watch<number> {
-    return this.#epoch;
+  /** The spaces that have data nodes, the default space first. It is the only one while no data node is known. */
+  spaces(): string[] {
+    const spaces = servedSpaces(this.context, this.#discovery);
+    return spaces.length > 0 ? spaces : [defaultSpace];
   }
 
-  /** Whether the data nodes keep the key space on disk; `undefined` before the first contact. */
-  get isDurable(): boolean | undefined {
-    return this.#known?.isDurable;
+  /** Waits until the catalog can be expected to show the {@link spaces}. @throws as {@link locate} does. */
+  async meetNetwork(options?: WaitOptions): Promise<void> {
+    const meeting = this.#places.meetNetwork(defaultSpace);
+    await (options?.signal === undefined ? meeting : abortable(meeting, options.signal));
+  }
+
+  /** The space to which the calls on a collection go now. */
+  spaceOf(collection: Placed): string {
+    return this.#places.spaceOf(collection);
+  }
+
+  /** The client of that space. */
+  at(collection: Placed): SpaceClient {
+    return this.inSpace(this.#places.spaceOf(collection));
+  }
+
+  /** The client of one space. It connects when it is first used. */
+  inSpace(space: string = defaultSpace): SpaceClient {
+    const known = this.#clients.get(space);
+    if (known !== undefined) return known;
+    // Two clients of one group would take each other for an earlier run of this node, and end each other's leases.
+    const isStoodIn = space !== defaultSpace && this.#places.standsIn(space);
+    const client = isStoodIn
+      ? this.inSpace()
+      : new SpaceClient(this.context, this.#discovery, space, {
+          usage: this.usage,
+          flush: () => this.#gatherer.flush(),
+          relocate: (subject, to) => this.#places.relocate(subject, space, to),
+          submit: (write) => this.#submit(write),
+        });
+    this.#clients.set(space, client);
+    if (this.#closing !== undefined) void client.close();
+    return client;
   }
 
   /**
-   * An estimate of the time of the key space, and of the wall-clock time that the data nodes agree on, in milliseconds
-   * since 1970. Both are at most a moment behind, and are this node's own wall clock before the first contact.
+   * Finds the space that has a collection, or in which it will be created. Call it before the first call on a
+   * collection, so that a definition with another `space` does not create a second, empty one.
+   *
+   * @throws `UNAVAILABLE` or `NO_QUORUM` if this node finds no data node.
    */
-  time(): { readonly now: number; readonly wallMs: number } {
-    const { clock } = this.context;
-    const known = this.#known;
-    if (known === undefined) return { now: clock.now(), wallMs: clock.now() };
-    const elapsedMs = Math.floor(clock.monotonic() - known.monotonicMs);
-    return { now: known.now + elapsedMs, wallMs: known.wallMs + elapsedMs };
+  async locate(collection: Placed, options?: WaitOptions): Promise<string> {
+    await this.together([collection], options);
+    return this.spaceOf(collection);
   }
 
-  /** The state of this client, for the diagnostics of its node. */
+  /**
+   * Locates collections that one write or one transaction uses. It returns no promise if they are known to be in one
+   * space.
+   *
+   * @throws the errors of {@link locate}, and `REJECTED` if they are in different spaces.
+   */
+  together(collections: readonly Placed[], options?: WaitOptions): Promise<void> | undefined {
+    const searches = collections.flatMap((one) => this.#places.search(one) ?? []);
+    if (searches.length === 0 && this.#stranger(collections) === undefined) return undefined;
+    const checking = Promise.all(searches).then(() => this.#checkTogether(collections));
+    return options?.signal === undefined ? checking : abortable(checking, options.signal);
+  }
+
+  /** The state of this client, for the diagnostics of its node. The space with the worst state speaks for all. */
   report(): ClientReport {
-    const dataNode = this.#connection.attachedLink?.peer;
-    return { ...this.#state(), ...(dataNode && { dataNode }), ...this.usage.report() };
-  }
-
-  #state(): Pick<ClientReport, "state" | "reason"> {
-    if (this.#loss !== undefined) return { state: "data-lost" };
-    if (this.#connection.isSearching)
-      return { state: "waiting", reason: this.#connection.explain().message };
-    return { state: this.#known === undefined ? "unused" : "served" };
+    const states = [...new Set(this.#clients.values())].map((client) => client.report());
+    const order = ["data-lost", "waiting", "served", "unused"];
+    const [worst] = states.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+    const { space: _, ...state } = worst ?? this.inSpace().report();
+    const spaces = states.filter((one) => one.state !== "unused");
+    return { ...state, ...(states.length > 1 && { spaces }), ...this.usage.report() };
   }
 
   /** Carries out one call, as a linearizable read or as a write, and resolves with its output. */
@@ -243,8 +160,8 @@ export class KeyspaceClient implements Executor {
 
   /**
    * Carries out writes one after the other, and passes each output to `take`. The first error ends
-   * the series, so no write is applied after a failed write. Later writes of this client wait until
-   * the series has ended.
+   * the series, so no write is applied after a failed write. Later writes of this client to the same
+   * space wait until the series has ended.
    */
   async runSeries<Output>(
     calls: readonly Call<Output>[],
@@ -255,11 +172,11 @@ export class KeyspaceClient implements Executor {
     const series = calls.length > 1 ? Symbol("series") : undefined;
     try {
       for (const call of calls) {
-        const { outputs } = await this.#write(this.#writes, [call], options?.signal, { series });
+        const { outputs } = await this.#write([call], options?.signal, { series });
         take(outputs[0] as Output); // the output of that call
       }
     } finally {
-      if (series !== undefined) this.#writes.endSeries(series);
+      if (series !== undefined) for (const client of this.#clients.values()) client.resume(series);
     }
   }
 
@@ -279,10 +196,10 @@ export class KeyspaceClient implements Executor {
       .catch((error: unknown) => refusal.abort(error))
       .then(() => {
         isChecking = false;
-        this.#writes.resume();
+        for (const client of this.#clients.values()) client.resume();
       });
     const isHeld = (): boolean => isChecking;
-    const { outputs } = await this.#write(this.#writes, [call], refusal.signal, { isHeld });
+    const { outputs } = await this.#write([call], refusal.signal, { isHeld });
     return outputs[0] as Output; // the output of that call
   }
 
@@ -292,33 +209,50 @@ export class KeyspaceClient implements Executor {
    * @throws the errors that the class describes, and `CONFLICT` if the data node can no longer read
    * at that point.
    */
-  async read<Output>(
+  read<Output>(
     call: Call<Output>,
     options?: WaitOptions & { readonly point?: ReadPoint | undefined },
-  ): Promise<ReadResult<Output>> {
-    const signal = options?.signal;
-    const calls = [call];
-    this.#check(calls, signal);
-    const bytes = checkSize("read", calls, encodeRead(call, options?.point), readBytesMax);
-    const outcome = this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal));
-    this.#check(calls, undefined);
-    this.usage.read();
-    return decodeReadOutcome(outcome, call);
+  ): Promise<SpaceRead<Output>> {
+    const client = this.at(call.collection);
+    return client.read(call, options, (error) =>
+      this.#again(client, error, options?.signal, () => {
+        const next = this.at(call.collection);
+        return [next, next.read(call, options)];
+      }),
+    );
   }
 
   /**
    * Carries out calls as one atomic write: in order, and all of them or none. A read among them sees the writes before
-   * it, and can refuse the whole write. The writes of a client are applied in the order in which it makes them.
+   * it, and can refuse the whole write. The writes of a client to one space are applied in the order in which it makes
+   * them. While a collection is being moved, the writes to others may overtake those to it.
    *
-   * @throws `INVALID_VALUE` if all calls only read; `TOO_LARGE` if together they exceed the budget of a request.
+   * @throws `INVALID_VALUE` if all calls only read; `TOO_LARGE` if together they exceed the budget of a request;
+   * `REJECTED` if their collections are in different spaces.
    */
   write(calls: readonly Call[], options?: WaitOptions): Promise<Written> {
-    return this.#write(this.#writes, calls, options?.signal);
+    return this.#write(calls, options?.signal);
+  }
+
+  /** Obtains a lease in the space that has what the lease is for. See `Leases.grant`. */
+  async grant<Output>(
+    terms: LeaseTerms,
+    use: (id: string) => Call<Output>,
+  ): Promise<{ readonly lease: Lease; readonly output: Output }> {
+    const locating = this.together([terms.collection]);
+    if (locating !== undefined) await locating;
+    const attempt = () => {
+      const collection = { ...terms.collection, space: this.spaceOf(terms.collection) };
+      const client = this.inSpace(collection.space);
+      return [client, client.leases.grant({ ...terms, collection }, use)] as const;
+    };
+    const [client, granting] = attempt();
+    return granting.catch((error: unknown) => this.#again(client, error, undefined, attempt));
   }
 
   /**
-   * Follows the changes of a collection until the result is disposed of. The subscription reaches the data node before
-   * any later request of this client does.
+   * Follows the changes of a collection until the result is disposed of, also into another space. The subscription
+   * reaches the data node before any later request of this client does.
    *
    * @throws `OVERLOADED`, `DATA_LOST` or `CLOSED`.
    */
@@ -327,256 +261,153 @@ export class KeyspaceClient implements Executor {
     options: SubscribeOptions,
     listener: ChangeListener,
   ): Disposable {
-    this.#check([{ collection }], undefined);
-    const subscription = this.#subscriptions.add(collection, options, listener);
-    this.#wake();
-    this.#resume();
-    return subscription;
+    let current: Disposable | undefined;
+    let refusals = 0;
+    const start = (from: SubscribeOptions): Disposable => {
+      const client = this.at(collection);
+      const referred = (error: MosaikError, after: number | undefined): void => {
+        const resume = (): void => {
+          if (current === undefined) return;
+          try {
+            current = start({ ...options, after, isReferred: true });
+          } catch (failure) {
+            listener.failed(failure as MosaikError); // all that `subscribe` throws
+          }
+        };
+        const { subject, movedTo } = moveNoticeOf(error) ?? {};
+        // Spaces that refer to each other, as they can after a restore, must not keep the client spinning.
+        const isFirst = refusals++ === 0 || after !== from.after;
+        const pauseMs = backoffMs(moveBackoff, refusals, this.context.random);
+        const follow = () =>
+          subject && movedTo ? client.redirect(subject, movedTo, resume) : resume();
+        if (isFirst && movedTo !== undefined) follow();
+        else this.context.clock.after(pauseMs, follow);
+      };
+      return client.subscribe(collection, from, listener, referred);
+    };
+    current = start(options);
+    return {
+      [Symbol.dispose]: () => {
+        current?.[Symbol.dispose]();
+        current = undefined;
+      },
+    };
   }
 
-  /** Asks the data node to confirm now, rather than with the next ping, how far the subscriptions are current. */
-  confirmSubscriptions(): void {
-    const { link } = this.#connection;
-    if (link !== undefined && !link.full) link.send({ kind: "ping" });
-  }
-
-  /** Continues with the key space that the data nodes have now, after calls have failed with `DATA_LOST`. */
+  /** Continues with the key spaces that the data nodes have now, after calls have failed with `DATA_LOST`. */
   acceptDataLoss(): void {
-    if (this.#loss === undefined) return;
-    this.#nextOrigin = this.#loss.foundOrigin;
-    this.#endLoss();
-    this.#connection.review();
+    for (const client of this.#clients.values()) client.acceptDataLoss();
   }
 
   /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#gatherer.flush();
+    const closeAll = () => Promise.all([...this.#clients.values()].map((one) => one.close()));
+    this.#closing ??= closeAll().then(() => {});
     return this.#closing;
   }
 
-  async #close(): Promise<void> {
-    this.#gatherer.flush();
-    // Without a data node nothing can finish, and closing should not take seconds to find that out.
-    const waitMs =
-      this.#connection.link === undefined ? 0 : this.context.lifecycle.limitMs(clientCloseWaitMs);
-    // The writes go first, because they may have been made under a lock.
-    const finishing = this.#writes
-      .idle()
-      .then(() => this.leases.releaseAll())
-      .then(() => this.#leaseWrites.idle());
-    await waitAtMost(this.context.clock, waitMs, finishing);
-    this.#isClosed = true;
-    void this.leases.releaseAll();
-    this.#stopPinging?.();
-    this.#catalog[Symbol.dispose]();
-    this.#reviews[Symbol.dispose]();
-    this.#connection.close();
-    for (const queue of [...this.#sessions, this.#reads]) queue.failAll(closed());
-    this.#subscriptions.fail(closed(), () => true);
-    this.#endLoss();
-    this.#epoch.close();
-  }
-
   async #write(
-    session: WriteSession,
     calls: readonly Call[],
     signal: AbortSignal | undefined,
-    order?: Pick<PendingRequest, "series" | "isHeld">,
+    order?: Partial<Pick<RoutedWrite, "series" | "isHeld">>,
   ): Promise<Written> {
     this.#gatherer.flush();
-    this.#check(calls, signal);
-    const bytes = checkSize("write", calls, encodeWrite(calls), writeBytesMax);
-    const written = decodeWriteOutcome(await this.#request(session, bytes, signal, order), calls);
+    signal?.throwIfAborted();
+    const bytes = encodeCheckedWrite(calls);
+    const outcome = new Promise<Uint8Array>((answered, failed) => {
+      const { series, isHeld } = order ?? {};
+      this.#submit({ calls, bytes, signal, series, isHeld, answered, failed });
+    });
+    const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
+    const written = decodeWriteOutcome(answer, calls);
     this.usage.wrote(calls);
     return written;
   }
 
-  /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
-  #readLocally(request: Uint8Array): Uint8Array | undefined {
-    const local = localReaders.get(this.#discovery)?.get("default");
-    if (local === undefined || this.#connection.link?.peer !== this.context.peer) return undefined;
-    // A read must not overtake the reads and the subscriptions that are still on the link.
-    if (this.#reads.isBusy || !this.#subscriptions.haveAllStarted) return undefined;
-    // A loop of reads would otherwise keep timers and sockets waiting for ever.
-    if (++this.#localReads % localReadsMax === 0) return undefined;
-    const outcome = local.readNow(request, this.#epoch.value);
-    if (outcome !== undefined) this.#sawVersion(versionOfOutcome(outcome));
-    return outcome;
+  #submit(write: RoutedWrite): void {
+    const [first] = write.calls;
+    const isSimple = write.calls.length === 1 && first?.alongside === undefined;
+    const collections = isSimple ? undefined : collectionsOf(write.calls);
+    if (collections !== undefined && this.#stranger(collections) !== undefined)
+      this.#checkTogether(collections).then(() => this.#submit(write), write.failed);
+    else this.at(first?.collection ?? catalogCollection).submit(write);
   }
 
-  #check(calls: readonly Pick<Call, "collection">[], signal: AbortSignal | undefined): void {
-    signal?.throwIfAborted();
-    if (this.#isClosed) throw closed();
-    if (this.#loss === undefined) return;
-    // Locks, elections and schedules go on in a new key space in memory. Only the application's data is refused.
-    const isFollowing = this.#known?.origin === this.#loss.foundOrigin;
-    if (!isFollowing || calls.some(({ collection }) => isOfApplication(collection)))
-      throw this.#loss.error;
+  /** A collection that is thought to be in another space than the first. */
+  #stranger(collections: readonly Placed[]): Placed | undefined {
+    const [first] = collections;
+    const space = first && this.spaceOf(first);
+    return collections.find((one) => this.spaceOf(one) !== space);
   }
 
-  #request(
-    queue: WriteSession | ReadQueue,
-    bytes: Uint8Array,
-    signal: AbortSignal | undefined,
-    order?: Pick<PendingRequest, "series" | "isHeld">,
-  ): Promise<Uint8Array> {
-    const deadlineMs = this.#waitedMs + requestTimeoutMs;
-    const outcome = new Promise<Uint8Array>((resolve, failed) => {
-      const answered = (answer: Uint8Array): void => {
-        this.#sawVersion(versionOfOutcome(answer));
-        resolve(answer);
+  /** The collections may have moved together while this client has heard of only some, so it asks before it refuses. */
+  async #checkTogether(collections: readonly Placed[]): Promise<void> {
+    for (;;) {
+      const [first, other] = [collections[0], this.#stranger(collections)];
+      if (first === undefined || other === undefined) return;
+      const spaces = [this.spaceOf(first), this.spaceOf(other)] as const;
+      await Promise.all([this.#confirm(first), this.#confirm(other)]);
+      if (this.spaceOf(first) === spaces[0] && this.spaceOf(other) === spaces[1])
+        throw acrossSpaces([subjectOf(first), subjectOf(other)], spaces);
+    }
+  }
+
+  /** Resolves when a space has confirmed that it serves a collection. */
+  async #confirm(collection: Placed): Promise<void> {
+    const subject = subjectOf(collection);
+    const ask = () => {
+      const client = this.at(collection);
+      const asking = client.read(call(catalogCollection, findWhereabouts, subject));
+      const check = ({ output }: Awaited<typeof asking>): void => {
+        if ("space" in output)
+          throw movingError(subject, output.kind === "moved" ? output.space : undefined);
       };
-      const { series, isHeld } = order ?? {};
-      queue.add({ bytes, deadlineMs, signal, series, isHeld, answered, failed });
-    });
-    this.#wake();
-    return signal === undefined ? outcome : abortable(outcome, signal);
+      return [client, asking.then(check)] as const;
+    };
+    const [client, asking] = ask();
+    await asking.catch((error: unknown) => this.#again(client, error, undefined, ask));
   }
 
-  /** Keeps the connection alive and checks deadlines for as long as the client has work. */
-  #wake(): void {
-    if (this.#stopPinging !== undefined || this.#isClosed) return;
-    const { clock } = this.context;
-    const queues = [...this.#sessions, this.#reads];
-    this.#stopPinging = every(clock, pingIntervalMs, () => {
-      this.#waitedMs += pingIntervalMs;
-      for (const queue of queues) queue.expire();
-      // After a loss the client keeps looking, because the former data nodes or a backup may come back.
-      const isBusy = [...queues, this.#subscriptions, this.leases].some((part) => part.isBusy);
-      if (isBusy || this.#loss !== undefined) return this.#connection.ping();
-      this.#stopPinging?.();
-      this.#stopPinging = undefined;
-    });
-    this.#connection.review();
-  }
-
-  #resume(): void {
-    const { link } = this.#connection;
-    if (link === undefined || this.#known === undefined) return;
-    this.#subscriptions.send(link, this.#known.version);
-    for (const queue of [...this.#sessions, this.#reads]) queue.resume();
-  }
-
-  #accepts({ origin, epoch }: DataNodeStatus): boolean {
-    const known = this.#known;
-    if (known === undefined) return true;
-    // A data node that has missed a restore or a recovery still serves the former epoch.
-    if (origin === known.origin) return epoch >= known.epoch;
-    return origin === this.#nextOrigin || origin === this.#loss?.lostOrigin;
-  }
-
-  /**
-   * Called if no data node with this client's key space is ready, but a data node with another key
-   * space is.
-   */
-  #metOther({ origin, isDurable }: DataNodeStatus): void {
-    if (this.#known === undefined || origin === this.#known.origin) return;
-    // A fleet without disks must keep its locks and elections after a restart of all its data nodes.
-    if (!isDurable) this.#nextOrigin = origin;
-    if (this.#loss !== undefined) {
-      this.#loss.foundOrigin = origin;
-      return;
-    }
-    const message =
-      "the data nodes hold a new key space instead of the one that this node has used, so its data is lost or out of " +
-      "reach. Bring the former data nodes back, or restore a backup. To continue without that data, call " +
-      "node.data.acceptDataLoss() or restart this process";
-    const error = new MosaikError("DATA_LOST", message);
-    const facts = { used: this.#known.origin, found: origin };
-    this.context.log.error(message, facts);
-    const problem = this.context.diagnostics.addProblem("data.lost", message, facts);
-    this.#loss = { error, problem, lostOrigin: this.#known.origin, foundOrigin: origin };
-    this.#writes.failAll(error);
-    this.#reads.failAll(error);
-    this.#subscriptions.fail(error, isOfApplication);
-  }
-
-  #endLoss(): void {
-    this.#loss?.problem[Symbol.dispose]();
-    this.#loss = undefined;
-  }
-
-  #learn(status: DataNodeStatus): void {
-    const { origin, isDurable, epoch, version, now, wallMs, areWatchesCurrent, leader } = status;
-    const before = this.#known;
-    const isSameEpoch = before?.origin === origin && before.epoch === epoch;
-    const monotonicMs = this.context.clock.monotonic();
-    const latest = isSameEpoch ? Math.max(version, before.version) : version;
-    this.#known = { origin, isDurable, epoch, version: latest, now, wallMs, monotonicMs };
-    this.#firstVersion ??= version;
-    this.#nextOrigin = undefined;
-    // The former data nodes are back, or a backup of their key space was restored.
-    if (origin === this.#loss?.lostOrigin) this.#endLoss();
-    if (before !== undefined && !isSameEpoch) {
-      for (const part of [...this.#sessions, this.#subscriptions, this.leases]) part.epochChanged();
-    } else if (areWatchesCurrent) this.#subscriptions.advance(version);
-    this.#epoch.set(epoch);
-    if (leader !== this.#leader) this.leases.proveAlive();
-    this.#leader = leader;
-    this.#resume();
-  }
-
-  #sawVersion(version: number | undefined): void {
-    if (this.#known === undefined || version === undefined) return;
-    this.#known.version = Math.max(this.#known.version, version);
-  }
-
-  #receive(message: KeyspaceMessage): void {
-    switch (message.kind) {
-      case "written":
-        for (const session of this.#sessions) session.written(message.id, message.outcomes);
-        return;
-      case "not-written":
-        this.#sawVersion(message.version);
-        for (const session of this.#sessions) session.notWritten(message.id, message.failure);
-        return;
-      case "answers":
-        return this.#reads.answered(message.answers);
-      case "not-read":
-        return this.#reads.notRead(message.ids);
-      case "changes":
-        return this.#subscriptions.changes(message.id, message.version, message.changes);
-      case "not-watched":
-        return this.#subscriptions.refused(message.id, message.outcome);
-      case "resync":
-        return this.#subscriptions.resync(message.id, message.version);
-      case "reserved":
-        return this.reserver.began(message.id);
-      default:
-        return this.#connection.attachedLink?.close(
-          "protocol-violation",
-          `a data node does not send "${message.kind}"`,
-        );
+  /** Repeats a request that was refused because of a move, for up to ten seconds. Other errors are thrown. */
+  async #again<Result>(
+    refusing: SpaceClient,
+    refusal: unknown,
+    signal: AbortSignal | undefined,
+    attempt: () => readonly [SpaceClient, Promise<Result>],
+  ): Promise<Result> {
+    const { clock, random } = this.context;
+    const endMs = clock.monotonic() + requestTimeoutMs;
+    let [client, error] = [refusing, refusal];
+    for (let refusals = 1; ; refusals++) {
+      const { subject, movedTo } = moveNoticeOf(error) ?? {};
+      if (subject === undefined || clock.monotonic() >= endMs) throw error;
+      if (movedTo !== undefined) {
+        const from = client;
+        const switching = new Promise<void>((done) => from.redirect(subject, movedTo, done));
+        await (signal === undefined ? switching : abortable(switching, signal));
+      }
+      if (movedTo === undefined || refusals > 1)
+        await sleep(clock, backoffMs(moveBackoff, refusals, random), signal);
+      try {
+        const [next, result] = attempt();
+        client = next;
+        return await result;
+      } catch (thrown) {
+        error = thrown;
+      }
     }
   }
 }
 
-function isOfApplication({ name }: CollectionRef): boolean {
-  return !name.startsWith(reservedPrefix);
-}
-
-function checkSize(
-  what: "read" | "write",
-  calls: readonly Call[],
-  bytes: Uint8Array,
-  bytesMax: number,
-): Uint8Array {
-  if (bytes.byteLength <= bytesMax) return bytes;
-  const collections = [
-    ...new Set(
-      calls
-        .map(({ collection }) => collection)
-        .filter(isOfApplication)
-        .map(({ name }) => name),
-    ),
-  ];
-  const names = collections.map((name) => `"${name}"`).join(", ");
+function acrossSpaces(
+  [a, b]: readonly [Subject, Subject],
+  spaces: readonly [string, string],
+): MosaikError {
   const message =
-    `the ${what} of ${names || "the key space"} has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; ` +
-    "split it, or store large values elsewhere and keep a reference";
-  throw new MosaikError("TOO_LARGE", message, { data: { bytes: bytes.byteLength, collections } });
-}
-
-function closed(): MosaikError {
-  return new MosaikError("CLOSED", "the node is closed");
+    `${describeSubject(a)} is in the space "${spaces[0]}", and ${describeSubject(b)} is in the space "${spaces[1]}", but a ` +
+    "transaction, its lock, and a job with its children must stay within one space, so nothing was written. Give both " +
+    "the same `space`, and bring what exists there with `mosaik data move`";
+  const data = { names: [a.name, b.name], spaces };
+  return new MosaikError("REJECTED", message, { detail: "across-spaces", data });
 }

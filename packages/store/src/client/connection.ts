@@ -11,13 +11,14 @@ import type { ServiceContext } from "@mosaik/transport";
 import { candidatesMax, dataNodeDialTimeoutMs, dialBackoff, missedPingsMax } from "../config.ts";
 import { keepData } from "../engine/rights.ts";
 import { defaultSpace } from "../spaces/names.ts";
-import { dataNodeOffer } from "../spaces/offers.ts";
+import { nodesOffering, spaceOffer } from "../spaces/offers.ts";
 import {
   type DataNodeStatus,
   type KeyspaceLink,
   type KeyspaceMessage,
   keyspaceProtocol,
 } from "../wire.ts";
+import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
 
 /** A data node that the client has a link to, or is dialling. */
 interface Candidate {
@@ -62,6 +63,7 @@ export interface ConnectionListener {
 export class DataNodeConnection {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
+  readonly #space: string;
   readonly #listener: ConnectionListener;
   readonly #candidates = new Map<PeerId, Candidate>();
   /**
@@ -79,7 +81,13 @@ export class DataNodeConnection {
   #isRefused = false;
   readonly #disconnects: Disposable;
 
-  constructor(context: ServiceContext, discovery: Discovery, listener: ConnectionListener) {
+  constructor(
+    context: ServiceContext,
+    discovery: Discovery,
+    space: string,
+    listener: ConnectionListener,
+  ) {
+    this.#space = space;
     this.#context = context;
     this.#discovery = discovery;
     this.#listener = listener;
@@ -157,6 +165,19 @@ export class DataNodeConnection {
 
   /** The error for a request that no data node has carried out: the cause, and the remedy. */
   explain(): MosaikError {
+    const error = this.#explain();
+    const space = this.#space;
+    const spaces = servedSpaces(this.#context, this.#discovery);
+    if (space === defaultSpace && spaces.every((one) => one === space)) return error;
+    const { code, detail, cause } = error;
+    const isUnknown = spaces.length > 0 && !spaces.includes(space) && !this.#hasBeenServed;
+    const message = isUnknown
+      ? `no data node serves the space "${space}"; the spaces of this network are ${spaces.map((one) => `"${one}"`).join(", ")}. Check \`space\` in the definition, or start data nodes with that \`space\``
+      : `in the space "${space}": ${error.message}`;
+    return new MosaikError(code, message, { detail, cause, data: { space, spaces } });
+  }
+
+  #explain(): MosaikError {
     const answering = [...this.#candidates.values()].filter(
       ({ missedPings }) => missedPings <= missedPingsMax,
     );
@@ -250,19 +271,12 @@ export class DataNodeConnection {
     this.#listener.detached();
   }
 
-  /** The nodes that offer the key space and may keep it. Any other node could make up its answers. */
   #dataNodes(): PeerId[] {
-    const { gate } = this.#context;
-    return this.#offering()
-      .filter((entry) => gate.allows(entry, keepData))
-      .map(({ peer }) => peer);
+    return dataNodesOffering(this.#context, this.#discovery, spaceOffer(this.#space));
   }
 
   #offering(): readonly PeerEntry[] {
-    const catalog = this.#discovery.catalog.value;
-    const { kind, id } = dataNodeOffer;
-    const others = catalog.offering(kind, id);
-    return catalog.me.offers.get(kind)?.has(id) ? [catalog.me, ...others] : others;
+    return nodesOffering(this.#discovery.catalog.value, spaceOffer(this.#space));
   }
 
   /** Dials more data nodes, because none of the linked data nodes is usable. */
@@ -313,7 +327,7 @@ export class DataNodeConnection {
     });
     let link: KeyspaceLink;
     try {
-      link = await this.#context.open(keyspaceProtocol(defaultSpace), candidate.peer, {
+      link = await this.#context.open(keyspaceProtocol(this.#space), candidate.peer, {
         signal: deadline.signal,
       });
     } catch (error) {

@@ -10,6 +10,8 @@ import {
   readCatalog,
 } from "../engine/common-operations.ts";
 import { type CatalogQuery, type CollectionInfo, call } from "../engine/operation.ts";
+import { compareKeys } from "../engine/table.ts";
+import { about, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import { version } from "../version.ts";
 import { KeyspaceClient, type WaitOptions } from "./client.ts";
 
@@ -83,8 +85,10 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
         list: async (options) => {
           checkOptions("list()", options, waitOptions);
           const all: CollectionInfo[] = [];
-          for await (const page of catalogPages(client, options)) all.push(...page);
-          return all;
+          await client.meetNetwork(options);
+          for (const space of client.spaces())
+            for await (const page of catalogPages(client, { ...options, space })) all.push(...page);
+          return all.sort((a, b) => compareKeys(a.name, b.name));
         },
         drop: async (name, options) => {
           checkType("the name of a collection", "a string", name, typeof name === "string");
@@ -95,10 +99,9 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
               `"${name}" belongs to mosaik itself, and cannot be dropped`,
             );
           }
-          const collection = await client.run(
-            call(catalogCollection, lookUpCollection, name),
-            options,
-          );
+          await client.locate({ name }, options);
+          const catalog = about(catalogCollection, { name });
+          const collection = await client.run(call(catalog, lookUpCollection, name), options);
           if (collection !== undefined)
             await client.run(call(collection, dropCollection, null), options);
           return collection !== undefined;
@@ -110,17 +113,19 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
   };
 }
 
-/** Yields the records of the catalog, sorted by name, a page at a time. */
+/** Yields the records of the catalog of one space, sorted by name, a page at a time. */
 export async function* catalogPages(
   client: KeyspaceClient,
-  options: (WaitOptions & Pick<CatalogQuery, "onlyQueuesAndLogs">) | undefined,
+  options: (WaitOptions & SpaceOptions & Pick<CatalogQuery, "onlyQueuesAndLogs">) | undefined,
 ): AsyncGenerator<readonly CollectionInfo[], void> {
+  const place = spaceIn(options);
+  const catalog = { ...catalogCollection, ...place };
   for (let after = ""; ; ) {
     const query = { after, onlyQueuesAndLogs: options?.onlyQueuesAndLogs };
-    const page = await client.run(call(catalogCollection, readCatalog, query), options);
+    const page = await client.run(call(catalog, readCatalog, query), options);
     const last = page.at(-1);
     if (last === undefined) return;
-    yield page;
+    yield page.map((record) => ({ ...record, ...place }));
     after = last.name;
   }
 }

@@ -116,8 +116,7 @@ export class Leases {
   ): Promise<{ readonly lease: Lease; readonly output: Output }> {
     const seen = await this.#host.firstVersion();
     const id = termsPrefix(this.#holder.id, terms) + (++this.#lastNumber).toString(36);
-    const { name, kind, codec } = terms.collection;
-    const granted = { ...terms, collection: { name, kind, codec }, id, seen };
+    const granted = { ...terms, id, seen };
     const calls = [call(leasesCollection, grantLease, granted), use(id)];
     const lease = new HeldLease(granted, this.#holder, this.#context.clock, this.#end);
     // It is listed before it is granted, so that closing the node or a restore also ends a grant that is under way.
@@ -273,7 +272,8 @@ class HeldLease implements Lease {
     giveBack: (lease: HeldLease, release: Call) => Promise<void>,
   ) {
     this.id = id;
-    this.check = call(leasesCollection, checkLease, { id, collection, key });
+    const { space, subject } = collection;
+    this.check = call({ ...leasesCollection, space, subject }, checkLease, { id, collection, key });
     this.leaseMs = leaseMs;
     this.#holder = holder;
     this.#clock = clock;

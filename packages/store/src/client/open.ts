@@ -2,6 +2,7 @@ import { checkOptions, isMosaikError, MosaikError, waitOptions } from "@mosaik/p
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import { createCollection, exists } from "../engine/common-operations.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
+import { defaultSpace } from "../spaces/names.ts";
 import type { KeyspaceClient, WaitOptions } from "./client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "./definition.ts";
 import type { Keyspace } from "./keyspace.ts";
@@ -16,7 +17,7 @@ export interface Open extends Service {
    * @param definition - the result of `defineMap`, `defineQueue` or a similar function.
    * @throws `INCOMPATIBLE` if the name is already in use with another kind or codec. The message
    * says what is stored there.
-   * @throws `UNAVAILABLE` if no data node answers within ten seconds, and `NO_QUORUM` if a majority
+   * @throws `UNAVAILABLE` if no data node of its space answers within ten seconds, and `NO_QUORUM` if a majority
    * of them is missing. It is always safe to call `open` again.
    * @throws `NOT_ALLOWED` if the network uses tickets and this node has no grant for the collection
    * or queue. Opening an event log needs no grant, but each call on it does.
@@ -35,7 +36,8 @@ export interface Open extends Service {
 export function openService(): ServiceFactory<Open, { data: Keyspace }> {
   return {
     dependencies: ["data"],
-    create: (_context, { data: { client } }) => {
+    create: ({ log }, { data: { client } }) => {
+      const reported = new Set<string>();
       const open = async <Handle>(
         definition: CollectionDefinition<Handle>,
         options?: WaitOptions,
@@ -43,6 +45,7 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
         checkCollectionDefinition("open()", definition);
         checkOptions("open()", options, waitOptions);
         try {
+          await client.locate(definition, options);
           await (definition.prepare?.(client, options) ?? create(client, definition, options));
         } catch (error) {
           // Opening again is always safe, so the caller only needs to know why there was no answer.
@@ -50,6 +53,13 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
           throw isMosaikError(error.cause)
             ? error.cause
             : new MosaikError("UNAVAILABLE", error.message);
+        }
+        const { name, space: named = defaultSpace } = definition;
+        const space = client.spaceOf(definition);
+        if (space !== named && !reported.has(name)) {
+          reported.add(name);
+          const message = `"${name}" is in the space "${space}" and is used there, but its definition names "${named}". Put the right space into the definition, or move it with \`mosaik data move\``;
+          log.warn(message, { name, space });
         }
         return definition.createHandle(client);
       };

@@ -1,6 +1,20 @@
 import { type Clock, MosaikError, type Random } from "@mosaik/primitives";
-import { bookkeepingBytes, pendingBytesMax } from "../config.ts";
+import {
+  bookkeepingBytes,
+  pendingBytesMax,
+  readBytesMax,
+  reservedPrefix,
+  writeBytesMax,
+} from "../config.ts";
+import type { Call, CollectionRef } from "../engine/operation.ts";
+import { encodeRead, encodeWrite, type ReadPoint } from "../engine/requests.ts";
 import type { KeyspaceLink } from "../wire.ts";
+
+/** Options of every call that waits for the data nodes. */
+export interface WaitOptions {
+  /** Ends the wait with the signal's reason. A write that has been sent may still be applied. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 /** What the queues of reads and writes need from their client. */
 export interface QueueHost {
@@ -28,12 +42,28 @@ export interface PendingRequest {
   readonly deadlineMs: number;
   /** If this has aborted before the request is sent, it is not sent. */
   readonly signal: AbortSignal | undefined;
-  /** Marks the writes of one series, between which no other write may come. */
-  readonly series?: symbol | undefined;
-  /** While this is true, neither this write nor a later write is sent. */
-  readonly isHeld?: (() => boolean) | undefined;
+  /** Set if it is a write that follows its collections into another space. */
+  readonly routed?: RoutedWrite | undefined;
   answered(outcome: Uint8Array): void;
-  failed(error: MosaikError): void;
+  failed(error: unknown): void;
+}
+
+/** A write of the application, which is not bound to a space. */
+export interface RoutedWrite extends Omit<PendingRequest, "deadlineMs" | "routed"> {
+  readonly calls: readonly Call[];
+  /** Marks the writes of one series, between which no other write may come. */
+  readonly series: symbol | undefined;
+  /** While this is true, neither this write nor a later write is sent. */
+  readonly isHeld: (() => boolean) | undefined;
+  /** When a move first held it up, on the monotonic clock. */
+  detouredAtMs?: number;
+}
+
+/** The collections that calls use. */
+export function collectionsOf(calls: readonly Call[]): CollectionRef[] {
+  return calls.flatMap(({ collection, alongside }) =>
+    alongside ? [collection, alongside] : collection,
+  );
 }
 
 /** Counts the bytes of pending requests, and refuses more than the limit. */
@@ -41,7 +71,7 @@ export class ByteBudget {
   #bytes = 0;
 
   /** @throws `OVERLOADED` if the request does not fit. */
-  take({ bytes }: PendingRequest): void {
+  take({ bytes }: Pick<PendingRequest, "bytes">): void {
     if (this.#bytes + bytes.byteLength > pendingBytesMax) {
       const message = `more than ${pendingBytesMax} bytes of requests wait for the data nodes; await some of them first`;
       throw new MosaikError("OVERLOADED", message);
@@ -49,7 +79,49 @@ export class ByteBudget {
     this.#bytes += bytes.byteLength + bookkeepingBytes;
   }
 
-  give({ bytes }: PendingRequest): void {
+  give({ bytes }: Pick<PendingRequest, "bytes">): void {
     this.#bytes -= bytes.byteLength + bookkeepingBytes;
   }
+}
+
+/** Whether a collection holds data of the application, and is not one of mosaik's own. */
+export function isOfApplication({ name }: CollectionRef): boolean {
+  return !name.startsWith(reservedPrefix);
+}
+
+/** Encodes a write. @throws `INVALID_VALUE` or `TOO_LARGE` */
+export function encodeCheckedWrite(calls: readonly Call[]): Uint8Array {
+  return checkSize("write", calls, encodeWrite(calls), writeBytesMax);
+}
+
+/** Encodes a read. @throws `INVALID_VALUE` or `TOO_LARGE` */
+export function encodeCheckedRead(call: Call, point: ReadPoint | undefined): Uint8Array {
+  return checkSize("read", [call], encodeRead(call, point), readBytesMax);
+}
+
+function checkSize(
+  what: "read" | "write",
+  calls: readonly Call[],
+  bytes: Uint8Array,
+  bytesMax: number,
+): Uint8Array {
+  if (bytes.byteLength <= bytesMax) return bytes;
+  const collections = [
+    ...new Set(
+      calls
+        .map(({ collection }) => collection)
+        .filter(isOfApplication)
+        .map(({ name }) => name),
+    ),
+  ];
+  const names = collections.map((name) => `"${name}"`).join(", ");
+  const message =
+    `the ${what} of ${names || "the key space"} has ${bytes.byteLength} bytes, but at most ${bytesMax} are allowed; ` +
+    "split it, or store large values elsewhere and keep a reference";
+  throw new MosaikError("TOO_LARGE", message, { data: { bytes: bytes.byteLength, collections } });
+}
+
+/** The error for a request to a closed client. */
+export function closedError(): MosaikError {
+  return new MosaikError("CLOSED", "the node is closed");
 }

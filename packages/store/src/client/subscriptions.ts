@@ -3,6 +3,7 @@ import { watchesMax } from "../config.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import { decodeFailure } from "../engine/requests.ts";
 import type { Key } from "../engine/table.ts";
+import { moveNoticeOf } from "../spaces/whereabouts.ts";
 import { type Change, decodeChanges, type KeyspaceLink } from "../wire.ts";
 
 /** The callbacks of a subscription. They are called synchronously, in order, and must not throw. */
@@ -32,12 +33,21 @@ export interface SubscribeOptions {
   readonly prefix?: Key | undefined;
   /** The version after which to start. Default: the version that the data node has when the request reaches it. */
   readonly after?: number | undefined;
+  /** True if another space has referred the subscription to this one. */
+  readonly isReferred?: boolean | undefined;
 }
+
+/** Takes over a subscription that a space has refused because of a move, with the version to resume after. */
+export type Referral = (refusal: MosaikError, after: number | undefined) => void;
 
 interface Subscription {
   readonly collection: CollectionRef;
   readonly prefix: Key;
   readonly listener: ChangeListener;
+  readonly referred: Referral;
+  readonly isReferred: boolean | undefined;
+  /** Whether the cursor is a version that the caller has given, or that the listener has been told. */
+  hasPosition: boolean;
   /** The version to resume after. It is unknown until the subscription has first been sent. */
   cursor: number | undefined;
   /** Its id on the present link. */
@@ -73,8 +83,9 @@ export class Subscriptions {
   /** @throws `OVERLOADED` if the client has too many subscriptions. */
   add(
     collection: CollectionRef,
-    { prefix = "", after }: SubscribeOptions,
+    { prefix = "", after, isReferred }: SubscribeOptions,
     listener: ChangeListener,
+    referred: Referral,
   ): Disposable {
     if (this.#all.size >= watchesMax) {
       throw new MosaikError(
@@ -87,6 +98,9 @@ export class Subscriptions {
       collection: { name, kind, codec },
       prefix,
       listener,
+      referred,
+      isReferred,
+      hasPosition: after !== undefined,
       cursor: after,
       id: undefined,
       needsResync: false,
@@ -101,7 +115,7 @@ export class Subscriptions {
   /** Sends the subscriptions that the data node does not have yet. `version` is the latest that the client knows of. */
   send(link: KeyspaceLink, version: number): void {
     for (const subscription of this.#unsent) {
-      const { collection, prefix, cursor, needsResync } = subscription;
+      const { collection, prefix, cursor, needsResync, isReferred } = subscription;
       subscription.id = ++this.#lastId;
       this.#byId.set(subscription.id, subscription);
       link.send({
@@ -110,6 +124,7 @@ export class Subscriptions {
         collection,
         prefix,
         after: needsResync ? undefined : cursor,
+        isReferred,
       });
       // If the link ends before the answer, starting afresh on the next link would skip the changes in between.
       subscription.cursor ??= version;
@@ -152,6 +167,7 @@ export class Subscriptions {
     const complete = received.findLastIndex((change) => change.version <= version) + 1;
     subscription.incomplete = received.splice(complete);
     subscription.cursor = version;
+    subscription.hasPosition = true;
     this.#starting.delete(subscription);
     subscription.listener.changes(received, version);
   }
@@ -161,6 +177,7 @@ export class Subscriptions {
     if (subscription === undefined) return;
     subscription.incomplete = [];
     subscription.cursor = version;
+    subscription.hasPosition = true;
     this.#starting.delete(subscription);
     subscription.needsResync = false;
     subscription.listener.resync(version);
@@ -172,7 +189,12 @@ export class Subscriptions {
     const error = decodeFailure(outcome);
     if (subscription === undefined || error === undefined) return;
     this.#remove(subscription);
-    subscription.listener.failed(error);
+    const { movedTo, subject } = moveNoticeOf(error) ?? {};
+    if (subject === undefined) return subscription.listener.failed(error);
+    const { hasPosition, needsResync, cursor } = subscription;
+    // One that has not begun starts at the present, unless it has to wait, and might miss this client's next writes.
+    const otherwise = needsResync || movedTo === undefined ? 0 : undefined;
+    subscription.referred(error, hasPosition && !needsResync ? cursor : otherwise);
   }
 
   /** Ends the subscriptions to the collections that `isAffected` selects. */

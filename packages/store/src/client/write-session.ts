@@ -10,8 +10,10 @@ import {
   writesInFlightMax,
 } from "../config.ts";
 import { type FrameFailure, joinParts, splitParts } from "../engine/commands.ts";
+import { decodeFailure, isFailure } from "../engine/requests.ts";
+import { type MoveNotice, moveNoticeOf } from "../spaces/whereabouts.ts";
 import type { KeyspaceLink } from "../wire.ts";
-import { ByteBudget, type PendingRequest, type QueueHost } from "./requests.ts";
+import { ByteBudget, type PendingRequest, type QueueHost, type RoutedWrite } from "./requests.ts";
 
 /** Writes that have their sequence numbers. They keep them however often they are sent. */
 interface PendingFrame {
@@ -25,6 +27,12 @@ interface PendingFrame {
   uncertain: number;
   /** A version from before the first of those transmissions. */
   sentAfterVersion: number;
+}
+
+/** Takes the routed writes that a move holds up. See `Detour`. */
+interface Diversion {
+  holdsUp(write: RoutedWrite): boolean;
+  add(write: RoutedWrite, refusal?: MoveNotice): void;
 }
 
 interface Answer {
@@ -58,10 +66,18 @@ export class WriteSession {
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #pause: Timer | undefined;
   #idle: PromiseWithResolvers<void> | undefined;
+  readonly #detour: Diversion;
+  /** Set while no frame may be formed, until those that are under way have been answered. */
+  #draining: PromiseWithResolvers<void> | undefined;
+  /** See `WriteFrame.placedAfter`. */
+  #placedAfter = 0;
 
-  /** @param nextId - gives ids for transmissions, which are unique among the sessions of the client. */
-  constructor(host: QueueHost, nextId: () => number) {
+  /**
+   * @param nextId - gives ids for transmissions, which are unique among the sessions of the client.
+   */
+  constructor(host: QueueHost, nextId: () => number, detour: Diversion) {
     this.#host = host;
+    this.#detour = detour;
     this.#nextId = nextId;
     this.#session = host.random.bytes(8);
     this.#sending = new OncePerTurn(host.clock, () => this.#send());
@@ -77,7 +93,8 @@ export class WriteSession {
   /** @throws `OVERLOADED` if too many bytes are pending. */
   add(write: PendingRequest): void {
     this.#budget.take(write);
-    if (this.#series !== undefined && write.series === this.#series) this.#waiting.unshift(write);
+    if (this.#series !== undefined && write.routed?.series === this.#series)
+      this.#waiting.unshift(write);
     else this.#waiting.push(write);
     this.#sending.schedule();
   }
@@ -103,6 +120,25 @@ export class WriteSession {
     await this.#idle.promise;
   }
 
+  get isDraining(): boolean {
+    return this.#draining !== undefined;
+  }
+
+  /** Sends no further writes until all that are under way have ended. */
+  drain(): void {
+    if (this.#frames.length > 0) this.#draining ??= Promise.withResolvers();
+  }
+
+  async drained(): Promise<void> {
+    await this.#draining?.promise;
+  }
+
+  /** Passes the unsent writes that the detour holds up to it, in order. */
+  divertWaiting(): void {
+    this.#waiting = this.#waiting.filter((write) => !this.#divertIfHeldUp(write));
+    this.resume();
+  }
+
   /** The link has ended, so every frame has to be sent again. */
   detached(): void {
     for (const frame of this.#frames) frame.id = undefined;
@@ -114,12 +150,16 @@ export class WriteSession {
     this.#failures = 0;
     this.#answeredAtMs = this.#host.waitedMs();
     const outcomes = splitParts(joined);
-    const answers = outcomes.map((outcome): Answer => {
+    const answers: Answer[] = [];
+    for (const outcome of outcomes) {
       const write = frame.writes.shift();
       invariant(write !== undefined, "a data node answers only the writes of the frame");
       this.#budget.give(write);
-      return { write, outcome };
-    });
+      const notice = isFailure(outcome) ? moveNoticeOf(decodeFailure(outcome)) : undefined;
+      if (notice !== undefined) this.drain();
+      if (notice && write.routed) this.#divert(write.routed, notice);
+      else answers.push({ write, outcome });
+    }
     this.#deliver(answers);
     if (frame.writes.length === 0) return this.#finish(frame);
     // The data node keeps the rest, and answers it under the same id.
@@ -185,6 +225,19 @@ export class WriteSession {
     for (const { write, outcome } of answers) write.answered(outcome);
   }
 
+  #divertIfHeldUp(write: PendingRequest): boolean {
+    if (write.routed === undefined || !this.#detour.holdsUp(write.routed)) return false;
+    this.#budget.give(write);
+    this.#divert(write.routed);
+    return true;
+  }
+
+  #divert(write: RoutedWrite, notice?: MoveNotice): void {
+    // The series goes on where this write goes, and the writes to other collections need not wait for that.
+    if (write.series === this.#series) this.#series = undefined;
+    this.#detour.add(write, notice);
+  }
+
   #failWhere(isOver: (write: PendingRequest) => boolean, explain: () => MosaikError): void {
     for (const frame of this.#frames.filter(({ writes }) => writes.some(isOver))) {
       const cause = explain();
@@ -210,6 +263,10 @@ export class WriteSession {
   #finish(frame: PendingFrame): void {
     this.#frames = this.#frames.filter((one) => one !== frame);
     for (const write of frame.writes) this.#budget.give(write);
+    if (this.#frames.length === 0) {
+      this.#draining?.resolve();
+      this.#draining = undefined;
+    }
     this.resume();
   }
 
@@ -230,6 +287,8 @@ export class WriteSession {
 
   /** Moves waiting writes into frames, as far as the window allows. */
   #formFrames(): void {
+    if (this.#draining !== undefined) return;
+    if (this.#frames.length === 0) this.#placedAfter = this.#host.position().version;
     const waiting = this.#waiting;
     let inFlight = this.#frames.reduce((sum, { bytes }) => sum + bytes, 0);
     let at = 0;
@@ -248,11 +307,12 @@ export class WriteSession {
       ) {
         // A large write travels alone, because only then is it sure to fit into an entry of the log.
         if (writes.length > 0 && bytes + write.bytes.byteLength > messageBytesTarget) break;
-        if (this.#series !== undefined && write.series !== this.#series) break;
-        if (write.isHeld?.()) break;
+        if (this.#series !== undefined && write.routed?.series !== this.#series) break;
+        if (this.#divertIfHeldUp(write)) continue;
+        if (write.routed?.isHeld?.()) break;
         if (write.signal?.aborted) this.#budget.give(write);
         else {
-          this.#series = write.series;
+          this.#series = write.routed?.series;
           writes.push(write);
           bytes += write.bytes.byteLength;
         }
@@ -288,10 +348,11 @@ export class WriteSession {
     const settled = this.#settled;
     const writes = joinParts(frame.writes.map(({ bytes }) => bytes));
     const session = this.#session;
+    const placedAfter = this.#placedAfter;
     link.send({
       kind: "write",
       id: frame.id,
-      frame: { session, sequence, settled, sentAfterVersion, epoch, writes },
+      frame: { session, sequence, settled, sentAfterVersion, placedAfter, epoch, writes },
     });
   }
 }

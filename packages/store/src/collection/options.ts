@@ -15,9 +15,11 @@ import type { CollectionKey } from "../encoding/key-format.ts";
 import type { KeySelection } from "../encoding/keys.ts";
 import type { CollectionLimit } from "../engine/operation.ts";
 import type { Lifetime } from "../map/operations.ts";
+import type { SpaceOptions } from "../spaces/names.ts";
+import { checkNoSeparator } from "../spaces/names.ts";
 
 /** The options that every collection with values accepts in its definition. */
-export interface ValueOptions<Value, Input = Value> {
+export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
   /**
    * The schema of the values, from any Standard Schema library. Each node checks what it writes and what it reads, so
    * releases with different schemas can share a collection.
@@ -40,6 +42,7 @@ export const valueOptions: OptionNames<ValueOptions<never>> = {
   schema: true,
   codec: true,
   unknownFields: true,
+  space: true,
 };
 
 /**
@@ -165,6 +168,7 @@ export function checkDefinitionOptions(
 ): void {
   checkDefineArguments(factory, name, options, known);
   checkCollectionName(name);
+  checkNoSeparator("a collection", name);
   const { schema, codec } = options;
   const hasSchema = schema !== undefined;
   checkType(`\`schema\` of "${name}"`, "a schema, such as z.string()", schema, hasSchema);

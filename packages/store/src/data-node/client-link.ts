@@ -9,10 +9,14 @@ import {
   turnLimits,
 } from "../config.ts";
 import type { CommandResult, FrameFailure, Stamp, WriteFrame } from "../engine/commands.ts";
+import { catalogCollection } from "../engine/common-operations.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import type { Reservation } from "../engine/head.ts";
-import type { Requirement } from "../engine/operation.ts";
+import { call, type Requirement } from "../engine/operation.ts";
 import type { Registry } from "../engine/registry.ts";
+import { encodeRead } from "../engine/requests.ts";
+import type { Subject } from "../spaces/names.ts";
+import { findWhereabouts } from "../spaces/whereabouts.ts";
 import {
   type DataNodeStatus,
   type KeyspaceLink,
@@ -69,6 +73,10 @@ export class ClientLink implements FrameSource {
   readonly #fellBehind = (watch: ServedWatch): void => {
     this.#behind.add(watch);
     this.#nextCatchUp.schedule();
+  };
+  readonly #refused = (watch: ServedWatch, error: MosaikError): void => {
+    this.#unwatch(watch.id);
+    this.#notWatched(watch, error);
   };
   /** Answers reads, and lets watches catch up, for as long as it is this peer's turn. */
   readonly #work = (): void => {
@@ -197,7 +205,7 @@ export class ClientLink implements FrameSource {
       const [grant] = requirement.anyOf;
       const isMet = verdicts.get(grant) ?? this.#rights.meets(requirement);
       verdicts.set(grant, isMet);
-      if (!isMet) this.#refuse(watch, requirement);
+      if (!isMet) this.#refused(watch, unmetError(requirement));
     }
   }
 
@@ -219,6 +227,8 @@ export class ClientLink implements FrameSource {
       case "ping":
         this.#wantsStatus = true;
         return this.sendStatus();
+      case "find":
+        return this.#find(message.subject);
       case "what-time":
         if (this.#link.full) return;
         return void this.#link.send({
@@ -229,6 +239,20 @@ export class ClientLink implements FrameSource {
       default:
         return this.#link.close("protocol-violation", `a client does not send "${message.kind}"`);
     }
+  }
+
+  /** Answers from the state that this data node has, if it has any. */
+  #find(subject: Subject): void {
+    const { machine } = this.#server.member;
+    const { epoch, now } = machine.head;
+    const request = encodeRead(call(catalogCollection, findWhereabouts, subject), undefined);
+    const outcome =
+      epoch === 0
+        ? undefined
+        : unlessEngineFails(() => machine.read(request, now, this.#rights.reader));
+    if (outcome !== undefined) this.#link.send({ kind: "found", outcome });
+    // One question for each link leaves a client no way around its turns.
+    this.close();
   }
 
   #followRate(): void {
@@ -425,6 +449,7 @@ export class ClientLink implements FrameSource {
       cursor,
       feed: undefined,
       fellBehind: this.#fellBehind,
+      refused: this.#refused,
     };
     PLANTED: if (globalThis.plantedBug === "resume-skips" && after)
       watch.cursor = Math.max(after, version);
@@ -433,7 +458,7 @@ export class ClientLink implements FrameSource {
     load.watchBytes += sizeOf(watch) + bookkeepingBytes;
     this.#starting.add(watch);
     try {
-      if (cursor > version) {
+      if (cursor > version || request.isReferred) {
         // The client may come from a data node that is ahead of this node. Only the barrier
         // distinguishes that from an invalid version.
         if (!(await this.#barrier())) return this.close();
@@ -442,7 +467,7 @@ export class ClientLink implements FrameSource {
       while (requirement !== undefined && !this.#rights.meets(requirement)) {
         const { pending } = this.#rights;
         if (this.#watches.get(id) !== watch) return;
-        if (pending === undefined) return this.#refuse(watch, requirement);
+        if (pending === undefined) return this.#refused(watch, unmetError(requirement));
         await pending;
       }
     } finally {
@@ -451,14 +476,9 @@ export class ClientLink implements FrameSource {
     if (this.#watches.get(id) !== watch) return;
     // A watch from the present version has nothing to search the change log for, so it need not wait for its turn.
     if (cursor === this.#server.member.machine.head.version) this.#server.watches.catchUp(watch);
-    if (watch.feed !== undefined) return;
+    if (watch.feed !== undefined || this.#watches.get(id) !== watch) return;
     this.#behind.add(watch);
     this.#work();
-  }
-
-  #refuse(watch: ServedWatch, requirement: Requirement): void {
-    this.#unwatch(watch.id);
-    this.#notWatched(watch, unmetError(requirement));
   }
 
   #notWatched({ id, collection }: Pick<WatchRequest, "id" | "collection">, error: unknown): void {

@@ -1,9 +1,10 @@
-import type { PeerId } from "@mosaik/primitives";
+import type { MosaikError, PeerId } from "@mosaik/primitives";
 import { messageBytesTarget, peerLimits } from "../config.ts";
 import { changeBytes, type LoggedChange } from "../engine/change-log.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
 import type { CollectionRef, Requirement } from "../engine/operation.ts";
 import type { Key } from "../engine/table.ts";
+import { subjectOf } from "../spaces/names.ts";
 import { type Change, encodeChanges, type KeyspaceLink } from "../wire.ts";
 
 /** One client's watch of the keys of a collection that begin with a prefix. */
@@ -23,6 +24,8 @@ export interface ServedWatch {
   feed: Feed | undefined;
   /** Called when it has left its feed, and has to catch up. */
   readonly fellBehind: (watch: ServedWatch) => void;
+  /** Called when it has to end, because this space no longer serves its collection. */
+  readonly refused: (watch: ServedWatch, error: MosaikError) => void;
 }
 
 /** The up-to-date watches of the same keys. Their changes are collected and encoded once for all of them. */
@@ -115,6 +118,7 @@ export class Watches {
     const from = this.#sentVersion;
     this.#sentVersion = head.version;
     if (this.#feeds.size === 0 || from === head.version) return;
+    if (head.pastMoves.changedAt > from) this.#followMoves(from);
     if (!store.log.covers(from)) {
       for (const watch of this.#watchesInFeeds()) this.#resync(watch);
       return;
@@ -165,11 +169,25 @@ export class Watches {
    */
   catchUp(watch: ServedWatch): void {
     this.flush();
-    const { link, id, cursor } = watch;
+    const { link, id } = watch;
+    const { moves } = this.#machine;
+    const subject = subjectOf(watch.collection);
+    const { movedTo, frozenAt, movedAt } = moves.placeOf(subject);
+    const refusal = moves.refusal(subject, "read");
+    // A watch that has seen all changes before the freeze goes on at the target without a gap.
+    if (refusal === undefined && watch.cursor >= frozenAt)
+      watch.cursor = Math.max(watch.cursor, movedAt);
+    const { cursor } = watch;
     const { log } = this.#machine.store;
     let { prefix } = watch;
     PLANTED: if (globalThis.plantedBug === "catch-up-unfiltered") prefix = "";
-    if (!log.covers(cursor) || cursor > this.#sentVersion) this.#resync(watch);
+    const isCovered = log.covers(cursor) && cursor <= this.#sentVersion;
+    if (refusal !== undefined) {
+      if (isCovered && movedTo !== undefined && cursor < movedAt)
+        this.#sendLastChanges(watch, Math.max(cursor, frozenAt));
+      return watch.refused(watch, refusal);
+    }
+    if (!isCovered || cursor < movedAt) this.#resync(watch);
     else {
       for (const { isWhole, ...part } of inMessages(
         changesFor(watch, log.after(cursor, watch.collection.name, prefix)),
@@ -194,6 +212,30 @@ export class Watches {
     const feeds = this.#feeds.get(feedKey(collection));
     feeds?.delete(prefix);
     if (feeds?.isEmpty) this.#feeds.delete(feedKey(collection));
+  }
+
+  /** Takes the watches out of their feeds whose collections have left, have arrived, or are arriving. */
+  #followMoves(from: number): void {
+    const { moves } = this.#machine;
+    for (const watch of [...this.#watchesInFeeds()]) {
+      const { collection } = watch;
+      if (moves.placeOf(subjectOf(collection)).movedAt <= from && !moves.isHidden(collection.name))
+        continue;
+      this.remove(watch);
+      watch.cursor = from;
+      watch.fellBehind(watch);
+    }
+  }
+
+  /** Sends what had changed before a collection was frozen. If the link fills up, the target reports a gap instead. */
+  #sendLastChanges(watch: ServedWatch, upTo: number): void {
+    const { link, id, cursor, collection, prefix } = watch;
+    const logged = this.#machine.store.log.after(cursor, collection.name, prefix);
+    const changes = [...changesFor(watch, logged)].filter(({ version }) => version < upTo);
+    for (const { isWhole, ...part } of inMessages(changes, cursor, upTo)) {
+      link.send({ kind: "changes", id, ...part });
+      if (isWhole && link.full) return;
+    }
   }
 
   #add(watch: ServedWatch): void {

@@ -2,8 +2,9 @@ import { defineSection, type Section } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { flowsMax } from "../config.ts";
 
-/** The state of a node as a client of the key space. */
-export interface ClientReport {
+/** The state of a node as a client of one key space. */
+export interface SpaceClientReport {
+  readonly space: string;
   /**
    * - `unused`: it has never needed the shared data.
    * - `served`: a data node answered when it last needed one.
@@ -15,6 +16,12 @@ export interface ClientReport {
   readonly reason?: string | undefined;
   /** The peer id of the data node that it sends its requests to, while it has a link to one. */
   readonly dataNode?: string | undefined;
+}
+
+/** The state of a node as a client of the shared data. If it uses several spaces, the worst state stands for all. */
+export interface ClientReport extends Omit<SpaceClientReport, "space"> {
+  /** The state in each space that it has used, if there is any besides the default space. */
+  readonly spaces?: readonly SpaceClientReport[] | undefined;
   /** The requests that were carried out since the node started. */
   readonly reads: number;
   readonly writes: number;
@@ -36,14 +43,20 @@ export interface ClientFlow {
 }
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const stateFields = {
+  state: v.picklist(["unused", "served", "waiting", "data-lost"]),
+  reason: v.optional(v.string()),
+  dataNode: v.optional(v.string()),
+};
 
 /** The diagnostics section that every client of the key space has. */
 export const ClientSection: Section<ClientReport> = defineSection("keyspace.client", {
   version: 1,
   value: v.object({
-    state: v.picklist(["unused", "served", "waiting", "data-lost"]),
-    reason: v.optional(v.string()),
-    dataNode: v.optional(v.string()),
+    ...stateFields,
+    spaces: v.optional(
+      v.pipe(v.array(v.object({ space: v.string(), ...stateFields })), v.readonly()),
+    ),
     reads: count,
     writes: count,
     flows: v.pipe(

@@ -7,6 +7,7 @@ import {
   queueUnservedMs,
   retentionUsedWarning,
 } from "../config.ts";
+import { Budget } from "../engine/budget.ts";
 import { isEngineFailure, unlessEngineFails } from "../engine/engine.ts";
 import type { KeyspaceMachine } from "../engine/machine.ts";
 import type { CollectionRef } from "../engine/operation.ts";
@@ -97,7 +98,10 @@ export class QueueSurvey implements Disposable {
       now: this.#node.status().now,
       table: (ref: CollectionRef) => machine.view(ref),
     };
-    const page = machine.store.catalog.list({ start, limit: limit + 1, onlyQueuesAndLogs: true });
+    const page = machine.store.list(
+      { start, limit: limit + 1, onlyQueuesAndLogs: true },
+      new Budget(),
+    );
     const collections = page.slice(0, limit).map((collection) => {
       try {
         return reportOf(collection, context);

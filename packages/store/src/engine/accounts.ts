@@ -45,6 +45,12 @@ export class Accounts {
     return entry ? layout.decode(balanceLayout, entry.value) : { records: 0, recordBytes: 0 };
   }
 
+  /** The peer that a record is charged to, if any. */
+  payerOf(engineKey: Key): string | undefined {
+    const entry = this.isEmpty ? undefined : this.#engine.get(enginePrefixes.charges + engineKey);
+    return entry && layout.decode(chargeLayout, entry.value).peer;
+  }
+
   /** Replaces or removes the charge for a record, and returns by how much the number of charges has grown. */
   set(engineKey: Key, charge: Charge | undefined): number {
     if (charge === undefined && this.isEmpty) return 0;

@@ -11,7 +11,7 @@ import {
   isQueueOrLog,
   type StoredCollection,
 } from "./stored-collection.ts";
-import { counterKey, type Key, readCounter, readKey } from "./table.ts";
+import { counterKey, type Key, prefixRange, readCounter, readKey } from "./table.ts";
 
 /** The numbers that describe the whole catalog. They are kept up to date, so that nobody has to walk through it. */
 interface CatalogTotals {
@@ -28,6 +28,8 @@ interface CatalogTotals {
   garbage: number;
   untidyCaches: number;
   charges: number;
+  /** The key of the index of expiries before which there are only entries whose timers wait for a move. */
+  timersFrom: Key;
 }
 
 /** The part of the catalog that is not in the engine. Its size does not depend on the data. */
@@ -50,6 +52,7 @@ const recordLayout = layout.struct({
     layout.struct({ id: layout.uint(), missingFrom: layout.optional(keyLayout) }),
   ),
   isUntidy: layout.flag,
+  ties: layout.list(layout.text()),
 });
 
 /**
@@ -70,6 +73,7 @@ export class CollectionCatalog {
     garbage: 0,
     untidyCaches: 0,
     charges: 0,
+    timersFrom: "",
   };
   readonly #engine: Engine;
   /** mosaik's own few collections stay in memory, because the quota needs their sizes even if the engine has failed. */
@@ -89,7 +93,7 @@ export class CollectionCatalog {
     if (cached !== undefined) return cached;
     if (isOwn(name)) return this.#own.get(name);
     if (name.length > collectionNameMax) return undefined;
-    const entry = this.#engine.get(enginePrefixes.collections + nameKey(name));
+    const entry = this.#engine.get(enginePrefixes.collections + textKey(name));
     if (entry === undefined) return undefined;
     const collection = decodeRecord(name, entry.value);
     if (this.#peeked.size >= cachedCollectionsMax) this.#peeked.clear();
@@ -115,15 +119,27 @@ export class CollectionCatalog {
   }
 
   /** A page of the application's collections, sorted by name. */
-  list({ start = "", limit, onlyQueuesAndLogs }: CatalogQuery): CollectionInfo[] {
+  list(
+    { start = "", limit, onlyQueuesAndLogs }: CatalogQuery,
+    isHidden: (name: string) => boolean,
+  ): CollectionInfo[] {
     const page: CollectionInfo[] = [];
     const prefix = onlyQueuesAndLogs ? enginePrefixes.queues : enginePrefixes.collections;
-    for (const [key] of this.#engine.scan({ start: nameKey(start) }, prefix)) {
+    for (const [key] of this.#engine.scan({ start: textKey(start) }, prefix)) {
       const collection = this.peek(nameOf(key));
       invariant(collection !== undefined, "the catalog lists stored collections");
+      if (isHidden(collection.name)) continue;
       if (page.push(infoOf(collection)) >= limit) break;
     }
     return page;
+  }
+
+  /** The names that begin with a text, up to a number. */
+  namesFrom(prefix: string, limit: number): string[] {
+    const names: string[] = [];
+    for (const [key] of this.#engine.scan(prefixRange(textKey(prefix)), enginePrefixes.collections))
+      if (names.push(nameOf(key)) >= limit) break;
+    return names;
   }
 
   /** Adds a collection whose name is free. Its record is then open. */
@@ -137,7 +153,7 @@ export class CollectionCatalog {
       this.#save(collection);
     }
     if (isQueueOrLog(collection))
-      this.#engine.set(enginePrefixes.queues + nameKey(name), indexMark);
+      this.#engine.set(enginePrefixes.queues + textKey(name), indexMark);
     this.reviewCache(collection);
   }
 
@@ -149,8 +165,8 @@ export class CollectionCatalog {
     this.#own.delete(name);
     this.#opened.delete(name);
     this.#engine.delete(enginePrefixes.names + collection.prefix);
-    this.#engine.delete(enginePrefixes.collections + nameKey(name));
-    if (isQueueOrLog(collection)) this.#engine.delete(enginePrefixes.queues + nameKey(name));
+    this.#engine.delete(enginePrefixes.collections + textKey(name));
+    if (isQueueOrLog(collection)) this.#engine.delete(enginePrefixes.queues + textKey(name));
   }
 
   /** Whether a record that the current command has opened is still in the catalog. */
@@ -215,7 +231,7 @@ export class CollectionCatalog {
 
   #save(collection: StoredCollection): void {
     const record = indexEntry(layout.encode(recordLayout, collection));
-    this.#engine.set(enginePrefixes.collections + nameKey(collection.name), record);
+    this.#engine.set(enginePrefixes.collections + textKey(collection.name), record);
   }
 
   #count(collection: StoredCollection, sign: 1 | -1): void {
@@ -248,7 +264,8 @@ function isOwn(name: string): boolean {
   return name.startsWith(reservedPrefix);
 }
 
-function nameKey(name: string): Key {
+/** The bytes of a name in UTF-8, as a key. */
+export function textKey(name: string): Key {
   const bytes = encodeUtf8(name);
   return readKey(bytes, 0, bytes.length);
 }

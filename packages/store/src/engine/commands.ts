@@ -39,6 +39,11 @@ export interface WriteFrame {
   readonly settled: number;
   /** A version from before the client first sent any write whose outcome it still does not know. */
   readonly sentAfterVersion: number;
+  /**
+   * A version that the client knew when it last had no frame under way. A collection that was frozen at some time after
+   * that refuses these writes, because it may have refused earlier ones, which they must not overtake.
+   */
+  readonly placedAfter: number;
   /** The epoch that the frame is meant for. It has no effect in another epoch. */
   readonly epoch: number;
   /** The joined writes, each of which is atomic by itself. */
@@ -52,6 +57,7 @@ export const frameLayout: Layout<WriteFrame> = layout.struct({
   sequence: layout.uint(1, Number.MAX_SAFE_INTEGER - frameWritesMax),
   settled: layout.uint(),
   sentAfterVersion: layout.uint64,
+  placedAfter: layout.uint64,
   epoch: layout.uint64,
   writes: partsLayout,
 });

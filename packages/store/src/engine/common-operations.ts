@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
+import { findWhereabouts } from "../spaces/whereabouts.ts";
 import { checkReads, fetchEntries } from "../transaction/operations.ts";
 import { endReservation, reserveKeys } from "../transaction/reservation-operations.ts";
 import {
@@ -162,6 +163,7 @@ export const lookUpCollection: ReadOperation<string, CollectionRef | undefined> 
   input: layout.text(collectionNameMax),
   output: layout.optional(collectionLayout),
   run: (_table, name, context) => {
+    context.checkPlace({ sort: "collection", name });
     const [first] = context.collections({ start: name, limit: 1 });
     return first?.name === name ? first : undefined;
   },
@@ -187,5 +189,5 @@ export const catalogCollection: CollectionRef = {
 export const catalogKind: Kind = {
   name: "catalog",
   ownCollections: [catalogCollection],
-  operations: [readCatalog, lookUpCollection, probe, reserveKeys, endReservation],
+  operations: [readCatalog, lookUpCollection, findWhereabouts, probe, reserveKeys, endReservation],
 };

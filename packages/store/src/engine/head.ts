@@ -1,3 +1,4 @@
+import type { Move, PastMoves } from "../spaces/move.ts";
 import type { KeySpan } from "../transaction/range-set.ts";
 
 /** How much one data node can hold, as it has told the others through the log. */
@@ -61,4 +62,7 @@ export interface Head {
   graceUntil: number;
   quota: QuotaState;
   reservations: ReservationState;
+  /** The move in which this space is taking part. */
+  move: Move | null;
+  pastMoves: PastMoves;
 }

@@ -18,6 +18,8 @@ export const enginePrefixes = {
   charges: counterKey(6),
   /** A peer id, with the sum of its charges as the value. */
   balances: counterKey(7),
+  /** The unit of something that has been moved, with its `Place` as the value. */
+  places: counterKey(8),
 } as const;
 
 /** The highest id that is set aside for indexes. */

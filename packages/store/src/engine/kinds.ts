@@ -6,6 +6,7 @@ import { holderKind, leaseKind } from "../lock/ending-operations.ts";
 import { lockKind } from "../lock/operations.ts";
 import { cellKind, mapKind, onceKind, setKind } from "../map/operations.ts";
 import { priorityQueueKind } from "../priority-queue/operations.ts";
+import { moveKind } from "../spaces/copy-operations.ts";
 import { toolsKind } from "../tools/operations.ts";
 import { catalogKind } from "./common-operations.ts";
 import type { Kind } from "./operation.ts";
@@ -22,6 +23,7 @@ export const builtInKinds: readonly Kind[] = [
   lockKind,
   scheduleKind,
   toolsKind,
+  moveKind,
   // the application's
   mapKind,
   setKind,

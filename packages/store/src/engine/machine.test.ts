@@ -88,6 +88,7 @@ class Subject {
       sequence,
       settled: sequence - 1,
       sentAfterVersion,
+      placedAfter: sentAfterVersion,
       epoch,
       writes: joinParts(encoded),
     };
@@ -162,7 +163,7 @@ describe("the state machine of the key space", () => {
   test("undoes every call of a write that is refused, including a clear and a new collection", () => {
     const subject = new Subject();
     subject.write(put("nail", 1, 500));
-    const before = subject.machine.store.catalog.list({ limit: 10 });
+    const before = subject.machine.store.list({ limit: 10 });
     const wrongKind = call({ ...prices, kind: "map" }, countEntries, null);
     const calls = [
       put("nail", 2),
@@ -172,7 +173,7 @@ describe("the state machine of the key space", () => {
     ];
     expect(subject.write(...calls, wrongKind)).toEqual(["INCOMPATIBLE"]);
     expect(subject.content()).toEqual([["nail", 1]]);
-    expect(subject.machine.store.catalog.list({ limit: 10 })).toEqual(before);
+    expect(subject.machine.store.list({ limit: 10 })).toEqual(before);
     expect(subject.machine.store.nextExpiry).toBe(1_500);
     expect(subject.machine.store.totals).toEqual([1, 1, 5]);
     expect(subject.write(...calls)).toEqual(["ok"]);
@@ -290,9 +291,7 @@ describe("the state machine of the key space", () => {
     subject.write(...Array.from({ length: 1_500 }, (_, at) => put(`key ${at}`, 1, 100)));
     subject.now += 100;
     subject.tick();
-    expect(subject.machine.store.catalog.list({ limit: 10 })).toMatchObject([
-      { entries: 1_500 - 512 },
-    ]);
+    expect(subject.machine.store.list({ limit: 10 })).toMatchObject([{ entries: 1_500 - 512 }]);
     expect(subject.read(call(prices, countEntries, null)).output).toBe(0);
     expect(subject.content()).toEqual([]);
   });
@@ -390,7 +389,7 @@ describe("the state machine of the key space", () => {
     }
     for (const subject of [warm, cold]) {
       const { store } = subject.machine;
-      const sizes = () => store.catalog.list({ limit: count }).map(({ entries }) => entries);
+      const sizes = () => store.list({ limit: count }).map(({ entries }) => entries);
       expect(sizes()).toEqual(carts.map(() => 2));
       subject.now += 100;
       while (store.nextExpiry <= subject.now) subject.tick();

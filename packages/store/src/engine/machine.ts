@@ -10,9 +10,13 @@ import {
   costs,
   frameOutcomeBytesMax,
   leaseMsDefault,
+  reservedPrefix,
   resultBytesMax,
 } from "../config.ts";
 import { withholdLock } from "../lock/operations.ts";
+import { noPastMoves } from "../spaces/move.ts";
+import { Moves, type WithMoves } from "../spaces/moves.ts";
+import type { Subject } from "../spaces/names.ts";
 import { checkReads } from "../transaction/operations.ts";
 import { allKeys, spanOf } from "../transaction/range-set.ts";
 import { encodeData } from "../wire.ts";
@@ -36,9 +40,9 @@ import {
   type CatalogQuery,
   type CollectionRef,
   inCollection,
+  type ReadContext,
   type Requirement,
   type WriteContext,
-  type WriteLimits,
 } from "./operation.ts";
 import { noQuota, Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
@@ -58,7 +62,7 @@ import { readChunk, writeChunks, writeLeadingChunks } from "./snapshot.ts";
 import { type DueEntry, Store } from "./store.ts";
 import type { ReadonlyTable } from "./table.ts";
 import { TableView } from "./tables.ts";
-import { Write, type WriteTarget } from "./write.ts";
+import { Write, type WriteOrigin, type WriteTarget } from "./write.ts";
 
 /** The client of a read. */
 export interface Reader {
@@ -101,6 +105,7 @@ const noOutcomes: CommandResult = { outcomes: new Uint8Array(), cost: 0 };
  * 4. A failure of the engine is thrown, and is never the outcome of a write or a read.
  * 5. An entry of the log begins no write once its budget is spent, except for its first write.
  * 6. A write that would change a reserved key is undone and ends its frame. Its data node proposes it again later.
+ * 7. Nothing changes a collection that a move has frozen, and nothing reads one that has left or is still arriving.
  */
 export class KeyspaceMachine
   implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
@@ -108,6 +113,7 @@ export class KeyspaceMachine
   readonly store: Store;
   readonly quota: Quota;
   readonly reservations: Reservations;
+  readonly moves: Moves;
   readonly #engine: Engine;
   readonly #registry: Registry;
   readonly #host: MachineHost;
@@ -121,6 +127,8 @@ export class KeyspaceMachine
     graceUntil: 0,
     quota: noQuota,
     reservations: noReservations,
+    move: null,
+    pastMoves: noPastMoves,
   };
   readonly #target: WriteTarget;
   /** The wall-clock time in the stamp of the command that is being applied. */
@@ -131,14 +139,18 @@ export class KeyspaceMachine
   #readBudget = new Budget();
 
   constructor(engine: Engine, registry: Registry, host: MachineHost) {
-    this.store = new Store(engine);
+    this.store = new Store(engine, {
+      isStill: (name) => this.moves.isStill(name),
+      isHidden: (name) => this.moves.isHidden(name),
+    });
     this.quota = new Quota(this.store, this.#head);
     this.reservations = new Reservations(this.#head, this.store.budget);
+    this.moves = new Moves(engine, this.store, this.quota, this.#head);
     this.#engine = engine;
     this.#registry = registry;
     this.#host = host;
-    const { store, quota, reservations } = this;
-    this.#target = { store, quota, reservations, head: this.#head, registry };
+    const { store, quota, reservations, moves } = this;
+    this.#target = { store, quota, reservations, moves, head: this.#head, registry };
   }
 
   /** The cost of the last {@link read}, in the units of budgets. */
@@ -250,22 +262,37 @@ export class KeyspaceMachine
       if (operation.access !== "read")
         throw new MosaikError("INVALID_VALUE", `${operation.name} is a write`);
       const point = askedPoint ?? { version, committedAt: now, readAt: Math.max(now, readAt) };
-      if (point.version > version) throw outdated();
+      // A point from the space that a collection has moved to may lie ahead, and the client must be referred there.
+      if (point.version > version)
+        throw (
+          this.moves.refusal({ sort: "collection", name: collection.name }, "read") ?? outdated()
+        );
+      const { moves } = this;
+      const checkPlace = (subject: Subject): void => {
+        const refusal = moves.refusal(subject, "read");
+        if (refusal !== undefined) throw refusal;
+        if (point.version < moves.placeOf(subject).movedAt) throw outdated();
+      };
       const table = (ref: CollectionRef): TableView => {
+        if (!ref.name.startsWith(reservedPrefix))
+          checkPlace({ sort: "collection", name: ref.name });
         const view = new TableView(this.store, ref, point, budget);
         tables.push(view);
         return view;
       };
-      const context = {
+      const context: ReadContext & WithMoves = {
+        moves,
+        checkPlace,
+        whereabouts: (subject) => moves.whereabouts(subject, context),
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
         collections: (query: CatalogQuery) => this.store.list(query, budget),
-        has: (ref: CollectionRef) => this.store.has(ref),
+        has: (ref: CollectionRef) => this.store.has(ref) && !moves.isHidden(ref.name),
         table,
       };
       const output = operation.run(table(collection), input, context, collection);
-      if (isBlocked()) return undefined;
+      if (isBlocked()) return this.#whenBlocked(collection);
       if (!tables.some(({ hasReadExpired }) => hasReadExpired)) {
         const outcome = encodeReadOutcome(operation, point, output);
         budget.add(costOfBytes(outcome.length));
@@ -276,9 +303,16 @@ export class KeyspaceMachine
       if (askedPoint !== undefined && now >= readAt) throw outdated();
       return undefined;
     } catch (error) {
-      if (isBlocked()) return undefined;
+      if (isBlocked()) return this.#whenBlocked(collection);
       return encodeFailure(this.#refusal(error, collection));
     }
+  }
+
+  /** No tick removes the expired entries of a frozen collection, so its client has to wait for the move. */
+  #whenBlocked(collection: CollectionRef | undefined): Uint8Array | undefined {
+    const refusal =
+      collection && this.moves.refusal({ sort: "collection", name: collection.name }, "write");
+    return refusal && encodeFailure(refusal);
   }
 
   /** Whether any client has ever sent a write. A session is forgotten only to make room for another. */
@@ -394,7 +428,8 @@ export class KeyspaceMachine
   }
 
   /** Removes an expired entry, and returns whether its kind has acted on that. */
-  #expire({ collectionId, key, engineKey }: DueEntry): boolean {
+  #expire(due: DueEntry): boolean {
+    const { collectionId, key, engineKey } = due;
     const { store } = this;
     const collection = store.catalog.openById(collectionId);
     if (collection === undefined) {
@@ -402,6 +437,10 @@ export class KeyspaceMachine
       return false;
     }
     const { name, kind, codec } = collection;
+    if (this.moves.isStill(name)) {
+      store.skipTimer(due);
+      return false;
+    }
     const ref = { name, kind, codec };
     const { expired: onTimer, isTimer } = this.#registry.kindOf(ref);
     const expired = isTimer?.(key) === false ? undefined : onTimer;
@@ -449,6 +488,7 @@ export class KeyspaceMachine
     if (verdict === "stale") return "forgotten";
     if (verdict === "duplicate") return { outcomes: this.#answerAgain(session, frame) };
     const writes = new ByteReader(frame.writes);
+    const origin = { limits, placedAfter: frame.placedAfter };
     let count = 0;
     let heldUpBy: number | undefined;
     const outcomes = writeBytes((writer) => {
@@ -462,7 +502,7 @@ export class KeyspaceMachine
           writer.bytes(refusal[1]);
           continue;
         }
-        const context = this.#context(peer, !withoutOutput?.includes(count), limits);
+        const context = this.#context(peer, !withoutOutput?.includes(count), origin);
         const result = this.#applyWrite(write, context, writer);
         if (typeof result === "string") continue;
         heldUpBy = result.token;
@@ -499,7 +539,7 @@ export class KeyspaceMachine
    */
   #applyWrite(
     bytes: Uint8Array,
-    context: WriteContext,
+    context: Write,
     outcomes: ByteWriter,
   ): "applied" | "refused" | Reservation {
     let collection: CollectionRef | undefined;
@@ -538,7 +578,9 @@ export class KeyspaceMachine
       budget.isEnforced = false;
     }
     const inTheWay =
-      this.reservations.isEmpty || !isOfClient ? undefined : this.#reservationsInTheWay();
+      this.reservations.isEmpty || !isOfClient || context.isOfMove
+        ? undefined
+        : this.#reservationsInTheWay();
     if (inTheWay?.[0] !== undefined) {
       this.store.rollback();
       outcomes.truncate(mark);
@@ -553,6 +595,7 @@ export class KeyspaceMachine
       return inTheWay[0];
     }
     outcomes.endBytes(mark);
+    if (context.used.length > 1 && isOfClient) this.moves.tie(context.used);
     this.#host.changed(this, this.store.commit(context.payer?.peer));
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
     return "applied";
@@ -582,13 +625,14 @@ export class KeyspaceMachine
   }
 
   /** The context of the next write, which gets the next version. */
-  #context(peer: string, mayRead = true, limits?: WriteLimits): WriteContext {
-    return new Write(this.#target, ++this.#head.version, this.#wallMs, peer, mayRead, limits);
+  #context(peer: string, mayRead = true, origin: WriteOrigin = {}): Write {
+    return new Write(this.#target, ++this.#head.version, this.#wallMs, peer, mayRead, origin);
   }
 
   /** The error that a client gets for what an operation threw. Its text is the same on every data node. */
   #refusal(error: unknown, collection: CollectionRef | undefined): MosaikError {
     if (isEngineFailure(error)) throw error;
+    if (isMosaikError(error, "UNAVAILABLE", "moving")) return error; // it names its subject
     if (isMosaikError(error)) return inCollection(collection, error);
     this.#host.failed(error);
     const message =

@@ -1,12 +1,12 @@
 import { MosaikError } from "@mosaik/primitives";
 import { type Layout, LayoutError, layout } from "@mosaik/primitives/binary";
 import type { Grant, TicketLimits } from "@mosaik/transport";
+import type { Placed, Subject, Whereabouts } from "../spaces/names.ts";
 import type { CollectionKeys } from "./head.ts";
 import type { Entry, Key, Range, ReadonlyTable, Table } from "./table.ts";
 
 /** Names a collection, and says what its user expects to find there. */
-export interface CollectionRef {
-  readonly name: string;
+export interface CollectionRef extends Placed {
   /** The name of its {@link Kind}, such as `map`. */
   readonly kind: string;
   /** The id of the codec of its values. Data nodes only compare it. */
@@ -16,8 +16,6 @@ export interface CollectionRef {
    * current limit.
    */
   readonly limit?: CollectionLimit | undefined;
-  /** The space in which a client looks for it first. Default: `"default"`. Data nodes never see it. */
-  readonly space?: string | undefined;
 }
 
 /** The size limit of one collection. If neither `entries` nor `bytes` is set, there is no limit. */
@@ -79,8 +77,17 @@ export interface ReadContext {
   readonly peer: string;
   /** A page of the application's collections, sorted by name. */
   collections(query: CatalogQuery): readonly CollectionInfo[];
-  /** Whether a collection is in the catalog. */
+  /** Whether a collection is in the catalog, and this request could use it. */
   has(collection: CollectionRef): boolean;
+  /** Where a subject is, as far as this space knows. */
+  whereabouts(subject: Subject): Whereabouts;
+  /**
+   * Refuses the request if a subject has been moved, or is being moved. `table` does that for its collection, so only
+   * operations on mosaik's own collections call it.
+   *
+   * @param use - `lease` if the request is for a new lease, which a move stops earlier than it stops writes.
+   */
+  checkPlace(subject: Subject, use?: "lease"): void;
   /** The table of another collection. The needs of the operation must cover whatever it reveals of that table. */
   table(collection: CollectionRef): ReadonlyTable;
 }
@@ -256,6 +263,8 @@ export interface Call<Output = unknown> {
   readonly collection: CollectionRef;
   readonly operation: Operation<unknown, Output>;
   readonly input: unknown;
+  /** Another collection that the operation changes, and which must therefore be in the same space. */
+  readonly alongside?: CollectionRef | undefined;
 }
 
 /** Creates a call, and checks the type of its input. */

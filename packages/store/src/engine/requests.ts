@@ -210,6 +210,11 @@ export function encodeFailure({ code, message, detail, data }: MosaikError): Uin
   return writeBytes((writer) => errorLayout.write(writer.u8(0), error));
 }
 
+/** Whether the request of an outcome was refused. */
+export function isFailure(outcome: Uint8Array): boolean {
+  return outcome[0] === 0;
+}
+
 /** The error in an outcome, or `undefined` if its request has succeeded. */
 export function decodeFailure(bytes: Uint8Array): MosaikError | undefined {
   const reader = new ByteReader(bytes);

@@ -56,6 +56,13 @@ export interface DueEntry {
   readonly expiresAt: number;
 }
 
+/** Which collections a move has frozen, and which of those belong to another space. See `Moves`. */
+interface MovingCollections {
+  isStill(name: string): boolean;
+  isHidden(name: string): boolean;
+}
+
+const noMoves: MovingCollections = { isStill: () => false, isHidden: () => false };
 const expiryPrefix = enginePrefixes.expiries;
 
 /**
@@ -74,13 +81,15 @@ export class Store {
   readonly budget: Budget = new Budget();
   readonly accounts: Accounts;
   readonly #engine: Engine;
+  readonly #moves: MovingCollections;
   #work = 0;
   /** The changes of the current write, in order. */
   #changes: (LoggedChange | CatalogChange)[] = [];
   /** The earliest time in the index of expiries; `undefined` if it has to be looked up again. */
   #nextExpiry: number | undefined;
 
-  constructor(engine: Engine) {
+  constructor(engine: Engine, moves: MovingCollections = noMoves) {
+    this.#moves = moves;
     this.catalog = new CollectionCatalog(engine);
     this.accounts = new Accounts(engine, this.catalog.totals, this.budget);
     this.#engine = engine;
@@ -89,7 +98,7 @@ export class Store {
   /** The earliest time at which an entry expires; infinite if none does. */
   get nextExpiry(): number {
     if (this.#nextExpiry === undefined) {
-      const [first] = this.#engine.scan({}, expiryPrefix);
+      const [first] = this.#engine.scan({ start: this.catalog.totals.timersFrom }, expiryPrefix);
       this.#nextExpiry = first ? readCounter(first[0]) : Number.POSITIVE_INFINITY;
     }
     return this.#nextExpiry;
@@ -140,7 +149,7 @@ export class Store {
 
   /** A page of the application's collections, for the request that has this budget. */
   list(query: CatalogQuery, budget: Budget = this.budget): CollectionInfo[] {
-    const page = this.catalog.list(query);
+    const page = this.catalog.list(query, (name) => this.#moves.isHidden(name));
     budget.charge(costs.lookup + page.length * costs.collection);
     return page;
   }
@@ -338,15 +347,56 @@ export class Store {
     }
   }
 
-  /** The entries that have expired at a time but are still stored, in the order of their expiry. */
-  *due(now: number): Generator<DueEntry> {
-    if (this.nextExpiry > now) return;
-    for (const [indexKey] of this.#engine.scan({ end: counterKey(now + 1) }, expiryPrefix)) {
+  /**
+   * The entries that have expired at a time but are still stored, in the order of their expiry. Those that
+   * {@link skipTimer} has passed are left out, unless the caller wants those of a `collection` that a move has frozen.
+   */
+  *due(now: number, collection?: string): Generator<DueEntry> {
+    const isStill = collection !== undefined && this.#moves.isStill(collection);
+    if (!isStill && this.nextExpiry > now) return;
+    const start = isStill ? "" : this.catalog.totals.timersFrom;
+    for (const [indexKey] of this.#engine.scan({ start, end: counterKey(now + 1) }, expiryPrefix)) {
       const engineKey = indexKey.slice(counterKeyBytes);
       const collectionId = readCounter(engineKey);
       const expiresAt = readCounter(indexKey);
       yield { collectionId, key: engineKey.slice(counterKeyBytes), engineKey, expiresAt };
     }
+  }
+
+  /** Leaves the first due entry as it is, because a move has frozen it, and goes on with the next. */
+  skipTimer({ expiresAt, engineKey }: DueEntry): void {
+    this.#work++;
+    this.#setTimersFrom(keyAfter(counterKey(expiresAt) + engineKey));
+  }
+
+  /** Makes the entries due again that {@link skipTimer} has passed. */
+  rewindTimers(): void {
+    this.#setTimersFrom("");
+  }
+
+  #setTimersFrom(indexKey: Key): void {
+    this.catalog.totals.timersFrom = indexKey;
+    this.#nextExpiry = undefined;
+  }
+
+  /** Stores an entry that arrives from another space. Nobody can see it yet, so it is neither logged nor ever undone. */
+  adopt(collection: StoredCollection, key: Key, entry: Entry, payer: string | undefined): void {
+    const { timersFrom } = this.catalog.totals;
+    const before = this.#replace(collection, key, entry);
+    // Its timer has to wait like the others of its collection.
+    if (this.catalog.totals.timersFrom !== timersFrom) this.#setTimersFrom(timersFrom);
+    const change = { kind: "put", version: entry.version, key, entry } as const;
+    if (payer !== undefined) this.#account({ collection, change, before }, payer);
+  }
+
+  /** Counts the record of a collection that arrives from another space against the quota of a peer. */
+  charge(collection: StoredCollection, payer: string | undefined): void {
+    this.#account({ kind: "created", collection }, payer);
+  }
+
+  /** The peer against whose quota an entry counts, or without a key the collection itself. */
+  payerOf({ prefix }: StoredCollection, key: Key | undefined): string | undefined {
+    return this.accounts.payerOf(key === undefined ? enginePrefixes.names + prefix : prefix + key);
   }
 
   /** Removes an entry of a collection that was cleared or dropped. Nobody can see this, so it is never undone. */
@@ -479,7 +529,11 @@ export class Store {
     this.#work++;
     this.budget.add(costs.change);
     if (expired !== 0) this.#engine.delete(expiryPrefix + counterKey(expired) + engineKey);
-    if (expires !== 0) this.#engine.set(expiryPrefix + counterKey(expires) + engineKey, indexMark);
+    if (expires !== 0) {
+      const indexKey = counterKey(expires) + engineKey;
+      this.#engine.set(expiryPrefix + indexKey, indexMark);
+      if (indexKey < this.catalog.totals.timersFrom) this.#setTimersFrom(indexKey);
+    }
     if (expired === this.#nextExpiry) this.#nextExpiry = undefined;
     else if (expires !== 0 && this.#nextExpiry !== undefined) {
       this.#nextExpiry = Math.min(this.#nextExpiry, expires);

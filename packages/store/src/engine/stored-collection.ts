@@ -21,6 +21,8 @@ export interface StoredCollection extends CollectionRef {
   ages?: AgeIndex | undefined;
   /** Whether it is listed as a cache that is larger than its limit, or whose index is incomplete. */
   isUntidy: boolean;
+  /** The units that it has been used with in one write, so that a move does not part them unawares. */
+  ties: readonly string[];
 }
 
 /** The number and the size of some records, from which the quota computes what they count. */
@@ -48,6 +50,8 @@ export function catalogFootprint({ name, kind, codec }: CollectionRef): Footprin
   return { records, recordBytes: records * name.length + codec.length };
 }
 
+const noTies: readonly string[] = [];
+
 /** The record of a new collection without a limit. */
 export function emptyCollection(ref: CollectionRef, id: number): StoredCollection {
   const { name, kind, codec } = ref;
@@ -66,6 +70,7 @@ export function emptyCollection(ref: CollectionRef, id: number): StoredCollectio
     limit: undefined,
     ages: undefined,
     isUntidy: false,
+    ties: noTies,
   };
 }
 

@@ -86,6 +86,8 @@ export interface ReadonlyTable {
 
 /** The entries of one collection, as a write sees them. */
 export interface Table extends ReadonlyTable {
+  /** True if the collection is about to be moved to another space, so that no new work should start in it. */
+  readonly isLeaving?: boolean;
   /**
    * Stores a value, which must not change afterwards.
    *

@@ -87,7 +87,9 @@ export class TableView implements ReadonlyTable {
     const collection = this.#collection;
     if (collection === undefined) return 0;
     let count = collection.entries;
-    for (const due of collection.expiring > 0 ? this.#store.due(this.#readAt) : []) {
+    for (const due of collection.expiring > 0
+      ? this.#store.due(this.#readAt, collection.name)
+      : []) {
       this.#budget.step(due.key);
       if (this.#mustWait()) break;
       if (due.collectionId !== collection.id) continue;
@@ -134,14 +136,16 @@ export class TableView implements ReadonlyTable {
  * cannot avoid the charges to its budget.
  */
 export class WritableTable implements Table {
+  readonly isLeaving: boolean;
   readonly #store: Store;
   readonly #ref: CollectionRef;
   readonly #version: number;
   readonly #now: number;
 
   /** @throws `INCOMPATIBLE` if the name belongs to a collection of another kind or codec. */
-  constructor(store: Store, ref: CollectionRef, version: number, now: number) {
+  constructor(store: Store, ref: CollectionRef, version: number, now: number, isLeaving = false) {
     store.find(ref);
+    this.isLeaving = isLeaving;
     this.#store = store;
     this.#ref = ref;
     this.#version = version;
@@ -192,7 +196,8 @@ export class WritableTable implements Table {
     const collection = this.#store.find(this.#ref);
     if (collection === undefined || collection.entries === 0) return;
     this.#store.drop(collection, this.#version);
-    this.#store.create({ ...this.#ref, limit: this.#ref.limit ?? collection.limit });
+    this.#store.create({ ...this.#ref, limit: this.#ref.limit ?? collection.limit }).ties =
+      collection.ties;
   }
 }
 

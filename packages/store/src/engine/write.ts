@@ -1,4 +1,7 @@
 import { spareBytes, spareTicketShare } from "../config.ts";
+import type { Moves, WithMoves } from "../spaces/moves.ts";
+import type { Whereabouts } from "../spaces/names.ts";
+import { type Subject, unitOf } from "../spaces/names.ts";
 import type { Head } from "./head.ts";
 import type {
   Call,
@@ -22,19 +25,31 @@ export interface WriteTarget {
   readonly store: Store;
   readonly quota: Quota;
   readonly reservations: Reservations;
+  readonly moves: Moves;
   readonly head: Head;
   readonly registry: Registry;
 }
 
+/** What the frame of a client says about its writes. */
+export interface WriteOrigin {
+  readonly limits?: WriteLimits | undefined;
+  readonly placedAfter?: number | undefined;
+}
+
 /** One atomic write on a data node, as its operations see it. */
-export class Write implements WriteContext {
+export class Write implements WriteContext, WithMoves {
   readonly version: number;
   readonly wallMs: number;
   readonly peer: string;
   readonly mayRead: boolean;
   readonly limits: WriteLimits | undefined;
   payer: Payer | undefined;
+  /** The units of the collections and locks that it has used so far. */
+  readonly used: string[] = [];
+  /** Whether it is a step of a move. */
+  isOfMove = false;
   readonly #target: WriteTarget;
+  readonly #placedAfter: number | undefined;
 
   constructor(
     target: WriteTarget,
@@ -42,8 +57,9 @@ export class Write implements WriteContext {
     wallMs: number,
     peer: string,
     mayRead: boolean,
-    limits: WriteLimits | undefined,
+    { limits, placedAfter }: WriteOrigin,
   ) {
+    this.#placedAfter = placedAfter;
     this.#target = target;
     this.version = version;
     this.wallMs = wallMs;
@@ -74,7 +90,23 @@ export class Write implements WriteContext {
   }
 
   has(ref: CollectionRef): boolean {
-    return this.#target.store.has(ref);
+    return this.#target.store.has(ref) && !this.#target.moves.isStill(ref.name);
+  }
+
+  get moves(): Moves {
+    this.isOfMove = true;
+    return this.#target.moves;
+  }
+
+  whereabouts(subject: Subject): Whereabouts {
+    return this.#target.moves.whereabouts(subject, this);
+  }
+
+  checkPlace(subject: Subject, use?: "lease"): void {
+    const refusal = this.#target.moves.refusal(subject, use ?? "write", this.#placedAfter);
+    if (refusal !== undefined) throw refusal;
+    const unit = unitOf(subject);
+    if (!this.used.includes(unit)) this.used.push(unit);
   }
 
   isOverdrawn({ peer, quotaBytes }: Payer): boolean {
@@ -110,9 +142,12 @@ export class Write implements WriteContext {
   }
 
   table(ref: CollectionRef): Table {
-    const { store, registry } = this.#target;
-    registry.kindOf(ref); // refuses a collection that cannot exist
-    return new WritableTable(store, ref, this.version, this.now);
+    const { store, registry, moves } = this.#target;
+    const { name } = ref;
+    // This also refuses a collection that cannot exist.
+    if (registry.kindOf(ref).ownCollections === undefined)
+      this.checkPlace({ sort: "collection", name });
+    return new WritableTable(store, ref, this.version, this.now, moves.phaseOf(name) !== undefined);
   }
 
   create(ref: CollectionRef): void {

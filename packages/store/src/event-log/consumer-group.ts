@@ -8,9 +8,10 @@ import { decodeJobId } from "../jobs/queue/job-format.ts";
 import { readJobPage } from "../jobs/queue/operations/listing.ts";
 import { type JobSelection, removeJobs, retryJobs } from "../jobs/queue/operations/managing.ts";
 import type { StoredJob } from "../jobs/queue/operations/reading.ts";
+import { checkNoSeparator } from "../spaces/names.ts";
 import type { ConsumerGroupStatus, DeadLetter, EventStart } from "./event-api.ts";
 import { decodeName, type EventFormat, readStart } from "./event-format.ts";
-import { checkNoSeparator, groupRef } from "./group-names.ts";
+import { groupRef } from "./group-names.ts";
 import { jobIdOf } from "./operations/feed.ts";
 import {
   consumerGroupStatus,

@@ -20,16 +20,16 @@ import {
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { duplicateWindowMsDefault } from "../jobs/config.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
+import { checkNoSeparator, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import type { EventOptions } from "./event-api.ts";
 import { EventFormat, eventOptions, traced } from "./event-format.ts";
 import { EventLog } from "./event-log.ts";
-import { checkNoSeparator } from "./group-names.ts";
 import { logLimits } from "./operations/limits.ts";
 import type { LogRetention } from "./operations/log-layout.ts";
 import { appendEvents, getRetention, setRetention } from "./operations/log-operations.ts";
 
 /** Options of {@link defineEventLog}. */
-export interface EventLogOptions<Value, Input = Value> {
+export interface EventLogOptions<Value, Input = Value> extends SpaceOptions {
   /** The schema of the events, from any Standard Schema library. */
   readonly schema: SchemaOption<Value, Input>;
   /** The codec of the events. All nodes must use the same codec. Default: superjson. */
@@ -88,6 +88,7 @@ const logOptions: OptionNames<EventLogOptions<never>> = {
   codec: true,
   retain: true,
   duplicateWindowMs: true,
+  space: true,
 };
 
 /**
@@ -125,7 +126,7 @@ export function defineEventLog<Value, Input = Value>(
   const retain = readRetention(options.retain);
   // Only the type of the schema's input is forgotten.
   const format = new EventFormat(name, schema as Schema<Value>, codec, duplicateWindowMs);
-  const log = { name, kind: "event-log", codec: format.values.codecId };
+  const log = { name, kind: "event-log", codec: format.values.codecId, ...spaceIn(options) };
   const definition: EventLogDefinition<Value, Input> = {
     ...log,
     schemas: { value: schema },

@@ -32,6 +32,7 @@ import { countEntries } from "../engine/common-operations.ts";
 import { clearEntries } from "../engine/entry-operations.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import { keyAfter } from "../engine/table.ts";
+import { spaceIn } from "../spaces/names.ts";
 import {
   changeListItem,
   insertListItems,
@@ -80,7 +81,13 @@ export function defineList<Value, Input = Value>(
 ): CollectionDefinition<SharedList<Value, Input>, ListHandle<Value, Input>> {
   checkDefinitionOptions("defineList", name, options, { ...valueOptions, limit: true });
   const limit = readLimit(name, options.limit, { mayEvict: false });
-  const collection = { name, kind: "list", codec: codecIdOf(options), ...limit };
+  const collection = {
+    name,
+    ...spaceIn(options),
+    kind: "list",
+    codec: codecIdOf(options),
+    ...limit,
+  };
   const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
     return { collection, values, tracking: trackList(new FrozenValues(values)) };
   });

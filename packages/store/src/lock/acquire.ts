@@ -45,7 +45,7 @@ export async function queueForLock(
 ): Promise<QueuedClaim> {
   signal.throwIfAborted();
   const { collection, key: name } = request;
-  const granting = client.leases.grant({ ...request, isExclusive: true }, (lease) =>
+  const granting = client.grant({ ...request, isExclusive: true }, (lease) =>
     call(collection, claimLock, { name, lease, mayWait }),
   );
   // A write cannot be cancelled, so a lease that arrives after the caller has left is released.
@@ -55,7 +55,9 @@ export async function queueForLock(
       () => {},
     );
   const { lease, output } = await abortable(granting, signal, giveBack);
-  return { collection, name, lease, ...output };
+  // The claim is watched in the space that has granted the lease, which may not be the one that was asked first.
+  const { space } = lease.check.collection;
+  return { collection: { ...collection, space, subject: undefined }, name, lease, ...output };
 }
 
 /**

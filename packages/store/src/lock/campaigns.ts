@@ -13,12 +13,13 @@ import type { KeyspaceClient } from "../client/client.ts";
 import type { Lease } from "../client/leases.ts";
 import { dialBackoff, electedStopMs, electionBackoff } from "../config.ts";
 import type { CollectionRef } from "../engine/operation.ts";
+import type { SpaceOptions } from "../spaces/names.ts";
 import { checkLeaseMs, type LockRequest, queueForLock, waitForTurn } from "./acquire.ts";
 import type { Leadership } from "./lock.ts";
-import { nameKey } from "./names.ts";
+import { lockRef, nameKey } from "./names.ts";
 
 /** Options of `node.elect`. */
-export interface ElectionOptions {
+export interface ElectionOptions extends SpaceOptions {
   /**
    * How long the other nodes wait after the leader has crashed or was cut off, in milliseconds,
    * from 500 ms to 10 minutes. Choose a value above the longest pause of the process. Default: 4,000.
@@ -57,11 +58,12 @@ export class Campaigns {
   start<Result>(
     name: string,
     lead: (leadership: Leadership, stopped: AbortSignal) => Result | PromiseLike<Result>,
-    { leaseMs, signal }: ElectionOptions,
+    { leaseMs, signal, space }: ElectionOptions,
     runningWork: () => Promise<void> | undefined = () => undefined,
   ): Promise<Result> {
     const key = nameKey(`the ${this.#noun}`, name);
-    const request = { collection: this.#collection, key, leaseMs: checkLeaseMs(leaseMs) };
+    const collection = lockRef(this.#collection, { sort: this.#noun, name }, { space });
+    const request = { collection, key, leaseMs: checkLeaseMs(leaseMs) };
     if (this.#closed !== undefined) throw this.#closed;
     const { clock, lifecycle } = this.#client.context;
     const earlier = this.#running.get(name);

@@ -5,7 +5,7 @@ import { Campaigns, type ElectionOptions } from "./campaigns.ts";
 import type { Leadership } from "./lock.ts";
 import { electionsCollection } from "./operations.ts";
 
-const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true };
+const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true, space: true };
 
 /** The type of `node.elect`. */
 export interface Elections extends Service {

@@ -22,7 +22,7 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../engine/operation.ts";
-import { need } from "../engine/rights.ts";
+import { type LockSort, need, textOf } from "../engine/rights.ts";
 import {
   type Entry,
   type Key,
@@ -31,6 +31,7 @@ import {
   type Table,
   take,
 } from "../engine/table.ts";
+import type { Subject } from "../spaces/names.ts";
 
 /**
  * The collection of all leases, by their ids. Locks, elections, schedules and workers all hold leases from here.
@@ -90,6 +91,21 @@ const storedLeaseLayout: Layout<StoredLease> = layout.struct({
   isExclusive: layout.flag,
   peer: layout.text(),
 });
+
+/** The queue or the lock that a lease is for. */
+export function subjectOfLease({
+  collection,
+  key,
+}: Pick<LeaseTerms, "collection" | "key">): Subject {
+  if (collection.kind !== "lock") return { sort: "collection", name: collection.name };
+  return { sort: sortOf(collection), name: textOf(key) };
+}
+
+/** What the locks of a collection of the kind `lock` are used for. */
+export function sortOf({ name }: CollectionRef): LockSort {
+  if (name === "mosaik/elections") return "election";
+  return name === "mosaik/schedulers" ? "schedule" : "lock";
+}
 
 /** Decodes an entry of {@link leasesCollection}. */
 export function readLease({ value }: Entry): StoredLease {
@@ -260,6 +276,7 @@ export const grantLease: WriteOperation<
       throw new MosaikError("INVALID_VALUE", `the id ${id} does not match the terms of its lease`);
     if ((table.get(id) ?? context.table(noticesCollection).get(id)) !== undefined)
       throw new MosaikError("ALREADY_EXISTS", `the lease ${id} exists`);
+    context.checkPlace(subjectOfLease(terms), "lease");
     context.table(terms.collection); // refuses a collection that cannot exist
     const holder = findHolder(holderId, context) ?? beginRun(table, seen, context);
     if (!isCurrent(holder, context) || holder.revoked > 0)
@@ -419,7 +436,9 @@ export const checkLease: ReadOperation<LeaseRef, void> = defineRead({
   input: leaseRefLayout,
   output: layout.nothing,
   run: (table, lease, context) => {
-    if (findOwnLease(table, lease, context) !== undefined) return;
+    // The check of its place also ties the lock to what the write changes.
+    if (findOwnLease(table, lease, context) !== undefined)
+      return context.checkPlace(subjectOfLease(lease));
     throw new MosaikError("LEASE_LOST", "the lease has ended, so nothing was written");
   },
 });

@@ -14,7 +14,7 @@ import type { Lease } from "../client/leases.ts";
 import { currentCaller } from "../client/run-scope.ts";
 import { lockWaitMsDefault } from "../config.ts";
 import { checkLeaseMs, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
-import { nameKey } from "./names.ts";
+import { lockRef, nameKey } from "./names.ts";
 import { locksCollection } from "./operations.ts";
 
 /**
@@ -73,9 +73,20 @@ export interface LockOptions {
   readonly leaseMs?: number | undefined;
   /** Ends the wait with the signal's reason. It has no effect once the lock is held. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * The key space that keeps the lock. It must be that of the collections in any transaction that the lock guards.
+   * **The space is a part of the lock's identity**, so move a lock with `mosaik data move` before you change it.
+   * Default: `"default"`.
+   */
+  readonly space?: string | undefined;
 }
 
-const optionNames: OptionNames<LockOptions> = { waitMs: true, leaseMs: true, signal: true };
+const optionNames: OptionNames<LockOptions> = {
+  waitMs: true,
+  leaseMs: true,
+  signal: true,
+  space: true,
+};
 
 /** The type of `node.lock`. */
 export interface Locks extends Service {
@@ -150,10 +161,16 @@ export function lockService(): ServiceFactory<Locks, { data: Keyspace }> {
 async function takeLock(
   client: KeyspaceClient,
   name: string,
-  { waitMs = lockWaitMsDefault, leaseMs, signal }: LockOptions & { readonly signal: AbortSignal },
+  {
+    waitMs = lockWaitMsDefault,
+    leaseMs,
+    signal,
+    space,
+  }: LockOptions & { readonly signal: AbortSignal },
 ): Promise<Lock> {
   const key = nameKey("a lock", name);
-  const request = { collection: locksCollection, key, leaseMs: checkLeaseMs(leaseMs) };
+  const collection = lockRef(locksCollection, { sort: "lock", name }, { space });
+  const request = { collection, key, leaseMs: checkLeaseMs(leaseMs) };
   if (waitMs !== Number.POSITIVE_INFINITY) checkInteger("waitMs", waitMs, 0);
   const { clock } = client.context;
   const endMs = clock.monotonic() + waitMs;
@@ -173,7 +190,8 @@ async function takeLock(
       const isOutage = isMosaikError(cause, "NO_QUORUM") || isMosaikError(cause, "UNAVAILABLE");
       // A first request fails like any other call. A waiter that has lost its place in the queue
       // keeps trying until `waitMs`.
-      if (isOutage && hasQueued && leftMs() > 0) continue;
+      const isMoving = isMosaikError(cause, "UNAVAILABLE", "moving");
+      if (isOutage && (hasQueued || isMoving) && leftMs() > 0) continue;
       throw cause;
     }
     hasQueued = true;

@@ -1,6 +1,8 @@
 import { checkType, encodeUtf8 } from "@mosaik/primitives";
 import { lockNameBytesMax } from "../config.ts";
+import type { CollectionRef } from "../engine/operation.ts";
 import type { Key } from "../engine/table.ts";
+import { type SpaceOptions, type Subject, spaceIn } from "../spaces/names.ts";
 
 /**
  * The key for the name of a lock, an election or a schedule: its bytes in UTF-8.
@@ -19,4 +21,13 @@ export function nameKey(what: string, name: string): Key {
     );
   }
   return String.fromCharCode(...bytes);
+}
+
+/** The collection of a lock, an election or a schedule, for the calls about one name. @throws for an invalid space. */
+export function lockRef(
+  collection: CollectionRef,
+  subject: Subject,
+  options: SpaceOptions | undefined,
+): CollectionRef {
+  return { ...collection, ...spaceIn(options), subject };
 }

@@ -9,7 +9,7 @@ import {
   type WriteContext,
   type WriteOperation,
 } from "../engine/operation.ts";
-import { type LockSort, needToHold } from "../engine/rights.ts";
+import { needToHold } from "../engine/rights.ts";
 import {
   counterKey,
   counterKeyBytes,
@@ -20,7 +20,13 @@ import {
   type Table,
   take,
 } from "../engine/table.ts";
-import { findOwnLease, leaseIdLayout, leasesCollection, readLease } from "./lease-operations.ts";
+import {
+  findOwnLease,
+  leaseIdLayout,
+  leasesCollection,
+  readLease,
+  sortOf,
+} from "./lease-operations.ts";
 
 /** The locks of `node.lock`. */
 export const locksCollection: CollectionRef = { name: "mosaik/locks", kind: "lock", codec: "" };
@@ -31,11 +37,6 @@ export const schedulersCollection: CollectionRef = {
   ...locksCollection,
   name: "mosaik/schedulers",
 };
-
-function sortOf({ name }: CollectionRef): LockSort {
-  if (name === electionsCollection.name) return "election";
-  return name === schedulersCollection.name ? "schedule" : "lock";
-}
 
 /** A lease's place in the queue of a lock. The first claim of the queue gets the lock. */
 export interface Claim {

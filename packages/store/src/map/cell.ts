@@ -24,6 +24,7 @@ import {
 import { onlySlot, RemoteValues } from "../collection/remote-values.ts";
 import type { Values } from "../encoding/values.ts";
 import type { CollectionRef } from "../engine/operation.ts";
+import { spaceIn } from "../spaces/names.ts";
 import { type CellChange, type CellReplica, type CellView, trackCell } from "./cell-replica.ts";
 import { KeyedTable } from "./keyed-table.ts";
 import { type UpdateOptions, updateValue } from "./update.ts";
@@ -42,7 +43,7 @@ export function cellParts<Value>(
   kind: string,
   options: ValueOptions<Value, unknown>,
 ): { collection: CollectionRef; partsOf: (client: KeyspaceClient) => CellParts<Value> } {
-  const collection = { name, kind, codec: codecIdOf(options) };
+  const collection = { name, ...spaceIn(options), kind, codec: codecIdOf(options) };
   const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
     const tracking = trackCell(new FrozenValues(values));
     return { collection, schema: options.schema, values, tracking };

@@ -45,6 +45,7 @@ import { Keys, type WatchedKeys } from "../encoding/keys.ts";
 import type { Values } from "../encoding/values.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import type { Entry, Key } from "../engine/table.ts";
+import { spaceIn } from "../spaces/names.ts";
 import { KeyedTable } from "./keyed-table.ts";
 import { type MapChange, type MapReplica, type MapView, trackMap } from "./map-replica.ts";
 import { getValues, setEntries } from "./operations.ts";
@@ -104,7 +105,13 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
   const { schema } = options;
   const keys = new Keys(name, options.key);
   const limit = readLimit(name, options.limit, { mayEvict: true });
-  const collection = { name, kind: "map", codec: codecIdOf(options), ...limit };
+  const collection = {
+    name,
+    ...spaceIn(options),
+    kind: "map",
+    codec: codecIdOf(options),
+    ...limit,
+  };
   const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
     const tracking = trackMap(keys, new FrozenValues(values));
     return { collection, schema, keys, values, tracking };

@@ -25,6 +25,7 @@ import { keyBytes } from "../collection/remote-table.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
 import { Keys, type WatchedKeys } from "../encoding/keys.ts";
 import type { CollectionRef } from "../engine/operation.ts";
+import { type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import { KeyedTable } from "./keyed-table.ts";
 import { addEntries } from "./operations.ts";
 import { type SetChange, SetReplica, type SetView, trackSet } from "./set-replica.ts";
@@ -48,7 +49,7 @@ const noValue = new Uint8Array();
  */
 export function defineSet<Value extends CollectionKey>(
   name: string,
-  options: {
+  options: SpaceOptions & {
     /**
      * The schema of the members: strings, numbers, bigints, booleans or tuples of these, of up to
      * 1,536 bytes when encoded.
@@ -61,10 +62,10 @@ export function defineSet<Value extends CollectionKey>(
     readonly limit?: CacheLimitOptions | undefined;
   },
 ): CollectionDefinition<SharedSet<Value>, SetHandle<Value>> {
-  checkDefinitionOptions("defineSet", name, options, { schema: true, limit: true });
+  checkDefinitionOptions("defineSet", name, options, { schema: true, limit: true, space: true });
   const members = new Keys(name, options.schema, "member");
   const limit = readLimit(name, options.limit, { mayEvict: true });
-  const collection = { name, kind: "set", codec: "", ...limit };
+  const collection = { name, ...spaceIn(options), kind: "set", codec: "", ...limit };
   return {
     ...collection,
     createHandle: (client) => new SharedSet(client, collection, members),

@@ -40,6 +40,7 @@ import type { CollectionRef } from "../engine/operation.ts";
 import type { Entry, Key } from "../engine/table.ts";
 import type { MapOptions } from "../map/map.ts";
 import { hasEntry } from "../map/operations.ts";
+import { spaceIn } from "../spaces/names.ts";
 import {
   changeRankedItem,
   countItems,
@@ -132,7 +133,12 @@ export function definePriorityQueue<
   const { capacity = Number.POSITIVE_INFINITY } = options;
   if (capacity !== Number.POSITIVE_INFINITY) checkInteger(`the capacity of "${name}"`, capacity, 1);
   const keys = new Keys(name, options.key, "key", itemKeyBytesMax);
-  const collection = { name, kind: "priority-queue", codec: codecIdOf(options) };
+  const collection = {
+    name,
+    ...spaceIn(options),
+    kind: "priority-queue",
+    codec: codecIdOf(options),
+  };
   const partsOf = partsPerClient(name, options, (values: Values<Value>) => {
     const tracking = trackPriorityQueue(keys, new FrozenValues(values));
     return { collection, capacity, keys, values, tracking };

@@ -1,5 +1,5 @@
 import { checkType } from "@mosaik/primitives";
-import type { CollectionRef } from "../engine/operation.ts";
+import { reservedPrefix } from "../config.ts";
 
 /** The space of everything that names no other. */
 export const defaultSpace = "default";
@@ -22,6 +22,11 @@ export function checkSpace(space: string = defaultSpace): string {
   );
 }
 
+/** The part of a collection's reference that names its space. @throws as {@link checkSpace} does. */
+export function spaceIn({ space }: SpaceOptions = {}): SpaceOptions {
+  return checkSpace(space) === defaultSpace ? {} : { space };
+}
+
 /** Whether a text can be the name of a space. */
 export function isSpaceName(text: string): boolean {
   return /^[a-z0-9-]{1,32}$/.test(text);
@@ -40,9 +45,71 @@ export function ownerOf(name: string): string {
 }
 
 /** Returns a companion of `owner`. `part` gives its name after the separator, its kind and its codec. */
-export function companionOf(
-  owner: Pick<CollectionRef, "name" | "space">,
-  part: CollectionRef,
-): CollectionRef {
-  return { ...part, name: owner.name + companionSeparator + part.name, space: owner.space };
+export function companionOf<Part extends Placed>(owner: Placed, part: Part): Part & SpaceOptions {
+  const { name, space } = owner;
+  return { ...part, name: name + companionSeparator + part.name, ...(space && { space }) };
+}
+
+/** @throws `RangeError` if a name could be mistaken for that of a companion. */
+export function checkNoSeparator(owner: string, name: string): void {
+  if (!name.includes(companionSeparator)) return;
+  throw new RangeError(
+    `the name of ${owner} must not contain "${companionSeparator}", got "${name}"`,
+  );
+}
+
+/** Something that lives in a space, and can be moved: a collection, or a lock, an election or a schedule of a node. */
+export interface Subject {
+  readonly sort: "collection" | "lock" | "election" | "schedule";
+  readonly name: string;
+}
+
+/** What the reference to a collection says about its place. */
+export interface Placed {
+  readonly name: string;
+  /** The space in which a client looks for it first. Default: `"default"`. Data nodes never see it. */
+  readonly space?: string | undefined;
+  /** For one of mosaik's own collections, the lock or the queue that a call is about, and whose space it goes to. */
+  readonly subject?: Subject | undefined;
+}
+
+/** Where a subject is, as far as one space knows. */
+export type Whereabouts =
+  /** It is stored here. */
+  | { readonly kind: "here" }
+  /** This space would serve it, but has nothing of it. */
+  | { readonly kind: "absent" }
+  /** It is frozen for a move. `space` is the space that it is leaving. */
+  | { readonly kind: "moving"; readonly space: string }
+  | { readonly kind: "moved"; readonly space: string };
+
+/** The subject that decides where a call goes. */
+export function subjectOf({ name, subject }: Placed): Subject {
+  return subject ?? { sort: "collection", name };
+}
+
+/** One of mosaik's own collections, for a call that goes wherever the calls on `owner` go. */
+export function about<Own extends Placed>(collection: Own, owner: Placed): Own & Placed {
+  return { ...collection, space: owner.space, subject: subjectOf(owner) };
+}
+
+/**
+ * The text under which the place of a subject is recorded. A collection shares it with its companions. The unit of a
+ * lock begins with the reserved prefix, so it is never that of a collection of the application.
+ */
+export function unitOf({ sort, name }: Subject): string {
+  return sort === "collection" ? ownerOf(name) : `${reservedPrefix}${sort}:${name}`;
+}
+
+/** The subject of a unit. */
+export function subjectOfUnit(unit: string): Subject {
+  const [, sort, name = ""] = /^mosaik\/(lock|election|schedule):(.*)$/s.exec(unit) ?? [];
+  return sort === undefined
+    ? { sort: "collection", name: unit }
+    : { sort: sort as Subject["sort"], name }; // as matched
+}
+
+/** A subject in a message, such as `"orders"` or `the lock "invoice:7"`. */
+export function describeSubject({ sort, name }: Subject): string {
+  return sort === "collection" ? `"${name}"` : `the ${sort} "${name}"`;
 }

@@ -9,6 +9,15 @@ export { OpaqueValue } from "../encoding/any-value.ts";
 export type { ConsumerGroupReport } from "../event-log/operations/group-report.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "../jobs/error-chain.ts";
 export type { LockListing, LockReport } from "../lock/listing-operations.ts";
+export type { Move, MoveSet } from "../spaces/move.ts";
+export { type MovePlan, type MoveRequest, planMove, readMove } from "../spaces/move-plan.ts";
+export {
+  cancelMove,
+  type MoveOptions,
+  type MoveProgress,
+  type MoveResult,
+  moveData,
+} from "../spaces/mover.ts";
 export { describeCollection, describeListed, listCollections } from "./collections.ts";
 export {
   type EntryEdit,

@@ -133,6 +133,11 @@ export class Attempt implements TransactionExecutor {
     this.#hasEnded = true;
   }
 
+  /** The collections that the attempt has opened. */
+  get collections(): CollectionRef[] {
+    return [...this.#tables.values()].map(({ collection }) => collection);
+  }
+
   /** The conditions of the commit. */
   checks(): Call[] {
     return [...[...this.#tables.values()].flatMap((table) => table.checks()), ...this.#required];

@@ -14,6 +14,8 @@ export class DraftContext implements WriteContext {
   readonly payer = undefined;
   readonly table: WriteContext["table"];
   readonly collections: () => never = unsupported;
+  readonly whereabouts: () => never = unsupported;
+  readonly checkPlace: () => never = unsupported;
   readonly has: () => never = unsupported;
   readonly isOverdrawn: () => never = unsupported;
   readonly hasRoom: () => never = unsupported;

@@ -229,8 +229,8 @@ export class DraftTable implements Table {
     const hasRead = present.length + absent.length + ranges.length > 0 || count !== undefined;
     if (version === undefined || !hasRead) return [];
     // The limit is left out, because storing it takes the right to write.
-    const { name, kind, codec, limit } = this.collection;
-    const checked = limit === undefined ? this.collection : { name, kind, codec };
+    const { name, kind, codec, limit, space } = this.collection;
+    const checked = limit === undefined ? this.collection : { name, kind, codec, space };
     return [call(checked, checkReads, { version, present, absent, ranges, count })];
   }
 

@@ -16,6 +16,12 @@ import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter } from "../en
 import { fetchEntries } from "./operations.ts";
 import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
 
+/** The collection that an attempt has read first, and the space that has answered. */
+interface Origin {
+  readonly collection: CollectionRef;
+  readonly space: string;
+}
+
 /** The key space at one version, as an attempt of a transaction reads it. The first read chooses the version. */
 export class Snapshot {
   /**
@@ -28,12 +34,13 @@ export class Snapshot {
   readonly #startedAt: number;
   #point: ReadPoint | undefined;
   #firstRead: Promise<unknown> | undefined;
+  #origin: Origin | undefined;
   #bytes = 0;
 
   constructor(client: KeyspaceClient, signal: AbortSignal) {
     this.#client = client;
     this.#signal = signal;
-    this.#startedAt = client.time().now;
+    this.#startedAt = client.inSpace().time().now;
   }
 
   /** The version, once something has been read. */
@@ -53,17 +60,37 @@ export class Snapshot {
     // version.
     if (this.#point === undefined && this.#firstRead !== undefined) await this.#firstRead;
     this.#signal.throwIfAborted();
-    const reading = this.#client.read(request, { point: this.#point });
-    if (this.#point !== undefined) return (await reading).output;
+    if (this.#origin !== undefined) return this.#readAgain(request, this.#origin);
     // This call awaits the read before any other does, so the others find the point set.
+    const reading = this.#readFirst(request);
     this.#firstRead = reading;
     try {
-      const { output, point } = await reading;
-      this.#point = point;
-      return output;
+      return await reading;
     } finally {
       this.#firstRead = undefined;
     }
+  }
+
+  async #readFirst<Output>(request: Call<Output>): Promise<Output> {
+    const { collection } = request;
+    const locating = this.#client.together([collection]);
+    if (locating !== undefined) await locating;
+    const { output, point, space } = await this.#client.read(request);
+    this.#point = point;
+    this.#origin = { collection, space };
+    return output;
+  }
+
+  async #readAgain<Output>(request: Call<Output>, origin: Origin): Promise<Output> {
+    const locating = this.#client.together([origin.collection, request.collection]);
+    if (locating !== undefined) await locating;
+    const { output, space } = await this.#client.read(request, { point: this.#point });
+    // A version means nothing in another space.
+    if (space === origin.space) return output;
+    throw new MosaikError(
+      "CONFLICT",
+      "a collection was moved to another space during the transaction",
+    );
   }
 
   /** Accounts for a key that was fetched. @throws `TOO_LARGE` if the attempt holds too much. */

@@ -21,6 +21,7 @@ import type { KeyspaceClient } from "../client/client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "../client/definition.ts";
 import type { Keyspace } from "../client/keyspace.ts";
 import type { Lease } from "../client/leases.ts";
+import { collectionsOf } from "../client/requests.ts";
 import type { HeldReservation } from "../client/reserver.ts";
 import {
   conflictPauseAttemptsMax,
@@ -31,9 +32,11 @@ import {
   reservationMs,
   transactionTimeoutMs,
 } from "../config.ts";
+import { catalogCollection } from "../engine/common-operations.ts";
 import type { CollectionKeys } from "../engine/head.ts";
 import type { Call } from "../engine/operation.ts";
 import { bytesOfKeys } from "../engine/reservations.ts";
+import { moveNoticeOf } from "../spaces/whereabouts.ts";
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 import { checkReads } from "./operations.ts";
@@ -109,7 +112,8 @@ export interface Transact extends Service {
    * attempt took that long, `LEASE_LOST` if `lock` is no longer held, and `TOO_LARGE` if the commit
    * exceeds 510 KiB. After these errors, and after `QUOTA_EXCEEDED`, `INCOMPATIBLE`, `UNAVAILABLE`
    * or `NO_QUORUM`, nothing was written.
-   * @throws `REJECTED` if an `incrementAtCommit` cannot be applied. Nothing was written.
+   * @throws `REJECTED` if an `incrementAtCommit` cannot be applied, or if the collections and the
+   * lock are not all in one space. Nothing was written.
    * @throws `UNKNOWN_OUTCOME` if the commit was sent but not confirmed. Either all writes were
    * applied or none, and the callback does not run again.
    * @example
@@ -191,10 +195,11 @@ async function runAttempts<Value>(
     throw new MosaikError("LEASE_LOST", message, { cause: lock.lease.signal.reason });
   };
   let wanted: CollectionKeys[] = [];
+  let home = client.inSpace();
   let pauseMs = 0;
   for (;;) {
     using reservation =
-      wanted.length > 0 ? await client.reserver.reserve(wanted, deadline.signal) : undefined;
+      wanted.length > 0 ? await home.reserver.reserve(wanted, deadline.signal) : undefined;
     if (reservation === undefined && conflicts.count > 0)
       await sleep(clock, pauseMs, deadline.signal);
     checkCanGoOn();
@@ -211,7 +216,12 @@ async function runAttempts<Value>(
       const ownFences = typeof fences === "function" ? fences(result.value) : fences;
       const allFences = lock === undefined ? ownFences : [lock.lease.check, ...ownFences];
       try {
-        await commit(client, attempt, allFences, signal, reservation);
+        const used = [...attempt.collections, ...collectionsOf(allFences)];
+        const locating = client.together(used, { signal: deadline.signal });
+        if (locating !== undefined) await locating;
+        // A reservation is of no use in the space that the collections have left.
+        const isAtHome = used.every((one) => client.at(one) === home);
+        await commit(client, attempt, allFences, signal, isAtHome ? reservation : undefined);
         return result.value;
       } catch (error) {
         if (!isMosaikError(error, "CONFLICT")) throw error;
@@ -223,6 +233,7 @@ async function runAttempts<Value>(
     conflicts.hasIncremented ||= attempt.hasIncremented(conflict);
     // A reservation that runs out before the commit would delay others for nothing.
     wanted = isShort ? keysToReserve(attempt, conflicts.lostCommits) : [];
+    home = client.at(attempt.collections[0] ?? catalogCollection);
     const backoff = conflictBackoff(clock.monotonic() - startedMs, timeoutMs);
     pauseMs = backoffMs(backoff, ++conflicts.count, random);
   }
@@ -327,9 +338,11 @@ async function commit(
     reservation !== undefined && calls.some(({ operation }) => operation === checkReads);
   if (!isReserved) reservation?.[Symbol.dispose]();
   try {
+    const write = () => client.write(calls, { signal });
+    const waitForMove = (error: unknown) => (moveNoticeOf(error) ? write() : Promise.reject(error));
     const { outputs } = await (isReserved
-      ? reservation.commit(calls, signal)
-      : client.write(calls, { signal }));
+      ? reservation.commit(calls, signal).catch(waitForMove)
+      : write());
     attempt.committed(outputs);
   } catch (error) {
     if (!signal?.aborted || error !== signal.reason) throw error;

@@ -28,6 +28,7 @@ import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import { counterKey, type Key, type Range } from "../engine/table.ts";
 import { type EventPage, readEvents } from "../event-log/operations/log-operations.ts";
 import { addEntries, deleteEntries, getValue, swapEntry } from "../map/operations.ts";
+import { defaultSpace } from "../spaces/names.ts";
 import { checkpointBytesPerMs, checkpointIntervalMs, chunkBytes } from "./config.ts";
 import type { LogViewDefinition } from "./define-view.ts";
 import { type Entries, newEntries } from "./entries.ts";
@@ -73,7 +74,7 @@ const chunkKey = (id: number, at: number): Key => `c${counterKey(id)}${counterKe
 
 /** Loads and saves the checkpoint of one version of a view. */
 export class ViewCheckpoints<Value> {
-  readonly collection: CollectionRef;
+  collection: CollectionRef;
   readonly #client: KeyspaceClient;
   readonly #log: CollectionRef;
   readonly #values: Values<Value>;
@@ -140,6 +141,11 @@ export class ViewCheckpoints<Value> {
 
   /** Reads the head, and the first offset of the log. That offset is `undefined` if the head belongs to a former log. */
   async #readHead(): Promise<{ stored?: Uint8Array; head?: Head; first?: number | undefined }> {
+    // A checkpoint is replaced in one write with a read of its log, so a new one is created wherever the log is now.
+    const space = await this.#client.locate(this.#log, this.#wait);
+    if (space !== (this.collection.space ?? defaultSpace))
+      this.collection = { ...this.collection, space };
+    await this.#client.locate(this.collection, this.#wait);
     const stored = await this.#run(call(this.collection, getValue, headKey));
     if (stored === undefined) return {};
     const head = layout.decode(headLayout, stored);

@@ -145,6 +145,7 @@ export class LogView<Value> extends View<Value> {
   async #fold(): Promise<void> {
     const { from, name } = this.#definition;
     const signal = this.ended;
+    await this.#client.locate(from, { signal });
     // The log is read first, so a checkpoint that covers its removed events is found if there is one.
     const { output, point } = await this.#client.read(call(from, getLog, null), { signal });
     const { first, next } = output.head;

@@ -121,7 +121,9 @@ describe("a client of the key space", () => {
       const nodes = await cluster.dataNodes();
       const holder = await cluster.client();
       const terms = { leaseMs: 4_000, collection: locksCollection, key: "nail", isExclusive: true };
-      const { lease } = await holder.data.client.leases.grant(terms, () => put("nail", 1));
+      const { lease } = await holder.data.client
+        .inSpace()
+        .leases.grant(terms, () => put("nail", 1));
       const leader = leaderOf(nodes);
       cluster.kill(leader);
       await cluster.sleep(10_000);
@@ -136,7 +138,7 @@ describe("a client of the key space", () => {
       await cluster.dataNodes(1);
       const { client } = (await cluster.client()).data;
       const terms = { leaseMs: 4_000, collection: locksCollection, key: "nail", isExclusive: true };
-      const { lease } = await client.leases.grant(terms, () => put("nail", 1));
+      const { lease } = await client.inSpace().leases.grant(terms, () => put("nail", 1));
       cluster.memory.change({ bytesPerSecond: 1_000_000 });
       const write = call(prices, putEntry, { key: "large", value: new Uint8Array(400_000) });
       await Promise.all(Array.from({ length: 20 }, () => client.run(write)));

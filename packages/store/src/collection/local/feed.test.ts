@@ -20,8 +20,10 @@ function startFeed() {
   let answer: ((page: unknown) => void) | undefined;
   const client = {
     context: { clock: { monotonic: () => 0 } },
-    time: () => ({ now: 0 }),
-    confirmSubscriptions: () => {},
+    at: () => ({
+      time: () => ({ now: 0 }),
+      confirmSubscriptions: () => {},
+    }),
     read: () =>
       new Promise((resolve) => {
         answer = resolve;

@@ -210,7 +210,7 @@ export class Feed {
     if (this.failure !== undefined) return;
     const client = this.#client;
     const load: Load = {
-      table: new ReplicaTable(() => client.time().now),
+      table: new ReplicaTable(() => client.at(this.#collection).time().now),
       cancel: new AbortController(),
       changedKeys: new Set(),
       wasCleared: false,
@@ -241,7 +241,7 @@ export class Feed {
     }
     this.#advance(this.#version);
     // Writes to other collections raise the version too, and the subscription hears nothing of them.
-    if (!this.isCurrent) this.#client.confirmSubscriptions();
+    if (!this.isCurrent) this.#client.at(this.#collection).confirmSubscriptions();
   }
 
   /** Reads a page, and keeps trying while the data nodes are away. */

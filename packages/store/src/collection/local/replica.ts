@@ -106,6 +106,8 @@ export abstract class CollectionReplica implements Disposable {
       epoch: 0,
       peer: "",
       collections: () => [],
+      whereabouts: () => ({ kind: "here" }) as const,
+      checkPlace: () => {},
       has: () => true,
       table: () => table,
     };
@@ -169,7 +171,7 @@ class FeedSource implements ReplicaSource {
     const { version } = (await probe()).point;
     const isThere = (): boolean => (feed.table?.version ?? 0) >= version;
     while (!isThere()) {
-      client.confirmSubscriptions();
+      client.at(this.collection).confirmSubscriptions();
       const deadline = new Deadline(client.context.clock, loadCheckMs, { signal });
       await feed.until(isThere, deadline.signal);
       deadline[Symbol.dispose]();

@@ -115,7 +115,12 @@ class Subject {
   write(bytes: Uint8Array): string {
     const { epoch, version: sentAfterVersion } = this.machine.head;
     const order = { settled: this.#sequence, sequence: ++this.#sequence, epoch, sentAfterVersion };
-    const frame = { session: small, ...order, writes: joinParts([bytes]) };
+    const frame = {
+      session: small,
+      ...order,
+      placedAfter: sentAfterVersion,
+      writes: joinParts([bytes]),
+    };
     this.used = { records: 0, bytes: 0 };
     const result = this.machine.apply({ kind: "frame", ...this.stamp, peer, frame });
     if (typeof result === "string") return result;

@@ -61,7 +61,13 @@ const reads = [
 ];
 
 function frameOf(parts: readonly Uint8Array[]): WriteFrame {
-  const order = { sequence: 1, settled: 0, sentAfterVersion: 1_000_000, epoch: 1_000_000 };
+  const order = {
+    sequence: 1,
+    settled: 0,
+    sentAfterVersion: 1_000_000,
+    placedAfter: 1_000_000,
+    epoch: 1_000_000,
+  };
   return { session: new Uint8Array(8), ...order, writes: joinParts(parts) };
 }
 

@@ -115,10 +115,11 @@ describe("the limits of a group", () => {
         receivedToken: 0,
       };
       const rules = { ...defaultQueueRules, retainFailedJobs: 0 };
-      await node.data.client.leases.grant(
-        { leaseMs: 5_000, collection, key: "", isExclusive: false },
-        (lease) => call(collection, registerWorker, { lease, state, rules, isNew: true }),
-      );
+      await node.data.client
+        .inSpace()
+        .leases.grant({ leaseMs: 5_000, collection, key: "", isExclusive: false }, (lease) =>
+          call(collection, registerWorker, { lease, state, rules, isNew: true }),
+        );
       expect((await log.group("g").status())?.deadLetters).toBe(3);
     }));
 });

@@ -11,7 +11,7 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
-import { checkNoSeparator } from "../../event-log/group-names.ts";
+import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../spaces/names.ts";
 import { duplicateWindowMsDefault } from "../config.ts";
 import type { JobRetry } from "./job.ts";
 import { JobFormat, queueFormats } from "./job-format.ts";
@@ -55,7 +55,8 @@ export interface JobRetention {
 }
 
 /** Options of {@link defineQueue}. */
-export interface QueueOptions<Value, Result, Input = Value, Returned = Result> {
+export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
+  extends SpaceOptions {
   /** The schema of the jobs' values, from any Standard Schema library. */
   readonly schema: SchemaOption<Value, Input>;
   /** The schema of the handler's result. Default: anything that the codec can encode. */
@@ -144,6 +145,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
   duplicateWindowMs: true,
   retain: true,
   retainFailed: true,
+  space: true,
 };
 
 /**
@@ -200,7 +202,7 @@ export function queueDefinition<Value, Result, Input, Returned>(
     readDeadlineMs(options.deadlineMs),
     duplicateWindowMs,
   );
-  const queue = { name, kind: "queue", codec: format.codecId };
+  const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options) };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {
     ...queue,
     schemas: { value: schema, result },

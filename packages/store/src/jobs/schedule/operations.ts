@@ -28,6 +28,7 @@ import {
   decodeSchedule,
   findSchedule,
   isDropped,
+  ownerOfSchedule,
   progressLayout,
   replaceSchedule,
   type ScheduledJob,
@@ -87,6 +88,7 @@ export const storeSchedule: WriteOperation<ScheduleUpdate, StoredSchedule> = def
     const { terms, job } = update;
     const queue = job?.queue.name ?? "";
     const id = scheduleId(queue, terms.name);
+    context.checkPlace(ownerOfSchedule(queue, terms.name));
     if (job !== null) {
       context.table(job.queue); // refuses a name that no queue can have
       // Only a collection in the catalog can be dropped, which is what ends its schedules.
@@ -148,6 +150,7 @@ export const advanceSchedule: WriteOperation<ScheduleAdvance, StoredSchedule | n
     const stored = findSchedule(table, id);
     if (stored?.version !== version) return null;
     if (stored.queue !== "") checkDataNode(context);
+    context.checkPlace(ownerOfSchedule(stored.queue, stored.name));
     return save(table, id, { ...stored, ...progress }, context);
   },
 });
@@ -163,6 +166,7 @@ export const finishRun: WriteOperation<
   input: layout.struct({ name: scheduleNameLayout, atMs: scheduleTimeLayout }),
   output: layout.nullable(storedScheduleLayout),
   run: (table, { name, atMs }, context) => {
+    context.checkPlace(ownerOfSchedule("", name));
     const id = scheduleId("", name);
     const stored = findSchedule(table, id);
     return stored?.lastMs === atMs ? save(table, id, { ...stored, attempts: 0 }, context) : null;
@@ -178,7 +182,8 @@ export const deleteSchedule: WriteOperation<
   needs: ({ queue, name }) => [needToChange(queue, name)],
   input: layout.struct({ queue: scheduleNameLayout, name: scheduleNameLayout }),
   output: layout.flag,
-  run: (table, { queue, name }) => {
+  run: (table, { queue, name }, context) => {
+    context.checkPlace(ownerOfSchedule(queue, name));
     const id = scheduleId(queue, name);
     if (findSchedule(table, id) === undefined) return false;
     replaceSchedule(table, id, undefined);
@@ -210,7 +215,10 @@ export const readSchedules: ReadOperation<ScheduleQuery, SchedulePage> = defineR
     schedules: layout.list(storedScheduleLayout),
     next: layout.optional(keyLayout),
   }),
-  run: schedulePage,
+  run: (table, query, context) => {
+    if (query.queue) context.checkPlace(ownerOfSchedule(query.queue, ""));
+    return schedulePage(table, query);
+  },
 });
 
 export function schedulePage(table: ReadonlyTable, { queue, start }: ScheduleQuery): SchedulePage {

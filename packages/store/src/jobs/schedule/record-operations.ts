@@ -25,6 +25,7 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../engine/table.ts";
+import type { Subject } from "../../spaces/names.ts";
 import {
   counterLayout,
   deadlineMsLayout,
@@ -153,6 +154,11 @@ export const sweepLayout: Layout<Sweep> = layout.struct({
 /** Identifies a schedule in keys. Without a name, it is the prefix of the ids of a queue's schedules. */
 export function scheduleId(queue: string, name = ""): Key {
   return encodeKey(queue) + String.fromCharCode(...encodeUtf8(name));
+}
+
+/** What a schedule moves with: its queue, or the election that decides which node runs its function. */
+export function ownerOfSchedule(queue: string, name: string): Subject {
+  return queue === "" ? { sort: "schedule", name } : { sort: "collection", name: queue };
 }
 
 /** Decodes the entry of a record. */

@@ -4,6 +4,7 @@ import { cronLengthMax, scheduleEveryMs } from "../../config.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { nameKey } from "../../lock/names.ts";
+import { about } from "../../spaces/names.ts";
 import { deleteSchedule, readSchedules, storeSchedule } from "./operations.ts";
 import {
   noNextMs,
@@ -96,7 +97,7 @@ export function checkTerms(
   }
   checkInteger("the length of a cron expression", times.length, 1, cronLengthMax);
   const terms = { name, times, timeZone, missed };
-  if (timesOf(terms).next(client.time().wallMs) === Number.POSITIVE_INFINITY) {
+  if (timesOf(terms).next(client.inSpace().time().wallMs) === Number.POSITIVE_INFINITY) {
     throw new RangeError(
       `the cron expression "${times}" matches no time in the future; check that its month has that day`,
     );
@@ -119,7 +120,10 @@ export async function putSchedule(
 ): Promise<void> {
   const terms = checkTerms(client, schedule.name, schedule.times, schedule);
   const { job } = schedule;
-  await client.run(call(schedulesCollection, storeSchedule, { terms, job, known: null }), options);
+  await client.run(
+    call(about(schedulesCollection, job.queue), storeSchedule, { terms, job, known: null }),
+    options,
+  );
 }
 
 /**
@@ -133,23 +137,47 @@ export async function removeSchedule(
   options?: WaitOptions,
 ): Promise<boolean> {
   nameKey("the schedule", name);
-  const removal = call(schedulesCollection, deleteSchedule, { queue: queue?.name ?? "", name });
+  const subject = { sort: "schedule", name } as const;
+  const records = about(schedulesCollection, queue ?? { name, subject });
+  await client.locate(records, options);
+  const removal = call(records, deleteSchedule, { queue: queue?.name ?? "", name });
   return client.run(removal, options);
 }
 
 /**
- * Lists the schedules of a queue, or all schedules if no queue is given. They are sorted by queue
- * and name.
+ * Lists the schedules of a queue, or all schedules if no queue is given. They are sorted by space,
+ * queue and name.
  */
 export async function* listSchedules(
   client: KeyspaceClient,
   queue: CollectionRef | undefined,
   options?: WaitOptions,
 ): AsyncGenerator<ScheduleInfo> {
+  if (queue !== undefined)
+    return yield* readAll(client, about(schedulesCollection, queue), queue, options);
+  await client.meetNetwork(options);
+  for (const space of client.spaces()) yield* listSchedulesIn(client, space, options);
+}
+
+/** Lists all schedules of one space. */
+export function listSchedulesIn(
+  client: KeyspaceClient,
+  space: string,
+  options?: WaitOptions,
+): AsyncGenerator<ScheduleInfo> {
+  return readAll(client, { ...schedulesCollection, space }, undefined, options);
+}
+
+async function* readAll(
+  client: KeyspaceClient,
+  records: CollectionRef,
+  queue: CollectionRef | undefined,
+  options: WaitOptions | undefined,
+): AsyncGenerator<ScheduleInfo> {
   let start: Key | undefined;
   do {
     const page = await client.run(
-      call(schedulesCollection, readSchedules, { queue: queue?.name, start }),
+      call(records, readSchedules, { queue: queue?.name, start }),
       options,
     );
     yield* page.schedules.map(toInfo);

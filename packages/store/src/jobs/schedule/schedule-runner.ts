@@ -8,7 +8,7 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { clockRoundMs, dialBackoff, scheduleAttemptsMax } from "../../config.ts";
-import { type Call, call } from "../../engine/operation.ts";
+import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import type { Leadership } from "../../lock/lock.ts";
 import { advanceSchedule, finishRun, type ScheduleUpdate, storeSchedule } from "./operations.ts";
 import {
@@ -16,7 +16,6 @@ import {
   type ScheduleTerms,
   type StoredSchedule,
   scheduleId,
-  schedulesCollection,
 } from "./record-operations.ts";
 import { SchedulePlan, type ScheduleStep } from "./schedule-plan.ts";
 
@@ -34,6 +33,7 @@ export interface ScheduledRun extends Leadership {
 /** Runs the function of a schedule during the periods in which this node is elected for it. */
 export class ScheduleRunner {
   readonly #client: KeyspaceClient;
+  readonly #records: CollectionRef;
   readonly #terms: ScheduleTerms;
   readonly #run: (run: ScheduledRun) => unknown;
   readonly #repeatsInterrupted: boolean;
@@ -44,11 +44,13 @@ export class ScheduleRunner {
 
   constructor(
     client: KeyspaceClient,
+    records: CollectionRef,
     terms: ScheduleTerms,
     run: (run: ScheduledRun) => unknown,
     interrupted: "repeat" | "skip",
   ) {
     this.#client = client;
+    this.#records = records;
     this.#terms = terms;
     this.#run = run;
     this.#repeatsInterrupted = interrupted === "repeat";
@@ -69,7 +71,7 @@ export class ScheduleRunner {
       // stored again if another node has changed the record.
       if (record === null) {
         const update = { terms: this.#terms, job: null, known: this.#known };
-        const store = call(schedulesCollection, storeSchedule, update);
+        const store = call(this.#records, storeSchedule, update);
         record = await this.#write(store, leadership);
       }
       this.#known = { doneMs: record.doneMs, finishedMs: this.#known?.finishedMs ?? 0 };
@@ -98,7 +100,7 @@ export class ScheduleRunner {
     const isOverrun = fromMs < plan.nextMs && plan.nextMs <= untilMs;
     for (;;) {
       signal.throwIfAborted();
-      const { wallMs } = this.#client.time();
+      const { wallMs } = this.#client.at(this.#records).time();
       const step = plan.stepAt(wallMs, isOverrun);
       if (step !== undefined) return step;
       // The agreed time may jump, so it is read again after each round of the clocks.
@@ -126,7 +128,7 @@ export class ScheduleRunner {
     if (signal.aborted) return this.#advance(started, before, leadership);
 
     const at = new Date(atMs);
-    const fromMs = this.#client.time().wallMs;
+    const fromMs = this.#client.at(this.#records).time().wallMs;
     this.#running = Promise.withResolvers();
     try {
       await detached(() => this.#run({ ...leadership, at, attempt }));
@@ -139,7 +141,7 @@ export class ScheduleRunner {
       this.#running.resolve();
       this.#running = undefined;
     }
-    this.#latestRun = { fromMs, untilMs: this.#client.time().wallMs };
+    this.#latestRun = { fromMs, untilMs: this.#client.at(this.#records).time().wallMs };
     this.#known = { doneMs: started.doneMs, finishedMs: atMs };
     if (attempts === 0) return started;
     // A closing node waits for this before it releases the lease. After the lease is lost, it continues by itself.
@@ -152,7 +154,7 @@ export class ScheduleRunner {
     const { name } = this.#terms;
     for (let failures = 1; ; failures++) {
       try {
-        return await this.#client.run(call(schedulesCollection, finishRun, { name, atMs }));
+        return await this.#client.run(call(this.#records, finishRun, { name, atMs }));
       } catch (error) {
         if (stopped.aborted || !isMosaikError(error)) {
           const message = `the end of a run of the schedule "${name}" could not be recorded, so it may run again`;
@@ -170,7 +172,7 @@ export class ScheduleRunner {
     leadership: Leadership,
   ): Promise<StoredSchedule | null> {
     const input = { id: scheduleId("", this.#terms.name), version, progress };
-    return this.#write(call(schedulesCollection, advanceSchedule, input), leadership);
+    return this.#write(call(this.#records, advanceSchedule, input), leadership);
   }
 
   /** Makes a write that only the holder of the lease may make. */

@@ -2,6 +2,7 @@ import { createLogger, invariant, type Logger, TokenBucket } from "@mosaik/primi
 import type { ServiceContext } from "@mosaik/transport";
 import {
   clockRoundMs,
+  movePollMs,
   scheduleBatch,
   scheduleLateMs,
   scheduleLogLines,
@@ -103,12 +104,19 @@ export class ScheduleTimers {
     const deadlineMs = clock.monotonic() + scheduleBatch.ms;
     const writes: ScheduleWrite[] = [];
     let bytes = 0;
+    let hasSkipped = false;
     for (const record of this.#dueRecords(table, wallMs)) {
       if (isDropped(table, record)) continue;
+      if (this.#machine.moves.isStill(record.queue)) {
+        hasSkipped = true;
+        continue;
+      }
       writes.push(...this.#writesFor(record, wallMs));
       bytes += record.valueBytes;
       if (bytes >= scheduleBatch.bytes || clock.monotonic() >= deadlineMs) break;
     }
+    // The schedules of a frozen queue stay due, and must not keep the leader busy.
+    if (hasSkipped && writes.length === 0) this.#earliestMs = wallMs + movePollMs;
     const [sweep] = table.scan(prefixRange(scheduleKeys.sweep));
     if (sweep)
       writes.unshift(

@@ -3,7 +3,9 @@ import type { Service, ServiceFactory } from "@mosaik/transport";
 import type { WaitOptions } from "../../client/client.ts";
 import type { Keyspace } from "../../client/keyspace.ts";
 import { Campaigns, type ElectionOptions } from "../../lock/campaigns.ts";
+import { lockRef } from "../../lock/names.ts";
 import { schedulersCollection } from "../../lock/operations.ts";
+import { schedulesCollection } from "./record-operations.ts";
 import {
   type CronOptions,
   checkTerms,
@@ -30,6 +32,7 @@ const optionNames: OptionNames<ScheduledRunOptions> = {
   interrupted: true,
   leaseMs: true,
   signal: true,
+  space: true,
 };
 
 /** The type of `node.schedule`, which is a function with the methods `list` and `delete`. */
@@ -114,7 +117,8 @@ export function scheduleService(): ServiceFactory<Schedules, { data: Keyspace }>
           throw new RangeError(
             `interrupted must be "repeat" or "skip", got "${String(interrupted)}"`,
           );
-        const runner = new ScheduleRunner(client, terms, run, interrupted);
+        const records = lockRef(schedulesCollection, { sort: "schedule", name }, options);
+        const runner = new ScheduleRunner(client, records, terms, run, interrupted);
         const campaign = campaigns.start(
           name,
           (...term) => runner.lead(...term),

@@ -468,7 +468,11 @@ export class Run<Value> {
     if (this.#hasEnded || this.#isRepeatedLine()) return;
     const { attempt } = this.#assignment;
     this.#log ??= new RunLog(this.#key, this.#token);
-    this.#log.add({ atMs: this.#init.client.time().now, attempt, text: formatLine(values) });
+    this.#log.add({
+      atMs: this.#init.client.at(this.#init.queue).time().now,
+      attempt,
+      text: formatLine(values),
+    });
     // A suspended run may have lost its token already. Its lines wait until it resumes, or else a replay logs them.
     if (!this.#isSuspended) this.#listener.logged(this.#log);
   }
@@ -537,7 +541,9 @@ export class Run<Value> {
     const { client, queue } = this.#init;
     const { log, meter, random } = client.context;
     const { attempt, failures, postponements } = this.#assignment;
-    const later = isFinal ? undefined : requestedPostponement(thrown, client.time().wallMs);
+    const later = isFinal
+      ? undefined
+      : requestedPostponement(thrown, client.at(this.#init.queue).time().wallMs);
     if (later !== undefined && postponements < postponementsMax)
       return this.#postpone(thrown, later);
     const attempts = Math.max(

@@ -83,7 +83,7 @@ export class WorkerLease implements Omit<Lease, "id" | "check"> {
   }
 
   async #exchange(): Promise<void> {
-    const { context, leases } = this.#client;
+    const { context, leases } = this.#client.at(this.#queue);
     const leaseMs = Math.min(Math.max(this.#usualMs, ...this.#needs.values()), this.#allowedMs);
     const old = this.#lease;
     if (leaseMs === this.#leaseMs || !old.isHeld) return;

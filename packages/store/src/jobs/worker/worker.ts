@@ -395,7 +395,7 @@ export class Worker<Value> implements JobWorker {
     const profile = { name, concurrency };
     const state = this.#ownState();
     let answered = (_now: number): void => {};
-    const { lease: granted, output } = await client.leases.grant(
+    const { lease: granted, output } = await client.grant(
       { leaseMs, collection: queue, key: "", isExclusive: false },
       (id) => {
         // The request leaves only now, after the search for a data node.

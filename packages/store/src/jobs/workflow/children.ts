@@ -94,7 +94,7 @@ export class Children {
         job: tracedJob(job, span),
       };
       journal.forget(key);
-      const sending = inSpan(span, () => this.#send(start));
+      const sending = inSpan(span, () => this.#send(start, queue));
       // A later run has the child at once, so the handler must be able to wait for it before it gets later outcomes.
       const childId = await journal.holding(sending);
       const child = { id: decodeJobId(childId), queue: queue.name };
@@ -177,13 +177,14 @@ export class Children {
    * Keeps trying while the data nodes are unavailable. They start the child once, no matter how
    * often they are asked.
    */
-  async #send(start: ChildStart): Promise<Key> {
+  async #send(start: ChildStart, alongside: CollectionRef): Promise<Key> {
     const { client, queue, journal } = this.#init;
     const { clock, random } = client.context;
     for (let failures = 1; ; failures++) {
       journal.throwIfEnded();
       try {
-        const id = await client.run(call(queue, startChild, start));
+        await client.together([queue, alongside]);
+        const id = await client.run({ ...call(queue, startChild, start), alongside });
         client.usage.of({ name: start.queue.name, kind: "queue" }).added += 1;
         return id;
       } catch (error) {

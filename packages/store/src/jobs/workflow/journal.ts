@@ -557,7 +557,7 @@ export class Journal {
   }
 
   #now(): number {
-    return this.#init.client.time().wallMs;
+    return this.#init.client.at(this.#init.queue).time().wallMs;
   }
 
   #suspend(pause: Pause): void {

@@ -554,7 +554,7 @@ export class Steps {
     // An ordinary error says nothing about an earlier attempt that was interrupted. A permanent error is the other
     // system's final word on the request, so that attempt has had no effect either.
     if (isPermanent(thrown)) step.isInDoubt = false;
-    const later = requestedPostponement(thrown, client.time().wallMs);
+    const later = requestedPostponement(thrown, client.at(this.#init.queue).time().wallMs);
     const postponements = before?.postponements ?? 0;
     const isFree = later !== undefined && postponements < postponementsMax;
     const backoffMs = isPermanent(thrown) ? undefined : retryDelayMs(step.settings, number, random);

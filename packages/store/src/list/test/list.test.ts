@@ -186,6 +186,8 @@ describe("a list", () => {
       epoch: 0,
       peer: "",
       collections: () => [],
+      whereabouts: () => ({ kind: "here" }) as const,
+      checkPlace: () => {},
       has: () => true,
       table: () => table,
     };

@@ -126,7 +126,7 @@ describe("the leases of a node", () => {
       const collection = { name: "emails", kind: "queue", codec: "" };
       const terms = { collection, key: "", leaseMs: 600_000, isExclusive: true };
       await expect(
-        node.data.client.leases.grant(terms, () => call(collection, countEntries, null)),
+        node.data.client.inSpace().leases.grant(terms, () => call(collection, countEntries, null)),
       ).rejects.toThrow("only the lease of a lock");
     }));
 

@@ -264,7 +264,12 @@ describe("a transaction", () => {
 
   test("cannot commit what it read before the present epoch", () =>
     withNode(async ({ data: { client } }) => {
-      const reads = { version: client.epoch.value - 1, present: [], absent: ["ann"], ranges: [] };
+      const reads = {
+        version: client.inSpace().epoch.value - 1,
+        present: [],
+        absent: ["ann"],
+        ranges: [],
+      };
       await expect(
         client.write([call(Accounts, checkReads, reads), call(Accounts, deleteEntry, "ann")]),
       ).rejects.toMatchObject({
@@ -275,7 +280,7 @@ describe("a transaction", () => {
   test("cannot make the data nodes check ranges of any length", () =>
     withNode(async ({ data: { client } }) => {
       const ranges = [["", null, 20_001] as const];
-      const reads = { version: client.epoch.value, present: [], absent: [], ranges };
+      const reads = { version: client.inSpace().epoch.value, present: [], absent: [], ranges };
       await expect(
         client.write([call(Accounts, checkReads, reads), call(Accounts, deleteEntry, "ann")]),
       ).rejects.toMatchObject({
@@ -449,9 +454,9 @@ describe("a transaction", () => {
   test.each(["writes", "only reads"])("that %s fails once its lock is lost", (what) =>
     withNode(async (node, accounts) => {
       const terms = { leaseMs: 4_000, collection: Totals, key: "", isExclusive: false };
-      const { lease } = await node.data.client.leases.grant(terms, () =>
-        call(Totals, countEntries, null),
-      );
+      const { lease } = await node.data.client
+        .inSpace()
+        .leases.grant(terms, () => call(Totals, countEntries, null));
       // A holder whose process was paused still believes in its lease, so only the data nodes can refuse it.
       const lock = { lease: { ...lease, isHeld: true } };
       await node.transaction((tx) => tx.open(Accounts).set("ann", 1), { lock });

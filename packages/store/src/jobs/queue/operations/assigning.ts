@@ -1,4 +1,4 @@
-import { reserveRetryMs } from "../../../config.ts";
+import { moveBackoff, reserveRetryMs } from "../../../config.ts";
 import { counterKey, type Key, keyAfter, readCounter } from "../../../engine/table.ts";
 import { feedOf, type GroupFeed } from "../../../event-log/operations/feed.ts";
 import { isOverdue } from "./deadlines.ts";
@@ -26,6 +26,8 @@ export function assignJobs(queue: QueueWrite): void {
   const feed = feedOf(queue);
   if (queue.mode === "paused" || head.workers === 0) return;
   if (waiting + declined === 0 && feed === undefined) return;
+  // The timer also starts the jobs again if the move is called off.
+  if (table.isLeaving) return queue.wakeBy(queue.context.now + moveBackoff.longestMs);
   if (head.pausedUntil > queue.context.now) return queue.wakeBy(head.pausedUntil);
   forgetStarts(queue);
   const handedOut: HandedOut = { jobs: 0, bytes: 0, byWorker: new Map() };

@@ -270,7 +270,7 @@ describe("the history", () => {
   it("has every minute, including those in which nothing was written", () =>
     withQueue({ retry: { attempts: 2, backoffMs: 0 } }, async (queue, cluster) => {
       const { client } = (await cluster.client()).data;
-      await cluster.sleep(70_000 - (client.time().now % 60_000));
+      await cluster.sleep(70_000 - (client.inSpace().time().now % 60_000));
       await queue.addMany([0, 1, 2].map((value) => ({ value })));
       await cluster.sleep(120_000);
       queue.work((value) => (value === 0 ? Promise.reject("no") : value));

@@ -327,7 +327,7 @@ it("a result that was cut off counts if no other run has started, and is refused
 it("a handler that outlives its lease keeps its slot, and the loss is counted although the worker noticed it first", () =>
   withQueue({}, async (queue, cluster) => {
     const node = await cluster.client();
-    const grant = vi.spyOn(node.data.client.leases, "grant");
+    const grant = vi.spyOn(node.data.client.inSpace().leases, "grant");
     const runs: JobRun[] = [];
     (await node.open(numbers())).work((_value, run) => runs.push(run) && cluster.sleep(5_000));
     const job = await queue.add(1);

@@ -13,8 +13,13 @@
 
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { encodeKey } from "../../../encoding/key-format.ts";
-import { type CollectionRef, collectionLayout, keyLayout } from "../../../engine/operation.ts";
-import { counterKey, type Key, type ReadonlyTable } from "../../../engine/table.ts";
+import {
+  type CollectionRef,
+  collectionLayout,
+  keyLayout,
+  type ReadContext,
+} from "../../../engine/operation.ts";
+import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../../engine/table.ts";
 import { counterLayout } from "../../queue/operations/fields.ts";
 import type { JobRecord } from "../../queue/operations/job-record.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
@@ -97,6 +102,23 @@ export const relativeLayout: Layout<Relative> = layout.struct({
 /** The key of a {@link Relative}, for the links with a prefix. */
 export function relativeKey(prefix: Key, { name }: CollectionRef): Key {
   return queueKeys.relative + prefix + encodeKey(name);
+}
+
+/** The queues with a job that waits for a child in this queue, or that a job of this queue waits for. */
+export function waitingRelatives(
+  queue: CollectionRef,
+  context: Pick<ReadContext, "has" | "table">,
+): string[] {
+  const { relative, children, parent } = queueKeys;
+  const relatives = (prefix: Key): CollectionRef[] =>
+    [...context.table(queue).scan(prefixRange(relative + prefix))]
+      .map(([, { value }]) => layout.decode(relativeLayout, value).queue)
+      .filter((other) => context.has(other));
+  // A child keeps its link after its parent has stopped waiting.
+  const parents = relatives(parent).filter(
+    (other) => context.table(other).get(relativeKey(children, queue)) !== undefined,
+  );
+  return [...relatives(children), ...parents].map(({ name }) => name);
 }
 
 /** The prefix of the links to the children of a journal. */

@@ -1,0 +1,299 @@
+import {
+  cancelMove,
+  type MoveProgress,
+  type MoveRequest,
+  moveData,
+  planMove,
+  readMove,
+} from "@mosaik/store/tools";
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import { defineEventLog, defineMap, defineQueue } from "../../src/index.ts";
+import { placesIn, type TwoSpaces, twoSpaces } from "./cluster.ts";
+
+const schema = z.string();
+const to = "events";
+const Orders = defineMap("orders", { schema });
+const Mails = defineQueue("mails", { schema });
+
+/** Moves a set from a node of its own. */
+async function move(
+  { cluster }: TwoSpaces,
+  request: MoveRequest,
+  options?: Parameters<typeof moveData>[2],
+) {
+  const operator = await cluster.addNode();
+  return cluster.advanceUntil(moveData(operator.data.client, request, options));
+}
+
+/** Begins a move, and abandons it at a step. */
+async function interrupt(
+  spaces: TwoSpaces,
+  request: MoveRequest,
+  at: MoveProgress["step"],
+): Promise<void> {
+  const stop = new AbortController();
+  const onProgress = ({ step }: MoveProgress) =>
+    void (step === at && stop.abort(new Error("interrupted")));
+  await expect(move(spaces, request, { signal: stop.signal, onProgress })).rejects.toThrow(
+    "interrupted",
+  );
+}
+
+describe("a move", () => {
+  test("takes the entries with their TTLs, and clients follow", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node, home } = spaces;
+    const orders = await node.open(Orders);
+    await Promise.all(Array.from({ length: 5_000 }, (_, at) => orders.set(`k${at}`, `v${at}`)));
+    const large = "0123456789".repeat(52_000);
+    await orders.set("large", large);
+    await orders.set("brief", "x", { ttlMs: 60_000 });
+    expect(await move(spaces, { to, collections: ["orders"] })).toMatchObject({
+      from: "default",
+      entries: 5_002,
+    });
+    expect(await placesIn(node)).toEqual(["orders in events"]);
+    expect(await orders.get("large")).toBe(large);
+    cluster.crash(home);
+    await orders.set("k0", "new");
+    expect([await orders.get("k0"), await orders.get("k4999"), await orders.get("brief")]).toEqual([
+      "new",
+      "v4999",
+      "x",
+    ]);
+    await cluster.advance(60_000);
+    expect(await orders.size()).toBe(5_001);
+  });
+
+  test.each(["finished", "called off"])(
+    "keeps the order of waiting writes when it is %s",
+    async (end) => {
+      const spaces = await twoSpaces();
+      const { cluster, node } = spaces;
+      const [orders, others] = [
+        await node.open(Orders),
+        await node.open(defineMap("others", { schema })),
+      ];
+      const seen: string[] = [];
+      const watch = orders.watch();
+      void (async () => {
+        for await (const event of watch) {
+          const changes = event.kind === "changed" ? event.changes : [event];
+          seen.push(...changes.map((one) => (one.kind === "set" ? one.value : one.kind)));
+        }
+      })().catch(() => {});
+      await orders.set("a", "0");
+      const request = { to, collections: ["orders"] };
+      await interrupt(spaces, request, "copying");
+      const writes = [];
+      for (let at = 1; at <= 20; at++) {
+        writes.push(orders.set("a", String(at)));
+        await others.set("a", "not held up");
+      }
+      expect(await orders.get("a")).toBe("0");
+      const ending =
+        end === "finished" ? moveData(node.data.client, request) : cancelMove(node.data.client, to);
+      for (let at = 21; at <= 60; at++) {
+        writes.push(orders.set("a", String(at)));
+        await cluster.advance(1);
+      }
+      await cluster.advanceUntil(Promise.all([ending, ...writes]));
+      await cluster.advance(100);
+      expect(seen).toEqual(Array.from({ length: 61 }, (_, at) => String(at)));
+      expect(await placesIn(node)).toEqual([
+        `orders in ${end === "finished" ? to : "default"}`,
+        "others in default",
+      ]);
+    },
+  );
+
+  test("fails a write that it holds up for ten seconds, and does not apply it", async () => {
+    const spaces = await twoSpaces();
+    const orders = await spaces.node.open(Orders);
+    await interrupt(spaces, { to, collections: ["orders"] }, "switching");
+    await expect(orders.set("a", "1")).rejects.toMatchObject({
+      code: "UNAVAILABLE",
+      detail: "moving",
+    });
+    await move(spaces, { to, collections: ["orders"] });
+    expect(await orders.get("a")).toBeUndefined();
+  });
+
+  test("lets running jobs finish, and takes delayed jobs, schedules and workers along", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const mails = await node.open(Mails);
+    const runs: string[] = [];
+    const slow = Promise.withResolvers<void>();
+    mails.work(async (value, run) => {
+      runs.push(`${value} ${run.attempt}`);
+      if (value === "slow") await slow.promise;
+    });
+    await mails.add("slow");
+    await mails.add("delayed", { delayMs: 5_000 });
+    await mails.schedule("digest", { everyMs: 60_000 }, "scheduled");
+    await cluster.advanceUntil(() => runs.length === 1);
+    let waits = 0;
+    await move(
+      spaces,
+      { to, collections: ["mails"] },
+      { onProgress: () => void (++waits === 10 && slow.resolve()) },
+    );
+    await mails.add("after");
+    await cluster.advanceUntil(() => runs.length === 4);
+    expect(runs).toEqual(["slow 1", "after 1", "delayed 1", "scheduled 1"]);
+    const names = [];
+    for await (const { name } of node.schedule.list()) names.push(name);
+    expect(names).toEqual(["digest"]);
+  });
+
+  test("keeps the offsets of a log and the place of its groups, there and back", async () => {
+    const spaces = await twoSpaces();
+    const clicks = await spaces.node.open(defineEventLog("clicks", { schema }));
+    const handled: string[] = [];
+    clicks.work("counter", (value) => void handled.push(value));
+    for (const [at, space] of [to, "default", to].entries()) {
+      expect(await clicks.append(`e${at}`)).toMatchObject({ offset: at });
+      await move(spaces, { to: space, collections: ["clicks"] });
+    }
+    await clicks.append("e3");
+    await spaces.cluster.advanceUntil(() => handled.length === 4);
+    expect(handled).toEqual(["e0", "e1", "e2", "e3"]);
+    expect(await placesIn(spaces.node)).toEqual(["clicks in events", "clicks#counter in events"]);
+  });
+
+  test("keeps a lock exclusive, and its tokens rising, in both directions", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const deployed = await cluster.addNode();
+    let token = 0;
+    for (const [from, target] of [
+      ["default", to],
+      [to, "default"],
+    ] as const) {
+      const held = await node.lock("invoice:7");
+      await move(spaces, { from, to: target, locks: ["invoice:*"] }, { drainMs: 1_000 });
+      expect(held.signal.aborted).toBe(true);
+      const next = await deployed.lock("invoice:7", { space: to });
+      expect([held.token > token, next.token > held.token]).toEqual([true, true]);
+      await expect(node.lock("invoice:7", { waitMs: 0 })).rejects.toMatchObject({
+        code: "TIMEOUT",
+      });
+      token = next.token;
+      await next.release();
+    }
+  });
+
+  test("takes an election and a schedule along, which runs no time twice", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node, home } = spaces;
+    const [tokens, times]: [number[], number[]] = [[], []];
+    void node.elect("importer", ({ token, signal }) => {
+      tokens.push(token);
+      return new Promise((stop) => signal.addEventListener("abort", stop));
+    });
+    void node.schedule("report", { everyMs: 10_000 }, ({ at }) => times.push(at.getTime()));
+    await cluster.advanceUntil(() => times.length === 1);
+    await move(spaces, { to, elections: ["importer"], schedules: ["report"] });
+    await cluster.advanceUntil(() => times.length === 2);
+    cluster.crash(home);
+    await cluster.advanceUntil(() => times.length === 3);
+    expect(times.map((time) => time - (times[0] ?? 0))).toEqual([0, 10_000, 20_000]);
+    expect(tokens).toHaveLength(2);
+    expect(tokens[1]).toBeGreaterThan(tokens[0] ?? 0);
+  });
+
+  test("holds back the timers of a frozen set, and no others", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const [mails, others] = [
+      await node.open(Mails),
+      await node.open(defineQueue("others", { schema })),
+    ];
+    for (const queue of [mails, others])
+      await queue.add("x", { delayMs: queue === mails ? 5_000 : 6_000 });
+    await interrupt(spaces, { to, collections: ["mails"] }, "copying");
+    await cluster.advance(7_000);
+    const waiting = async () => [
+      (await mails.status()).counts.waiting,
+      (await others.status()).counts.waiting,
+    ];
+    expect(await waiting()).toEqual([0, 1]);
+    expect(await cluster.advanceUntil(cancelMove(node.data.client, "default"))).toBe("called-off");
+    await cluster.advance(100);
+    expect(await waiting()).toEqual([1, 1]);
+  });
+
+  test.each(["finishing-jobs", "finishing-locks", "copying", "switching"] as const)(
+    "can be called off at %s, and made afterwards",
+    async (step) => {
+      const spaces = await twoSpaces();
+      const { cluster, node } = spaces;
+      const orders = await node.open(Orders);
+      await orders.set("a", "1");
+      const request = { to, collections: ["orders"] };
+      await interrupt(spaces, request, step);
+      expect(await cluster.advanceUntil(cancelMove(node.data.client, "default"))).toBe(
+        "called-off",
+      );
+      expect(await cluster.advanceUntil(readMove(node.data.client, to))).toBeUndefined();
+      await orders.set("a", "2");
+      await move(spaces, request);
+      expect(await move(spaces, request)).toMatchObject({ from: to, entries: 0 });
+      expect(await orders.get("a")).toBe("2");
+    },
+  );
+});
+
+describe("a move refuses", () => {
+  test("to part what a transaction or a lock has joined, unless it is forced", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const lock = await node.lock("invoice:7");
+    const pay = (options = {}) =>
+      node.transaction(async (tx) => {
+        await tx.open(Orders).set("a", "paid");
+        await tx.open(Mails).add("receipt");
+      }, options);
+    await pay();
+    await node.transaction((tx) => tx.open(Orders).set("a", "sent"), { lock });
+    await lock.release();
+    const plan = await cluster.advanceUntil(
+      planMove(node.data.client, { to, collections: ["orders"] }),
+    );
+    expect(plan.objections).toEqual([
+      '"orders" has been used together with "mails", which would stay behind',
+      '"orders" has been used together with the lock "invoice:*", which would stay behind',
+    ]);
+    await expect(move(spaces, { to, collections: ["mails"] })).rejects.toMatchObject({
+      code: "REJECTED",
+    });
+    await move(spaces, { to, collections: ["mails"] }, { force: true });
+    await expect(pay()).rejects.toMatchObject({ detail: "across-spaces" });
+    await move(spaces, { to, collections: ["orders"], locks: ["invoice:*"] });
+    await pay({ lock: await node.lock("invoice:8") });
+  });
+
+  test("to part a parent from the child that it waits for, even if it is forced", async () => {
+    const spaces = await twoSpaces();
+    const parents = await spaces.node.open(defineQueue("parents", { schema }));
+    const mails = await spaces.node.open(Mails);
+    parents.work(async (_value, run) => run.waitForChild(await run.startChild("mail", Mails, "x")));
+    const id = await parents.add("a");
+    await spaces.cluster.advance(5_000);
+    for (const name of ["parents", "mails"])
+      await expect(move(spaces, { to, collections: [name] }, { force: true })).rejects.toThrow(
+        "as parent and child",
+      );
+    await move(spaces, { to, collections: ["parents", "mails"] });
+    mails.work(() => "sent");
+    expect(await parents.waitFor(id)).toBe("sent");
+  });
+
+  test("a name that nothing has", async () => {
+    await expect(move(await twoSpaces(), { to, collections: ["ordres"] })).rejects.toMatchObject({
+      code: "NOT_FOUND",
+    });
+  });
+});

@@ -1,0 +1,146 @@
+import { type Clock, isMosaikError, sleep } from "@mosaik/primitives";
+import { movePollMs, requestTimeoutMs } from "../config.ts";
+import type { Whereabouts } from "../spaces/names.ts";
+import { type Subject, subjectOf, unitOf } from "../spaces/names.ts";
+import { type MoveNotice, movingError } from "../spaces/whereabouts.ts";
+import { ByteBudget, collectionsOf, type RoutedWrite } from "./requests.ts";
+import type { WriteSession } from "./write-session.ts";
+
+/** What a detour needs from the client of its space, and from the client of all spaces. */
+export interface DetourHost {
+  readonly clock: Clock;
+  readonly session: WriteSession;
+  whereabouts(subject: Subject): Promise<Whereabouts>;
+  /** From now on, the calls for this subject go to that space. */
+  relocate(subject: Subject, space: string): void;
+  /** Sends a write to wherever its subjects are now. */
+  submit(write: RoutedWrite): void;
+}
+
+/**
+ * Keeps the writes that a space has refused because of a move, and sends them on when the move is over or called off.
+ *
+ * Only a write that was refused, or never sent, comes here, so none is applied twice. The writes to one collection keep
+ * their order by three rules:
+ *
+ * 1. After a refusal, the session sends nothing new until all its frames are answered. Those frames are refused too,
+ *    even if the move has been called off meanwhile: see `WriteFrame.placedAfter`.
+ * 2. From then on, it passes every write to that collection here instead of sending it.
+ * 3. The client switches to the new space only in the step that sends these writes on.
+ */
+export class Detour {
+  readonly #host: DetourHost;
+  readonly #budget = new ByteBudget();
+  #writes: RoutedWrite[] = [];
+  /** The subjects of those writes and of the redirections, by their units, with their new space once it is known. */
+  readonly #subjects = new Map<string, { readonly subject: Subject; movedTo?: string }>();
+  /** Called once the client has switched, before any write is sent on. */
+  #redirected: (() => void)[] = [];
+  #isRunning = false;
+
+  constructor(host: DetourHost) {
+    this.#host = host;
+  }
+
+  /** Whether a write must not overtake those that wait here. */
+  holdsUp(write: RoutedWrite): boolean {
+    return (
+      this.#subjects.size > 0 && subjectsOf(write).some((one) => this.#subjects.has(unitOf(one)))
+    );
+  }
+
+  /** Takes a write that was refused, or one that this detour {@link holdsUp}. */
+  add(write: RoutedWrite, refusal?: MoveNotice): void {
+    write.detouredAtMs ??= this.#host.clock.monotonic();
+    if (refusal !== undefined) this.#note(refusal.subject, refusal.movedTo);
+    try {
+      this.#keep(write);
+    } catch (error) {
+      write.failed(error);
+    }
+    void this.#run();
+  }
+
+  /** Switches the client to the space that a read or a watch was referred to, and then calls `done`. */
+  redirect(subject: Subject, space: string, done: () => void): void {
+    this.#note(subject, space);
+    this.#redirected.push(done);
+    this.#host.session.drain();
+    void this.#run();
+  }
+
+  #keep(write: RoutedWrite): void {
+    this.#budget.take(write);
+    this.#writes.push(write);
+    for (const subject of subjectsOf(write)) this.#note(subject, undefined);
+  }
+
+  #note(subject: Subject, movedTo: string | undefined): void {
+    const unit = unitOf(subject);
+    if (movedTo !== undefined) this.#subjects.set(unit, { subject, movedTo });
+    else if (!this.#subjects.has(unit)) this.#subjects.set(unit, { subject });
+  }
+
+  async #run(): Promise<void> {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    const { clock, session } = this.#host;
+    while (this.#subjects.size > 0) {
+      const free = await this.#ask();
+      while (session.isDraining) await session.drained();
+      this.#release(free);
+      if (this.#subjects.size > 0) await sleep(clock, movePollMs);
+    }
+    this.#isRunning = false;
+  }
+
+  /** Finds out which subjects have moved, and returns the units of those that this space serves. */
+  async #ask(): Promise<Set<string>> {
+    const free = new Set<string>();
+    const asking = [...this.#subjects].map(async ([unit, { subject, movedTo }]) => {
+      if (movedTo !== undefined) return;
+      try {
+        const answer = await this.#host.whereabouts(subject);
+        if (answer.kind === "moved") this.#note(subject, answer.space);
+        else if (answer.kind !== "moving") free.add(unit);
+      } catch (error) {
+        // The writes themselves will meet an error that lasts, and report it.
+        if (!isMosaikError(error) || !error.retryable) free.add(unit);
+      }
+    });
+    await Promise.all(asking);
+    return free;
+  }
+
+  /** Nothing here may be awaited, or a new write could overtake the old ones. */
+  #release(free: ReadonlySet<string>): void {
+    const { session, clock } = this.#host;
+    session.divertWaiting();
+    const frozen = new Map<string, Subject>();
+    for (const [unit, { subject, movedTo }] of this.#subjects) {
+      if (movedTo !== undefined) this.#host.relocate(subject, movedTo);
+      else if (!free.has(unit)) frozen.set(unit, subject);
+    }
+    this.#subjects.clear();
+    for (const done of this.#redirected.splice(0)) done();
+    const nowMs = clock.monotonic();
+    for (const write of this.#writes.splice(0)) {
+      this.#budget.give(write);
+      const subjects = subjectsOf(write);
+      const [first] = subjects;
+      if (first === undefined || write.signal?.aborted) continue;
+      const blocking = subjects.find((subject) => frozen.has(unitOf(subject)));
+      if (nowMs >= (write.detouredAtMs ?? nowMs) + requestTimeoutMs)
+        write.failed(movingError(blocking ?? first));
+      else if (blocking === undefined) this.#host.submit(write);
+      else {
+        this.#keep(write);
+        for (const subject of subjects) frozen.set(unitOf(subject), subject);
+      }
+    }
+  }
+}
+
+function subjectsOf({ calls }: RoutedWrite): Subject[] {
+  return collectionsOf(calls).map(subjectOf);
+}

@@ -1,0 +1,231 @@
+import type { Discovery } from "@mosaik/discovery";
+import { abortable, Deadline, isMosaikError, onAbort, waitAtMost } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { placesMax, requestTimeoutMs, reservedPrefix, whereaboutsWaitMs } from "../config.ts";
+import { catalogCollection, probe } from "../engine/common-operations.ts";
+import { call } from "../engine/operation.ts";
+import { decodeReadOutcome } from "../engine/requests.ts";
+import type { Placed, Whereabouts } from "../spaces/names.ts";
+import { defaultSpace, describeSubject, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
+import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "../spaces/offers.ts";
+import { findWhereabouts } from "../spaces/whereabouts.ts";
+import { keyspaceProtocol } from "../wire.ts";
+import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
+import type { SpaceClient } from "./space-client.ts";
+
+/**
+ * What a client knows about the spaces in which things are. There is no directory: a thing is in the space that its
+ * definition names, unless that space has referred the client to another, or another turns out to have it.
+ */
+export class Places {
+  readonly #context: ServiceContext;
+  readonly #discovery: Discovery;
+  readonly #clientOf: (space: string) => SpaceClient;
+  /** The things that are not where some definition says. Forgetting one could create it there anew. */
+  readonly #displaced = new Map<string, string>();
+  /** The places of the other things that were used lately. */
+  readonly #recent = new Map<string, string>();
+  readonly #searches = new Map<string, Promise<void>>();
+  /** The spaces for which it is settled which data nodes serve them. */
+  readonly #reached = new Set([defaultSpace]);
+  #hasSeenNetwork = false;
+
+  constructor(
+    context: ServiceContext,
+    discovery: Discovery,
+    clientOf: (space: string) => SpaceClient,
+  ) {
+    this.#context = context;
+    this.#discovery = discovery;
+    this.#clientOf = clientOf;
+  }
+
+  /** The space to which the calls on a collection go now. */
+  spaceOf(ref: Placed): string {
+    const declared = ref.space ?? defaultSpace;
+    // Most networks have one space, and their calls should not pay for the others.
+    if (this.#displaced.size === 0 && ref.subject === undefined) return declared;
+    return this.#displaced.get(keyOf(ref)) ?? this.#movedLock(ref) ?? declared;
+  }
+
+  /** Notes that the space `from` has referred the client to the space `to`. */
+  relocate(subject: Subject, from: string, to: string): void {
+    this.#reached.add(to);
+    if (subject.sort !== "lock") this.#displaced.set(unitOf(subject), to);
+    else this.#remember(`${from} ${unitOf(subject)}`, to);
+    // A lock that has been moved back must not be referred in a circle.
+    this.#recent.delete(`${to} ${unitOf(subject)}`);
+  }
+
+  /** Finds out where a collection is. It returns no promise if that is known. */
+  search(ref: Placed): Promise<void> | undefined {
+    const declared = ref.space ?? defaultSpace;
+    const subject = subjectOf(ref);
+    // Locks leave no trace while they are free, and mosaik's own collections are in every space.
+    if (subject.sort === "lock" || subject.name.startsWith(reservedPrefix))
+      return this.#reached.has(declared)
+        ? undefined
+        : this.#once(declared, () => this.#reach(declared));
+    const unit = unitOf(subject);
+    if (this.#displaced.has(unit) || this.#recent.get(unit) === declared) return undefined;
+    return this.#once(`${declared} ${unit}`, () => this.#search(subject, declared));
+  }
+
+  #movedLock(ref: Placed): string | undefined {
+    if (ref.subject?.sort !== "lock") return undefined;
+    const unit = keyOf(ref);
+    const visited = new Set<string>();
+    let space: string | undefined = ref.space ?? defaultSpace;
+    for (; space !== undefined && !visited.has(space); space = this.#recent.get(`${space} ${unit}`))
+      visited.add(space);
+    return [...visited].at(-1);
+  }
+
+  #remember(key: string, space: string): void {
+    if (this.#recent.size >= placesMax) this.#recent.clear();
+    this.#recent.set(key, space);
+  }
+
+  #once(key: string, run: () => Promise<void>): Promise<void> {
+    const running = this.#searches.get(key) ?? run().finally(() => this.#searches.delete(key));
+    this.#searches.set(key, running);
+    return running;
+  }
+
+  async #search(subject: Subject, declared: string): Promise<void> {
+    if (!this.#reached.has(declared)) await this.#reach(declared);
+    await this.meetNetwork(declared);
+    const unit = unitOf(subject);
+    const found = await this.#find(subject, declared);
+    // A referral that has arrived meanwhile is more recent.
+    if (this.#displaced.has(unit)) return;
+    if (found === declared) return this.#remember(unit, declared);
+    this.#displaced.set(unit, found);
+    this.#reached.add(found);
+  }
+
+  /** Asks the other spaces only if the declared one has nothing, so a client that finds its data never meets them. */
+  async #find(subject: Subject, declared: string): Promise<string> {
+    const { log } = this.#context;
+    const others = servedSpaces(this.#context, this.#discovery).filter((one) => one !== declared);
+    if (others.length === 0 || this.standsIn(declared)) return declared;
+    const own = await this.#ask(declared, subject);
+    if (own?.kind === "here") return declared;
+    if (own !== undefined && own.kind !== "absent") return own.space;
+    const answers = await Promise.all(others.map((space) => this.#ask(space, subject)));
+    const found =
+      others.find((_, at) => answers[at]?.kind === "here") ??
+      answers.flatMap((answer) => (answer && "space" in answer ? [answer.space] : []))[0];
+    const what = describeSubject(subject);
+    const silent = others.filter((_, at) => answers[at] === undefined);
+    if (found === undefined && own !== undefined && silent.length > 0) {
+      const message = `${what} is new in the space "${declared}". No data node of ${silent.map((one) => `"${one}"`).join(", ")} has answered whether it exists there; if it does, \`mosaik doctor\` will report both`;
+      log.warn(message, { name: subject.name, space: declared });
+    }
+    return found ?? declared;
+  }
+
+  /**
+   * Asks the data nodes of a space for their own view, which needs no majority. An answer that is a little old does no
+   * harm, because a space that no longer has the subject refers every request for it.
+   */
+  async #ask(space: string, subject: Subject): Promise<Whereabouts | undefined> {
+    const { clock, signal: closed } = this.#context;
+    const peers = dataNodesOffering(this.#context, this.#discovery, spaceOffer(space));
+    const done = new AbortController();
+    using _closing = onAbort(closed, (reason) => done.abort(reason));
+    const asking = peers.map(async (peer) => {
+      const link = await this.#context.open(keyspaceProtocol(space), peer, { signal: done.signal });
+      onAbort(done.signal, () => link.close());
+      const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
+      link.listen({
+        message: (message) => message.kind === "found" && resolve(message.outcome),
+        closed: reject,
+      });
+      if (!link.closed) link.send({ kind: "find", subject });
+      return decodeAnswer(await promise, subject);
+    });
+    let answer: Whereabouts | undefined;
+    const first = Promise.any(asking).then(
+      (found) => {
+        answer = found;
+      },
+      () => {}, // The caller is told that nobody has answered.
+    );
+    await waitAtMost(clock, whereaboutsWaitMs, first);
+    done.abort();
+    return answer;
+  }
+
+  /** Whether the default space serves this space too, as on a laptop. */
+  standsIn(space: string): boolean {
+    return !this.#isOffered(spaceOffer(space)) && this.#isOffered(everySpaceOffer);
+  }
+
+  #isOffered(offer: Offer): boolean {
+    return dataNodesOffering(this.#context, this.#discovery, offer).length > 0;
+  }
+
+  /** Whether the catalog can be expected to show the spaces that exist. */
+  #knowsNetwork(): boolean {
+    this.#hasSeenNetwork ||=
+      this.#isOffered(everySpaceOffer) ||
+      (this.#discovery.joined.value && this.#isOffered(dataNodeOffer));
+    return this.#hasSeenNetwork;
+  }
+
+  /** Waits until the catalog shows whether a space has data nodes of its own. @throws `UNAVAILABLE` */
+  async #reach(space: string): Promise<void> {
+    const { clock, signal } = this.#context;
+    const reason = () => this.#clientOf(defaultSpace).explain();
+    using deadline = new Deadline(clock, requestTimeoutMs, { signal, reason });
+    const isAsking = ({ kind, id }: Offer) => this.#discovery.isAsking(kind, id);
+    const offers = [spaceOffer(space), everySpaceOffer];
+    await this.#until(
+      () =>
+        offers.some((one) => this.#isOffered(one)) ||
+        (this.#knowsNetwork() && !offers.some(isAsking)),
+      deadline.signal,
+    );
+    this.#reached.add(space);
+  }
+
+  /** Waits for the catalog, or else for the space itself: a network of one node has nobody to join. */
+  async meetNetwork(space: string): Promise<void> {
+    if (this.#knowsNetwork()) return;
+    const done = new AbortController();
+    const { signal } = done;
+    try {
+      await Promise.race([
+        this.#until(() => this.#knowsNetwork(), signal),
+        this.#clientOf(space).read(call(catalogCollection, probe, null), { signal }),
+      ]);
+      this.#hasSeenNetwork = true;
+    } finally {
+      done.abort();
+    }
+  }
+
+  async #until(isMet: () => boolean, signal: AbortSignal): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const check = (): void => void (isMet() && resolve());
+    using _catalog = this.#discovery.catalog.subscribe(check);
+    using _joined = this.#discovery.joined.subscribe(check);
+    check();
+    await abortable(promise, signal);
+  }
+}
+
+function keyOf(ref: Placed): string {
+  return unitOf(subjectOf(ref));
+}
+
+function decodeAnswer(outcome: Uint8Array, subject: Subject): Whereabouts {
+  try {
+    return decodeReadOutcome(outcome, call(catalogCollection, findWhereabouts, subject)).output;
+  } catch (error) {
+    // A node that has no grant for a name could not create it either.
+    if (isMosaikError(error, "NOT_ALLOWED")) return { kind: "absent" };
+    throw error;
+  }
+}

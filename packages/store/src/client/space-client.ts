@@ -1,0 +1,528 @@
+import type { Discovery } from "@mosaik/discovery";
+import {
+  abortable,
+  every,
+  MosaikError,
+  type Watch,
+  WatchSource,
+  waitAtMost,
+} from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { clientCloseWaitMs, localReadsMax, pingIntervalMs, requestTimeoutMs } from "../config.ts";
+import type { SpaceClientReport } from "../diagnostics/client-section.ts";
+import { catalogCollection, probe } from "../engine/common-operations.ts";
+import { type Call, type CollectionRef, call } from "../engine/operation.ts";
+import {
+  decodeFailure,
+  decodeReadOutcome,
+  decodeWriteOutcome,
+  isFailure,
+  type ReadPoint,
+  type ReadResult,
+  versionOfOutcome,
+  type Written,
+} from "../engine/requests.ts";
+import type { Subject } from "../spaces/names.ts";
+import { defaultSpace } from "../spaces/names.ts";
+import { findWhereabouts } from "../spaces/whereabouts.ts";
+import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
+import { DataNodeConnection } from "./connection.ts";
+import { Detour, type DetourHost } from "./detour.ts";
+import { Leases } from "./leases.ts";
+import { localReaders } from "./local-readers.ts";
+import { ReadQueue } from "./read-queue.ts";
+import type { WaitOptions } from "./requests.ts";
+import {
+  closedError,
+  encodeCheckedRead,
+  encodeCheckedWrite,
+  isOfApplication,
+  type PendingRequest,
+  type QueueHost,
+  type RoutedWrite,
+} from "./requests.ts";
+import { Reserver } from "./reserver.ts";
+import {
+  type ChangeListener,
+  type Referral,
+  type SubscribeOptions,
+  Subscriptions,
+} from "./subscriptions.ts";
+import type { Usage } from "./usage.ts";
+import { WriteSession } from "./write-session.ts";
+
+/** The result of a read, with the space that has made it. */
+export interface SpaceRead<Output> extends ReadResult<Output> {
+  readonly space: string;
+}
+
+/** What the client of one space needs from the client of all. */
+export interface SpaceHost extends Pick<DetourHost, "relocate" | "submit"> {
+  readonly usage: Usage;
+  /** Sends the write that is being gathered, so that no later write overtakes it. */
+  flush(): void;
+}
+
+/**
+ * What the client knows about the key space, from the last status of a data node that was ready.
+ */
+interface Known extends Pick<DataNodeStatus, "origin" | "isDurable" | "epoch" | "now" | "wallMs"> {
+  version: number;
+  /** When that status arrived, on the monotonic clock. */
+  readonly monotonicMs: number;
+}
+
+/** The key space that a client has lost, and the key space that it found instead. */
+interface Loss {
+  readonly lostOrigin: string;
+  foundOrigin: string;
+  readonly error: MosaikError;
+  readonly problem: Disposable;
+}
+
+/**
+ * The client of one key space. It sends reads and writes to a data node, and follows the leader. It shares no link, no
+ * queue and no deadline with the clients of other spaces, so spaces fail alone.
+ */
+export class SpaceClient {
+  readonly space: string;
+  readonly context: ServiceContext;
+  readonly leases: Leases;
+  readonly reserver: Reserver;
+  readonly #host: SpaceHost;
+  readonly #connection: DataNodeConnection;
+  readonly #writes: WriteSession;
+  /** The writes of leases and reservations, which must not wait behind a write that a reservation holds up. */
+  readonly #leaseWrites: WriteSession;
+  readonly #renewals: WriteSession;
+  /** All three sessions, the most urgent first. */
+  readonly #sessions: readonly WriteSession[];
+  readonly #detour: Detour;
+  readonly #reads: ReadQueue;
+  readonly #discovery: Discovery;
+  #localReads = 0;
+  readonly #subscriptions: Subscriptions;
+  readonly #catalog: Disposable;
+  readonly #reviews: Disposable;
+  readonly #epoch = new WatchSource(0);
+  #known: Known | undefined;
+  /** The leader that was last named over the present link. */
+  #leader: string | undefined;
+  #firstVersion: number | undefined;
+  /**
+   * Set once a data node has reported a different key space from the key space that this client was
+   * using.
+   */
+  #loss: Loss | undefined;
+  /** The origin of another key space that the client is willing to switch to. */
+  #nextOrigin: string | undefined;
+  #stopPinging: (() => void) | undefined;
+  /**
+   * The clock that deadlines use. It counts pings, so that data nodes are not blamed for time in
+   * which this process was paused.
+   */
+  #waitedMs = 0;
+  #closing: Promise<void> | undefined;
+  #isClosed = false;
+
+  constructor(context: ServiceContext, discovery: Discovery, space: string, spaceHost: SpaceHost) {
+    this.space = space;
+    this.#host = spaceHost;
+    this.context = context;
+    this.#discovery = discovery;
+    this.#connection = new DataNodeConnection(context, discovery, space, {
+      accepts: (status) => this.#accepts(status),
+      metOther: (status) => this.#metOther(status),
+      detached: () => {
+        this.#leader = undefined;
+        for (const part of [...this.#sessions, this.#reads, this.#subscriptions]) part.detached();
+      },
+      refused: (error) => this.#subscriptions.fail(error, () => true),
+      cannotJoin: (error) => {
+        for (const queue of [...this.#sessions, this.#reads]) queue.failAll(error);
+      },
+      status: (status) => this.#learn(status),
+      message: (message) => this.#receive(message),
+    });
+    const host: QueueHost = {
+      clock: context.clock,
+      random: context.random,
+      link: () => this.#connection.link,
+      position: () => this.#known ?? { epoch: 0, version: 0 },
+      explain: () => this.#connection.explain(),
+      waitedMs: () => this.#waitedMs,
+    };
+    let lastId = 0;
+    const newSession = () =>
+      new WriteSession(host, () => ++lastId, {
+        holdsUp: (write) => this.#detour.holdsUp(write),
+        add: (write, notice) => this.#detour.add(write, notice),
+      });
+    this.#writes = newSession();
+    this.#leaseWrites = newSession();
+    this.#renewals = newSession();
+    this.#sessions = [this.#renewals, this.#leaseWrites, this.#writes];
+    this.#detour = new Detour({
+      ...spaceHost,
+      clock: context.clock,
+      session: this.#writes,
+      whereabouts: (subject) => this.run(call(catalogCollection, findWhereabouts, subject)),
+    });
+    this.#reads = new ReadQueue(host);
+    this.#subscriptions = new Subscriptions(() => this.#connection.attachedLink);
+    this.leases = new Leases(context, {
+      firstVersion: async () => {
+        if (this.#closing !== undefined) throw closedError();
+        if (this.#connection.link === undefined)
+          await this.read(call(catalogCollection, probe, null));
+        return this.#firstVersion ?? 0;
+      },
+      write: (calls) => this.#write(this.#leaseWrites, calls, undefined),
+      writeRenewal: (renewal) => this.#write(this.#renewals, [renewal], undefined),
+      wake: () => this.#wake(),
+    });
+    this.reserver = new Reserver(context, (calls, signal) =>
+      this.#write(this.#leaseWrites, calls, signal),
+    );
+    this.#catalog = discovery.catalog.subscribe(() => {
+      if (this.#stopPinging !== undefined) this.#connection.review();
+    });
+    this.#reviews = context.gate.onReview(() => {
+      if (!context.gate.checksGrants) return;
+      this.#connection.dropUntrusted();
+      if (this.#stopPinging !== undefined) this.#connection.review();
+    });
+  }
+
+  /** The version at which the key space was last started, restored or recovered; 0 before the first contact. */
+  get epoch(): Watch<number> {
+    return this.#epoch;
+  }
+
+  /** Whether the data nodes keep the key space on disk; `undefined` before the first contact. */
+  get isDurable(): boolean | undefined {
+    return this.#known?.isDurable;
+  }
+
+  /**
+   * An estimate of the time of the key space, and of the wall-clock time that the data nodes agree on, in milliseconds
+   * since 1970. Both are at most a moment behind, and are this node's own wall clock before the first contact.
+   */
+  time(): { readonly now: number; readonly wallMs: number } {
+    const { clock } = this.context;
+    const known = this.#known;
+    if (known === undefined) return { now: clock.now(), wallMs: clock.now() };
+    const elapsedMs = Math.floor(clock.monotonic() - known.monotonicMs);
+    return { now: known.now + elapsedMs, wallMs: known.wallMs + elapsedMs };
+  }
+
+  /** The state of this client, for the diagnostics of its node. */
+  report(): SpaceClientReport {
+    const dataNode = this.#connection.attachedLink?.peer;
+    return { space: this.space, ...this.#state(), ...(dataNode && { dataNode }) };
+  }
+
+  /** The error for a request that no data node has carried out: the cause, and the remedy. */
+  explain(): MosaikError {
+    return this.#connection.explain();
+  }
+
+  #state(): Pick<SpaceClientReport, "state" | "reason"> {
+    if (this.#loss !== undefined) return { state: "data-lost" };
+    if (this.#connection.isSearching)
+      return { state: "waiting", reason: this.#connection.explain().message };
+    return { state: this.#known === undefined ? "unused" : "served" };
+  }
+
+  /** Carries out one call in this space, whatever its collection names, and resolves with its output. */
+  async run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output> {
+    if (call.operation.access === "read") return (await this.read(call, options)).output;
+    return (await this.write([call], options)).outputs[0] as Output; // the output of that call
+  }
+
+  /**
+   * Makes a linearizable read in this space, or a read at the `point` of an earlier read.
+   *
+   * @param refused - gets the error if the data node refuses the read, and decides the result.
+   */
+  async read<Output>(
+    call: Call<Output>,
+    options?: WaitOptions & { readonly point?: ReadPoint | undefined },
+    refused?: (error: unknown) => Promise<SpaceRead<Output>>,
+  ): Promise<SpaceRead<Output>> {
+    const signal = options?.signal;
+    const calls = [call];
+    this.#check(calls, signal);
+    const bytes = encodeCheckedRead(call, options?.point);
+    const outcome = this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal));
+    this.#check(calls, undefined);
+    this.#host.usage.read();
+    if (refused !== undefined && isFailure(outcome)) return refused(decodeFailure(outcome));
+    const { point, output } = decodeReadOutcome(outcome, call);
+    return { point, output, space: this.space };
+  }
+
+  /** Makes an atomic write in this space. It fails if a move holds it up. */
+  write(calls: readonly Call[], options?: WaitOptions): Promise<Written> {
+    return this.#write(this.#writes, calls, options?.signal);
+  }
+
+  /** Sends a write that follows its collections if they are moved. */
+  submit(routed: RoutedWrite): void {
+    try {
+      this.#check(routed.calls, undefined);
+      this.#enqueue(this.#writes, routed, routed);
+    } catch (error) {
+      routed.failed(error);
+    }
+  }
+
+  /** Sends the writes that have waited for a held write, or for a series that has now ended. */
+  resume(series?: symbol): void {
+    if (series === undefined) this.#writes.resume();
+    else this.#writes.endSeries(series);
+  }
+
+  /** Sends the calls for a subject to another space from now on, but not before the writes that were made already. */
+  redirect(subject: Subject, space: string, done: () => void): void {
+    if (subject.sort === "collection") return this.#detour.redirect(subject, space, done);
+    this.#host.relocate(subject, space);
+    done();
+  }
+
+  /** Follows the changes of a collection in this space. @throws `OVERLOADED`, `DATA_LOST` or `CLOSED`. */
+  subscribe(
+    collection: CollectionRef,
+    options: SubscribeOptions,
+    listener: ChangeListener,
+    referred: Referral,
+  ): Disposable {
+    this.#check([{ collection }], undefined);
+    const subscription = this.#subscriptions.add(collection, options, listener, referred);
+    this.#wake();
+    this.#resume();
+    return subscription;
+  }
+
+  /** Asks the data node to confirm now, rather than with the next ping, how far the subscriptions are current. */
+  confirmSubscriptions(): void {
+    const { link } = this.#connection;
+    if (link !== undefined && !link.full) link.send({ kind: "ping" });
+  }
+
+  /** Continues with the key space that the data nodes have now, after calls have failed with `DATA_LOST`. */
+  acceptDataLoss(): void {
+    if (this.#loss === undefined) return;
+    this.#nextOrigin = this.#loss.foundOrigin;
+    this.#endLoss();
+    this.#connection.review();
+  }
+
+  /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    // Without a data node nothing can finish, and closing should not take seconds to find that out.
+    const waitMs =
+      this.#connection.link === undefined ? 0 : this.context.lifecycle.limitMs(clientCloseWaitMs);
+    // The writes go first, because they may have been made under a lock.
+    const finishing = this.#writes
+      .idle()
+      .then(() => this.leases.releaseAll())
+      .then(() => this.#leaseWrites.idle());
+    await waitAtMost(this.context.clock, waitMs, finishing);
+    this.#isClosed = true;
+    void this.leases.releaseAll();
+    this.#stopPinging?.();
+    this.#catalog[Symbol.dispose]();
+    this.#reviews[Symbol.dispose]();
+    this.#connection.close();
+    for (const queue of [...this.#sessions, this.#reads]) queue.failAll(closedError());
+    this.#subscriptions.fail(closedError(), () => true);
+    this.#endLoss();
+    this.#epoch.close();
+  }
+
+  async #write(
+    session: WriteSession,
+    calls: readonly Call[],
+    signal: AbortSignal | undefined,
+  ): Promise<Written> {
+    this.#host.flush();
+    this.#check(calls, signal);
+    const bytes = encodeCheckedWrite(calls);
+    const written = decodeWriteOutcome(await this.#request(session, bytes, signal), calls);
+    this.#host.usage.wrote(calls);
+    return written;
+  }
+
+  /** Returns the outcome of a read if this process is the data node in use, and can answer at once. */
+  #readLocally(request: Uint8Array): Uint8Array | undefined {
+    const local = localReaders.get(this.#discovery)?.get(this.space);
+    if (local === undefined || this.#connection.link?.peer !== this.context.peer) return undefined;
+    // A read must not overtake the reads and the subscriptions that are still on the link.
+    if (this.#reads.isBusy || !this.#subscriptions.haveAllStarted) return undefined;
+    // A loop of reads would otherwise keep timers and sockets waiting for ever.
+    if (++this.#localReads % localReadsMax === 0) return undefined;
+    const outcome = local.readNow(request, this.#epoch.value);
+    if (outcome !== undefined) this.#sawVersion(versionOfOutcome(outcome));
+    return outcome;
+  }
+
+  #check(calls: readonly Pick<Call, "collection">[], signal: AbortSignal | undefined): void {
+    signal?.throwIfAborted();
+    if (this.#isClosed) throw closedError();
+    if (this.#loss === undefined) return;
+    // Locks, elections and schedules go on in a new key space in memory. Only the application's data is refused.
+    const isFollowing = this.#known?.origin === this.#loss.foundOrigin;
+    if (!isFollowing || calls.some(({ collection }) => isOfApplication(collection)))
+      throw this.#loss.error;
+  }
+
+  #request(
+    queue: WriteSession | ReadQueue,
+    bytes: Uint8Array,
+    signal: AbortSignal | undefined,
+  ): Promise<Uint8Array> {
+    const outcome = new Promise<Uint8Array>((answered, failed) =>
+      this.#enqueue(queue, { bytes, signal, answered, failed }),
+    );
+    return signal === undefined ? outcome : abortable(outcome, signal);
+  }
+
+  /** @throws `OVERLOADED` */
+  #enqueue(
+    queue: WriteSession | ReadQueue,
+    request: Omit<PendingRequest, "deadlineMs">,
+    routed?: RoutedWrite,
+  ): void {
+    const { bytes, signal, failed } = request;
+    const answered = (answer: Uint8Array): void => {
+      this.#sawVersion(versionOfOutcome(answer));
+      request.answered(answer);
+    };
+    const deadlineMs = this.#waitedMs + requestTimeoutMs;
+    queue.add({ bytes, deadlineMs, signal, routed, answered, failed });
+    this.#wake();
+  }
+
+  /** Keeps the connection alive and checks deadlines for as long as the client has work. */
+  #wake(): void {
+    if (this.#stopPinging !== undefined || this.#isClosed) return;
+    const { clock } = this.context;
+    const queues = [...this.#sessions, this.#reads];
+    this.#stopPinging = every(clock, pingIntervalMs, () => {
+      this.#waitedMs += pingIntervalMs;
+      for (const queue of queues) queue.expire();
+      // After a loss the client keeps looking, because the former data nodes or a backup may come back.
+      const isBusy = [...queues, this.#subscriptions, this.leases].some((part) => part.isBusy);
+      if (isBusy || this.#loss !== undefined) return this.#connection.ping();
+      this.#stopPinging?.();
+      this.#stopPinging = undefined;
+    });
+    this.#connection.review();
+  }
+
+  #resume(): void {
+    const { link } = this.#connection;
+    if (link === undefined || this.#known === undefined) return;
+    this.#subscriptions.send(link, this.#known.version);
+    for (const queue of [...this.#sessions, this.#reads]) queue.resume();
+  }
+
+  #accepts({ origin, epoch }: DataNodeStatus): boolean {
+    const known = this.#known;
+    if (known === undefined) return true;
+    // A data node that has missed a restore or a recovery still serves the former epoch.
+    if (origin === known.origin) return epoch >= known.epoch;
+    return origin === this.#nextOrigin || origin === this.#loss?.lostOrigin;
+  }
+
+  /**
+   * Called if no data node with this client's key space is ready, but a data node with another key
+   * space is.
+   */
+  #metOther({ origin, isDurable }: DataNodeStatus): void {
+    if (this.#known === undefined || origin === this.#known.origin) return;
+    // A fleet without disks must keep its locks and elections after a restart of all its data nodes.
+    if (!isDurable) this.#nextOrigin = origin;
+    if (this.#loss !== undefined) {
+      this.#loss.foundOrigin = origin;
+      return;
+    }
+    const message =
+      `the data nodes${this.space === defaultSpace ? "" : ` of "${this.space}"`} hold a new key space instead of the one that this node has used, so its data is lost or out of ` +
+      "reach. Bring the former data nodes back, or restore a backup. To continue without that data, call " +
+      "node.data.acceptDataLoss() or restart this process";
+    const error = new MosaikError("DATA_LOST", message);
+    const facts = { used: this.#known.origin, found: origin };
+    this.context.log.error(message, facts);
+    const problem = this.context.diagnostics.addProblem("data.lost", message, facts);
+    this.#loss = { error, problem, lostOrigin: this.#known.origin, foundOrigin: origin };
+    this.#writes.failAll(error);
+    this.#reads.failAll(error);
+    this.#subscriptions.fail(error, isOfApplication);
+  }
+
+  #endLoss(): void {
+    this.#loss?.problem[Symbol.dispose]();
+    this.#loss = undefined;
+  }
+
+  #learn(status: DataNodeStatus): void {
+    const { origin, isDurable, epoch, version, now, wallMs, areWatchesCurrent, leader } = status;
+    const before = this.#known;
+    const isSameEpoch = before?.origin === origin && before.epoch === epoch;
+    const monotonicMs = this.context.clock.monotonic();
+    const latest = isSameEpoch ? Math.max(version, before.version) : version;
+    this.#known = { origin, isDurable, epoch, version: latest, now, wallMs, monotonicMs };
+    this.#firstVersion ??= version;
+    this.#nextOrigin = undefined;
+    // The former data nodes are back, or a backup of their key space was restored.
+    if (origin === this.#loss?.lostOrigin) this.#endLoss();
+    if (before !== undefined && !isSameEpoch) {
+      for (const part of [...this.#sessions, this.#subscriptions, this.leases]) part.epochChanged();
+    } else if (areWatchesCurrent) this.#subscriptions.advance(version);
+    this.#epoch.set(epoch);
+    if (leader !== this.#leader) this.leases.proveAlive();
+    this.#leader = leader;
+    this.#resume();
+  }
+
+  #sawVersion(version: number | undefined): void {
+    if (this.#known === undefined || version === undefined) return;
+    this.#known.version = Math.max(this.#known.version, version);
+  }
+
+  #receive(message: KeyspaceMessage): void {
+    switch (message.kind) {
+      case "written":
+        for (const session of this.#sessions) session.written(message.id, message.outcomes);
+        return;
+      case "not-written":
+        this.#sawVersion(message.version);
+        for (const session of this.#sessions) session.notWritten(message.id, message.failure);
+        return;
+      case "answers":
+        return this.#reads.answered(message.answers);
+      case "not-read":
+        return this.#reads.notRead(message.ids);
+      case "changes":
+        return this.#subscriptions.changes(message.id, message.version, message.changes);
+      case "not-watched":
+        return this.#subscriptions.refused(message.id, message.outcome);
+      case "resync":
+        return this.#subscriptions.resync(message.id, message.version);
+      case "reserved":
+        return this.reserver.began(message.id);
+      default:
+        return this.#connection.attachedLink?.close(
+          "protocol-violation",
+          `a data node does not send "${message.kind}"`,
+        );
+    }
+  }
+}

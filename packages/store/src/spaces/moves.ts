@@ -1,0 +1,206 @@
+import type { MosaikError } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/binary";
+import { cachedCollectionsMax, moveLimits, reservedPrefix } from "../config.ts";
+import { textKey } from "../engine/catalog.ts";
+import type { Engine } from "../engine/engine.ts";
+import type { Head } from "../engine/head.ts";
+import { enginePrefixes, indexEntry } from "../engine/indexes.ts";
+import type { ReadContext } from "../engine/operation.ts";
+import type { Quota } from "../engine/quota.ts";
+import type { Store } from "../engine/store.ts";
+import { prefixRange, take } from "../engine/table.ts";
+import {
+  findSchedule,
+  scheduleId,
+  schedulesCollection,
+} from "../jobs/schedule/record-operations.ts";
+import { lockCollections } from "../lock/listing-operations.ts";
+import { queuePrefix } from "../lock/operations.ts";
+import { isInSet, type Move, matchesLock, type PastMoves } from "./move.ts";
+import type { Whereabouts } from "./names.ts";
+import { ownerOf, type Subject, subjectOfUnit, unitOf } from "./names.ts";
+import { movingError } from "./whereabouts.ts";
+
+/** What moves have left behind about one collection, election or schedule. It stays even if that is dropped. */
+export interface Place {
+  /** The space to which it has gone, unless it is here. */
+  readonly movedTo?: string | undefined;
+  /** The version at which it was frozen for its last move. It did not change from then until it arrived. */
+  readonly frozenAt: number;
+  /** The version at which it left or arrived. This space knows nothing of its earlier states. */
+  readonly movedAt: number;
+  /** The version at which this space last stopped refusing its writes. */
+  readonly thawedAt: number;
+}
+
+const placeLayout: Layout<Place> = layout.struct({
+  movedTo: layout.optional(layout.text()),
+  frozenAt: layout.uint64,
+  movedAt: layout.uint64,
+  thawedAt: layout.uint64,
+});
+const unmoved: Place = { frozenAt: 0, movedAt: 0, thawedAt: 0 };
+
+/** The part of the state machine that knows what is leaving, has left, or is arriving. `move.ts` has the protocol. */
+export class Moves {
+  readonly store: Store;
+  readonly quota: Quota;
+  readonly #engine: Engine;
+  readonly #head: Head;
+  /** Every call looks up the place of its collection, once the space has seen a move. */
+  readonly #cached = new Map<string, Place>();
+
+  constructor(engine: Engine, store: Store, quota: Quota, head: Head) {
+    this.quota = quota;
+    this.#engine = engine;
+    this.store = store;
+    this.#head = head;
+  }
+
+  get current(): Move | null {
+    return this.#head.move;
+  }
+
+  get version(): number {
+    return this.#head.version;
+  }
+
+  get past(): PastMoves {
+    return this.#head.pastMoves;
+  }
+
+  /** The phase of a collection that is part of the current move. */
+  phaseOf(name: string): Move["phase"] | undefined {
+    const { move } = this.#head;
+    return move !== null && isInSet(move.set, { sort: "collection", name })
+      ? move.phase
+      : undefined;
+  }
+
+  /** Whether nothing may change a collection, not even a timer. */
+  isStill(name: string): boolean {
+    return this.phaseOf(name) === "frozen" || this.isHidden(name);
+  }
+
+  /** Whether a collection is only a copy of one that another space answers for. */
+  isHidden(name: string): boolean {
+    const phase = this.phaseOf(name);
+    return phase === "moved" || phase === "arriving";
+  }
+
+  placeOf(subject: Subject): Place {
+    if (this.past.changedAt === 0) return unmoved;
+    if (subject.sort === "lock") {
+      const rule = this.past.locks.find(({ pattern }) => matchesLock(pattern, subject.name));
+      return { ...unmoved, movedTo: rule?.space };
+    }
+    const unit = unitOf(subject);
+    const cached = this.#cached.get(unit);
+    if (cached !== undefined) return cached;
+    const entry = this.#engine.get(enginePrefixes.places + textKey(unit));
+    const place = entry === undefined ? unmoved : layout.decode(placeLayout, entry.value);
+    if (this.#cached.size >= cachedCollectionsMax) this.#cached.clear();
+    this.#cached.set(unit, place);
+    return place;
+  }
+
+  /**
+   * Why this space does not serve a request, if a move is the reason.
+   *
+   * @param placedAfter - for a write of a client, see `WriteFrame.placedAfter`.
+   */
+  refusal(
+    subject: Subject,
+    use: "read" | "write" | "lease",
+    placedAfter: number = Number.POSITIVE_INFINITY,
+  ): MosaikError | undefined {
+    if (this.past.changedAt === 0) return undefined;
+    const { move } = this.#head;
+    const phase = move !== null && isInSet(move.set, subject) ? move.phase : undefined;
+    const isHeldUp =
+      phase === "arriving" ||
+      (phase === "frozen" && use !== "read") ||
+      (phase === "finishing-locks" && use === "lease");
+    if (isHeldUp) return movingError(subject);
+    const { movedTo, thawedAt } = this.placeOf(subject);
+    if (movedTo !== undefined) return movingError(subject, movedTo);
+    return placedAfter < thawedAt ? movingError(subject) : undefined;
+  }
+
+  whereabouts(subject: Subject, context: Pick<ReadContext, "table">): Whereabouts {
+    const { move } = this.#head;
+    const isHeldUp = move?.phase === "frozen" || move?.phase === "arriving";
+    if (isHeldUp && isInSet(move.set, subject)) return { kind: "moving", space: move.from };
+    const { movedTo } = this.placeOf(subject);
+    if (movedTo !== undefined) return { kind: "moved", space: movedTo };
+    return { kind: this.has(subject, context) ? "here" : "absent" };
+  }
+
+  /** Whether anything of a subject is stored here. */
+  has({ sort, name }: Subject, context: Pick<ReadContext, "table">): boolean {
+    if (sort === "collection") return this.store.catalog.peek(ownerOf(name)) !== undefined;
+    const claims = take(
+      context.table(lockCollections[sort]),
+      prefixRange(queuePrefix(textKey(name))),
+      1,
+    );
+    if (claims.length > 0 || sort !== "schedule") return claims.length > 0;
+    return findSchedule(context.table(schedulesCollection), scheduleId("", name)) !== undefined;
+  }
+
+  /** Begins, advances or ends the current move. */
+  set(move: Move | null, past: Partial<PastMoves> = {}): void {
+    this.#head.move = move;
+    this.#head.pastMoves = { ...this.past, ...past, changedAt: this.#head.version };
+    this.store.rewindTimers();
+  }
+
+  setPlace(subject: Subject, place: Place): void {
+    const unit = unitOf(subject);
+    this.#cached.delete(unit);
+    const entry = indexEntry(layout.encode(placeLayout, place));
+    this.#engine.set(enginePrefixes.places + textKey(unit), entry);
+  }
+
+  /** Makes sure that neither versions nor the time fall for what arrives from a space with these. */
+  catchUpWith({ version, now }: Pick<Head, "version" | "now">): void {
+    PLANTED: if (globalThis.plantedBug === "target-keeps-version") return;
+    this.#head.version = Math.max(this.#head.version, version);
+    this.#head.now = Math.max(this.#head.now, now);
+  }
+
+  /**
+   * Notes that a write has used these units together. Each collection among them remembers one of the others, which is
+   * enough to notice a move that would part any two.
+   */
+  tie(units: readonly string[]): void {
+    for (const unit of units) {
+      const collection = unit.startsWith(reservedPrefix)
+        ? undefined
+        : this.store.catalog.open(unit);
+      const other = units.find((one) => one !== unit);
+      if (collection === undefined || other === undefined) continue;
+      const tie = tieTo(other);
+      if (collection.ties.length < moveLimits.ties && !collection.ties.includes(tie))
+        collection.ties = [...collection.ties, tie];
+    }
+  }
+}
+
+/** Locks are often named after a record, as `invoice:7` is, so a tie names all locks that begin like it. */
+function tieTo(unit: string): string {
+  if (!unit.startsWith(reservedPrefix)) return unit;
+  const { sort, name } = subjectOfUnit(unit);
+  const stem = /^[^:\d]*:?/.exec(name)?.[0] ?? "";
+  return sort === "lock" && stem !== name ? unitOf({ sort, name: `${stem}*` }) : unit;
+}
+
+/** What the state machine gives its operations beyond their context. */
+export interface WithMoves {
+  readonly moves: Moves;
+}
+
+/** The moves of the state machine that runs an operation. */
+export function movesOf(context: ReadContext): Moves {
+  return (context as ReadContext & WithMoves).moves; // the operations of moves run only on data nodes
+}
