@@ -419,8 +419,16 @@ export const queueDeclinedMs = 60_000;
 
 /** How many places of collections and locks a client remembers, apart from the collections that have been moved. */
 export const placesMax = 10_000;
-/** How long a client waits for a space to say whether it has a collection that is new in another, in milliseconds. */
-export const whereaboutsWaitMs = 3_000;
+/** The limits of asking the other spaces whether they have a collection that seems to be new. */
+export const inquiryLimits = {
+  /** How long the space that the definition names may be silent before the others are asked too, in milliseconds. */
+  ownWaitMs: 1_000,
+  /** How long each of the others may take, and how long if it did not answer the last time. */
+  waitMs: 3_000,
+  silentWaitMs: 250,
+  /** The subjects in one message. */
+  subjects: 128,
+} as const;
 /** How often those who wait for a move look whether it is over, in milliseconds. */
 export const movePollMs = 25;
 /** The pauses between the repetitions of a request that a move has held up. */

@@ -1,7 +1,7 @@
 import { cborCodec, inBatches } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { defineProtocol, type Link, type Protocol } from "@mosaik/transport";
-import { messageBytesMax, messageBytesTarget, peerLimits } from "./config.ts";
+import { inquiryLimits, messageBytesMax, messageBytesTarget, peerLimits } from "./config.ts";
 import {
   type FrameFailure,
   frameFailureLayout,
@@ -100,8 +100,8 @@ export type Request =
       readonly isReferred?: boolean | undefined;
     }
   | { readonly kind: "unwatch"; readonly id: number }
-  /** Asks where a subject is. The data node answers from its own state, even if it has no majority. */
-  | { readonly kind: "find"; readonly subject: Subject }
+  /** Asks where some subjects are. The data node answers from its own state, even if it has no majority. */
+  | { readonly kind: "find"; readonly subjects: readonly Subject[] }
   /** Asked by another data node. */
   | { readonly kind: "what-time"; readonly round: number };
 
@@ -134,8 +134,8 @@ export type Reply =
   | { readonly kind: "not-watched"; readonly id: number; readonly outcome: Uint8Array }
   /** The turn of one of the client's reservations has come. */
   | { readonly kind: "reserved"; readonly id: number }
-  /** The outcome of `findWhereabouts`. */
-  | { readonly kind: "found"; readonly outcome: Uint8Array }
+  /** The outcome of `findWhereabouts` for each. */
+  | { readonly kind: "found"; readonly outcomes: readonly Uint8Array[] }
   | { readonly kind: "time"; readonly round: number; readonly wallMs: number };
 
 /** Any message of the protocol. */
@@ -181,8 +181,8 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
   "what-time": { round: id },
   time: { round: id, wallMs: layout.float },
   reserved: { id },
-  find: { subject: subjectLayout },
-  found: { outcome: bytes },
+  find: { subjects: layout.list(subjectLayout, inquiryLimits.subjects) },
+  found: { outcomes: layout.list(bytes, inquiryLimits.subjects) },
 });
 
 const message = {

@@ -55,6 +55,8 @@ describe("a move", () => {
     });
     expect(await placesIn(node)).toEqual(["orders in events"]);
     expect(await orders.get("large")).toBe(large);
+    const fresh = await cluster.addNode();
+    await cluster.advance(1_000);
     cluster.crash(home);
     await orders.set("k0", "new");
     expect([await orders.get("k0"), await orders.get("k4999"), await orders.get("brief")]).toEqual([
@@ -62,6 +64,7 @@ describe("a move", () => {
       "v4999",
       "x",
     ]);
+    expect(await (await fresh.open(Orders)).get("k0")).toBe("new");
     await cluster.advance(60_000);
     expect(await orders.size()).toBe(5_001);
   });

@@ -86,6 +86,15 @@ describe("a changed space", () => {
     expect(await placesIn(node)).toEqual(["orders in default"]);
   });
 
+  test("finds each of a thousand collections that are opened at once", async () => {
+    const { cluster, node } = await twoSpaces();
+    const names = Array.from({ length: 1_000 }, (_, at) => `tenant-${at}`);
+    await Promise.all(names.map((name) => node.open(defineMap(name, { schema }))));
+    const deployed = await cluster.addNode();
+    await Promise.all(names.map((name) => deployed.open(defineMap(name, { schema, space }))));
+    expect(await placesIn(node)).toEqual(names.sort().map((name) => `${name} in default`));
+  });
+
   test("creates nothing while the former space has no majority", async () => {
     const { cluster, node, home } = await twoSpaces();
     const others = [

@@ -1,16 +1,15 @@
 import type { Discovery } from "@mosaik/discovery";
-import { abortable, Deadline, isMosaikError, onAbort, waitAtMost } from "@mosaik/primitives";
+import { abortable, Deadline, waitAtMost } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { placesMax, requestTimeoutMs, reservedPrefix, whereaboutsWaitMs } from "../config.ts";
+import { inquiryLimits, placesMax, requestTimeoutMs, reservedPrefix } from "../config.ts";
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
-import { decodeReadOutcome } from "../engine/requests.ts";
 import type { Placed, Whereabouts } from "../spaces/names.ts";
 import { defaultSpace, describeSubject, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
 import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "../spaces/offers.ts";
 import { findWhereabouts } from "../spaces/whereabouts.ts";
-import { keyspaceProtocol } from "../wire.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
+import { absentIfNotAllowed, Inquiry } from "./inquiry.ts";
 import type { SpaceClient } from "./space-client.ts";
 
 /**
@@ -25,6 +24,7 @@ export class Places {
   readonly #displaced = new Map<string, string>();
   /** The places of the other things that were used lately. */
   readonly #recent = new Map<string, string>();
+  readonly #inquiries = new Map<string, Inquiry>();
   readonly #searches = new Map<string, Promise<void>>();
   /** The spaces for which it is settled which data nodes serve them. */
   readonly #reached = new Set([defaultSpace]);
@@ -106,55 +106,42 @@ export class Places {
 
   /** Asks the other spaces only if the declared one has nothing, so a client that finds its data never meets them. */
   async #find(subject: Subject, declared: string): Promise<string> {
-    const { log } = this.#context;
-    const others = servedSpaces(this.#context, this.#discovery).filter((one) => one !== declared);
+    const { clock, log } = this.#context;
+    const served = servedSpaces(this.#context, this.#discovery);
+    const others = served.filter((one) => one !== declared);
     if (others.length === 0 || this.standsIn(declared)) return declared;
-    const own = await this.#ask(declared, subject);
-    if (own?.kind === "here") return declared;
-    if (own !== undefined && own.kind !== "absent") return own.space;
-    const answers = await Promise.all(others.map((space) => this.#ask(space, subject)));
-    const found =
-      others.find((_, at) => answers[at]?.kind === "here") ??
-      answers.flatMap((answer) => (answer && "space" in answer ? [answer.space] : []))[0];
-    const what = describeSubject(subject);
-    const silent = others.filter((_, at) => answers[at] === undefined);
-    if (found === undefined && own !== undefined && silent.length > 0) {
-      const message = `${what} is new in the space "${declared}". No data node of ${silent.map((one) => `"${one}"`).join(", ")} has answered whether it exists there; if it does, \`mosaik doctor\` will report both`;
+    const askOwn = () =>
+      this.#clientOf(declared)
+        .run(call(catalogCollection, findWhereabouts, subject))
+        .catch(absentIfNotAllowed);
+    const spaceIn = (own: Whereabouts) => ("space" in own ? own.space : declared);
+    // What has been moved must be found even if the space that it has left is down, or is no more.
+    const asking = served.includes(declared) ? askOwn() : undefined;
+    const patience = asking?.catch(() => {});
+    if (patience && (await waitAtMost(clock, inquiryLimits.ownWaitMs, patience))) {
+      const own = await asking;
+      if (own !== undefined && own.kind !== "absent") return spaceIn(own);
+    }
+    const answers = await Promise.all(others.map((space) => this.#inquiryOf(space).ask(subject)));
+    const holder = others.find((_, at) => answers[at]?.kind === "here");
+    if (holder !== undefined) return holder;
+    const own = await (asking ?? askOwn());
+    if (own.kind !== "absent") return spaceIn(own);
+    // Something that was dropped after its move stays where it was moved to.
+    const referral = answers.find((answer) => answer !== undefined && "space" in answer);
+    const silent = others.filter((_, at) => answers[at] === undefined).map((one) => `"${one}"`);
+    if (referral === undefined && silent.length > 0) {
+      const message = `${describeSubject(subject)} is taken to be new in the space "${declared}", but no data node of ${silent.join(", ")} has said whether it exists there; if it does, \`mosaik doctor\` will report both`;
       log.warn(message, { name: subject.name, space: declared });
     }
-    return found ?? declared;
+    return spaceIn(referral ?? own);
   }
 
-  /**
-   * Asks the data nodes of a space for their own view, which needs no majority. An answer that is a little old does no
-   * harm, because a space that no longer has the subject refers every request for it.
-   */
-  async #ask(space: string, subject: Subject): Promise<Whereabouts | undefined> {
-    const { clock, signal: closed } = this.#context;
-    const peers = dataNodesOffering(this.#context, this.#discovery, spaceOffer(space));
-    const done = new AbortController();
-    using _closing = onAbort(closed, (reason) => done.abort(reason));
-    const asking = peers.map(async (peer) => {
-      const link = await this.#context.open(keyspaceProtocol(space), peer, { signal: done.signal });
-      onAbort(done.signal, () => link.close());
-      const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
-      link.listen({
-        message: (message) => message.kind === "found" && resolve(message.outcome),
-        closed: reject,
-      });
-      if (!link.closed) link.send({ kind: "find", subject });
-      return decodeAnswer(await promise, subject);
-    });
-    let answer: Whereabouts | undefined;
-    const first = Promise.any(asking).then(
-      (found) => {
-        answer = found;
-      },
-      () => {}, // The caller is told that nobody has answered.
-    );
-    await waitAtMost(clock, whereaboutsWaitMs, first);
-    done.abort();
-    return answer;
+  #inquiryOf(space: string): Inquiry {
+    const inquiry =
+      this.#inquiries.get(space) ?? new Inquiry(this.#context, this.#discovery, space);
+    this.#inquiries.set(space, inquiry);
+    return inquiry;
   }
 
   /** Whether the default space serves this space too, as on a laptop. */
@@ -218,14 +205,4 @@ export class Places {
 
 function keyOf(ref: Placed): string {
   return unitOf(subjectOf(ref));
-}
-
-function decodeAnswer(outcome: Uint8Array, subject: Subject): Whereabouts {
-  try {
-    return decodeReadOutcome(outcome, call(catalogCollection, findWhereabouts, subject)).output;
-  } catch (error) {
-    // A node that has no grant for a name could not create it either.
-    if (isMosaikError(error, "NOT_ALLOWED")) return { kind: "absent" };
-    throw error;
-  }
 }

@@ -228,7 +228,7 @@ export class ClientLink implements FrameSource {
         this.#wantsStatus = true;
         return this.sendStatus();
       case "find":
-        return this.#find(message.subject);
+        return this.#find(message.subjects);
       case "what-time":
         if (this.#link.full) return;
         return void this.#link.send({
@@ -242,16 +242,15 @@ export class ClientLink implements FrameSource {
   }
 
   /** Answers from the state that this data node has, if it has any. */
-  #find(subject: Subject): void {
+  #find(subjects: readonly Subject[]): void {
     const { machine } = this.#server.member;
     const { epoch, now } = machine.head;
-    const request = encodeRead(call(catalogCollection, findWhereabouts, subject), undefined);
-    const outcome =
-      epoch === 0
-        ? undefined
-        : unlessEngineFails(() => machine.read(request, now, this.#rights.reader));
-    if (outcome !== undefined) this.#link.send({ kind: "found", outcome });
-    // One question for each link leaves a client no way around its turns.
+    const outcomes = (epoch === 0 ? [] : subjects).flatMap((subject) => {
+      const request = encodeRead(call(catalogCollection, findWhereabouts, subject), undefined);
+      return unlessEngineFails(() => machine.read(request, now, this.#rights.reader)) ?? [];
+    });
+    if (outcomes.length === subjects.length) this.#link.send({ kind: "found", outcomes });
+    // One message for each link keeps a client from using these to get around its turns.
     this.close();
   }
 
