@@ -10,9 +10,12 @@ import { queue } from "../../../packages/store/src/jobs/queue/simulation/workloa
 import { shop } from "../../../packages/store/src/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/src/jobs/workflow/simulation/workload.ts";
 import { data } from "../../../packages/store/src/simulation/workload.ts";
+import { isolation } from "../../../packages/store/src/spaces/simulation/isolation.ts";
+import { moves } from "../../../packages/store/src/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/src/transaction/simulation/contention.ts";
 import { streams } from "../../../packages/streams/src/simulation/workload.ts";
 import { topics } from "../../../packages/streams/src/topics/simulation/workload.ts";
+import { movers } from "./movers.ts";
 import type { Workload } from "./workload.ts";
 
 /** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */
@@ -32,6 +35,8 @@ const solitary: readonly Workload[] = [
   shop,
   // It may end with two key spaces.
   firstNode,
+  // One of its two spaces must be free of faults.
+  isolation,
   // Their models judge only the faults that they name.
   webClients,
   webStores,
@@ -42,4 +47,11 @@ const solitary: readonly Workload[] = [
 export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ...[...sociable, ...solitary].map((workload) => [workload.name, [workload]] as const),
   ["all", sociable],
+  ["moves", [movers(), moves]],
+  ["many-spaces", [movers(30), moves]],
+  ["all-moved", [movers(), ...sociable]],
+  // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
+  ...[data, queue, workflows, events].map(
+    (workload) => [`${workload.name}-moved`, [movers(), workload]] as const,
+  ),
 ]);
