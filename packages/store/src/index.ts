@@ -135,6 +135,7 @@ export type { Leadership, Lock, LockOptions, Locks } from "./lock/lock.ts";
 export { type CellHandle, defineCell, type SharedCell, type TransactionCell } from "./map/cell.ts";
 export type { CellChange, CellReplica, CellView } from "./map/cell-replica.ts";
 export {
+  defineAttachedMap,
   defineMap,
   type MapHandle,
   type MapOptions,
@@ -192,8 +193,9 @@ export type {
 } from "./priority-queue/replica.ts";
 export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
 export { keyspaceMachineName, spaceOfMachine } from "./spaces/machine-names.ts";
-export { defaultSpace, type SpaceOptions } from "./spaces/names.ts";
+export { attachedName, checkSpace, defaultSpace, type SpaceOptions } from "./spaces/names.ts";
 export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./spaces/offers.ts";
+export { checkReads } from "./transaction/operations.ts";
 export {
   runTransaction,
   type Transact,

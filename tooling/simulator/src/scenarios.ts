@@ -1,6 +1,9 @@
-import { outbox } from "../../../packages/adapters/src/postgres/simulation/workload.ts";
+import {
+  movedOutbox,
+  outbox,
+} from "../../../packages/adapters/src/postgres/simulation/workload.ts";
 import { webStores } from "../../../packages/adapters/src/simulation/stores-workload.ts";
-import { webClients } from "../../../packages/adapters/src/simulation/workload.ts";
+import { movedWebClients, webClients } from "../../../packages/adapters/src/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/src/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/src/data-node/simulation/greedy.ts";
 import { smallBudgets } from "../../../packages/store/src/engine/simulation/budgets.ts";
@@ -51,7 +54,11 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ["many-spaces", [movers(30), moves]],
   ["all-moved", [movers(), ...sociable]],
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
-  ...[data, queue, workflows, events].map(
+  ...[data, queue, workflows, events, webStores].map(
     (workload) => [`${workload.name}-moved`, [movers(), workload]] as const,
+  ),
+  // These have planted bugs that only a move shows.
+  ...[movedOutbox, movedWebClients].map(
+    (workload) => [workload.name, [movers(), workload]] as const,
   ),
 ]);

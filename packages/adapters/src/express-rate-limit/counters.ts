@@ -24,8 +24,9 @@ export interface Count {
 export function defineCounters(
   name: string,
   limit: CacheLimitOptions | undefined,
+  space: string | undefined,
 ): CollectionDefinition<Counters> {
-  const map = defineMap(name, { schema: v.number(), limit });
+  const map = defineMap(name, { schema: v.number(), limit, space });
   return { ...map, createHandle: (client) => new Counters(client, map, map.createHandle(client)) };
 }
 

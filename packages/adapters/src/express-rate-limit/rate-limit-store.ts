@@ -1,5 +1,5 @@
 import { checkOptions, type OptionNames } from "@mosaik/primitives";
-import type { CacheLimitOptions, WaitOptions } from "@mosaik/store";
+import type { CacheLimitOptions, SpaceOptions, WaitOptions } from "@mosaik/store";
 import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
 import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
@@ -8,7 +8,7 @@ import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 import { type Count, type Counters, defineCounters } from "./counters.ts";
 
 /** Options of {@link RateLimitStore}. */
-export interface RateLimitStoreOptions {
+export interface RateLimitStoreOptions extends SpaceOptions {
   /**
    * The name of the map that holds the counters. Limiters with the same name and the same
    * `windowMs` share their counters, so give each limiter of an application its own name. The node
@@ -33,6 +33,7 @@ const optionNames: OptionNames<RateLimitStoreOptions> = {
   name: true,
   limit: true,
   timeoutMs: true,
+  space: true,
 };
 
 /** The latest store without a `name` for each node and length of window. */
@@ -74,8 +75,13 @@ export class RateLimitStore implements Store {
    */
   constructor(node: StoreNode, options: RateLimitStoreOptions = {}) {
     checkOptions("new RateLimitStore()", options, optionNames);
-    const { name = defaultNames.rateLimits, limit, timeoutMs } = options;
-    this.#open = openOnFirstUse("new RateLimitStore()", node, defineCounters(name, limit), limit);
+    const { name = defaultNames.rateLimits, limit, timeoutMs, space } = options;
+    this.#open = openOnFirstUse(
+      "new RateLimitStore()",
+      node,
+      defineCounters(name, limit, space),
+      limit,
+    );
     this.#withinTime = createTimeLimit(node.data.client.context.clock, name, timeoutMs);
     this.#data = node.data;
     this.#isNamed = options.name !== undefined;

@@ -5,7 +5,13 @@ import {
   type Logger,
   type OptionNames,
 } from "@mosaik/primitives";
-import { type CacheLimitOptions, defineMap, type SharedMap, ttlMsMax } from "@mosaik/store";
+import {
+  type CacheLimitOptions,
+  defineMap,
+  type SharedMap,
+  type SpaceOptions,
+  ttlMsMax,
+} from "@mosaik/store";
 import expressSession, { type SessionData } from "express-session";
 import * as v from "valibot";
 import {
@@ -25,7 +31,7 @@ import {
 } from "./changes.ts";
 
 /** Options of {@link SessionStore}. */
-export interface SessionStoreOptions {
+export interface SessionStoreOptions extends SpaceOptions {
   /** The name of the map that holds the sessions. Stores with the same name share them. Default: `"sessions"`. */
   readonly name?: string | undefined;
   /** How long an idle session is kept if its cookie has no `maxAge` or `expires`, in milliseconds. Default: 24 hours. */
@@ -48,6 +54,7 @@ const optionNames: OptionNames<SessionStoreOptions> = {
   ttlMs: true,
   touchAfterMs: true,
   limit: true,
+  space: true,
 };
 
 /** A session of express-session or @fastify/session. It is stored as JSON, and its cookie decides when it expires. */
@@ -111,11 +118,11 @@ export class SessionStore extends expressSession.Store {
   constructor(node: StoreNode, options: SessionStoreOptions = {}) {
     super();
     checkOptions("new SessionStore()", options, optionNames);
-    const { name = defaultNames.sessions, limit } = options;
+    const { name = defaultNames.sessions, limit, space } = options;
     const { ttlMs = sessionTtlMsDefault, touchAfterMs = touchAfterMsDefault } = options;
     checkInteger("ttlMs", ttlMs, 1, ttlMsMax);
     checkInteger("touchAfterMs", touchAfterMs, 0);
-    const definition = defineMap(name, { schema: v.string(), codec: cborCodec, limit });
+    const definition = defineMap(name, { schema: v.string(), codec: cborCodec, limit, space });
     this.#open = openOnFirstUse("new SessionStore()", node, definition, limit);
     this.#transact = (work) => node.transaction((tx) => work(tx.open(definition)));
     this.#log = node.data.client.context.log.child("sessions");

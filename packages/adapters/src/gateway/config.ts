@@ -9,7 +9,11 @@ export const limitDefaults = {
 } as const;
 
 /** The defaults of `idempotency`. A day outlasts an outage and the retries after it. */
-export const idempotencyDefaults = { name: "gateway.idempotency", ttlMs: 86_400_000 } as const;
+export const idempotencyDefaults = {
+  name: "gateway.idempotency",
+  space: undefined,
+  ttlMs: 86_400_000,
+} as const;
 /** The longest idempotency key, in characters. */
 export const idempotencyKeyLengthMax = 255;
 /** The largest response that is kept for a retry, in bytes. With its record it must fit into one transaction. */

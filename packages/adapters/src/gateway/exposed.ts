@@ -1,6 +1,6 @@
 import type { AnyFunction } from "@mosaik/functions";
 import { checkType } from "@mosaik/primitives";
-import type { CollectionDefinition } from "@mosaik/store";
+import type { CollectionDefinition, CollectionRef } from "@mosaik/store";
 import type { EventLogDefinition } from "@mosaik/store/event-log";
 import type { QueueDefinition } from "@mosaik/store/jobs";
 import type { StreamDefinition } from "@mosaik/streams";
@@ -55,12 +55,14 @@ export function routesOf(context: RouteContext, exposed: Exposed): Route[] {
     exposed.streams,
     (each) => "previous" in each,
   );
+  const on = (collection: CollectionRef, routes: Route[]): Route[] =>
+    routes.map((route) => ({ ...route, collection }));
   // The casts are safe because the kinds were just checked.
   const routes = [
     ...functions.flatMap((each) => functionRoutes(context, each)),
-    ...queues.flatMap((each) => queueRoutes(context, each as QueueDefinition<unknown>)),
-    ...maps.flatMap((each) => mapRoutes(context, each as AnyMapDefinition)),
-    ...logs.flatMap((each) => logRoutes(context, each as EventLogDefinition<unknown>)),
+    ...queues.flatMap((each) => on(each, queueRoutes(context, each as QueueDefinition<unknown>))),
+    ...maps.flatMap((each) => on(each, mapRoutes(context, each as AnyMapDefinition))),
+    ...logs.flatMap((each) => on(each, logRoutes(context, each as EventLogDefinition<unknown>))),
     ...streams.flatMap((each) => streamRoutes(context, each)),
   ];
   if (routes.length === 0) {

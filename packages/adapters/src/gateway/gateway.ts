@@ -9,7 +9,7 @@ import {
   onAbort,
   waitAtMost,
 } from "@mosaik/primitives";
-import { ttlMsMax } from "@mosaik/store";
+import { defaultSpace, ttlMsMax } from "@mosaik/store";
 import { type Context, Hono } from "hono";
 import { drainTimeoutMsDefault, idempotencyDefaults, limitDefaults } from "./config.ts";
 import { createEventStream, eventStreamHeaders, formatProblemEvent } from "./event-stream.ts";
@@ -34,7 +34,7 @@ export interface GatewayOptions extends Exposed {
   readonly basePath?: string | undefined;
   /**
    * The limits of this gateway. A body that is too large gets status 413, and requests beyond the
-   * other limits get 429.
+   * other limits get 429. Those count for each space separately.
    */
   readonly limits?:
     | {
@@ -50,11 +50,14 @@ export interface GatewayOptions extends Exposed {
   readonly idempotency?:
     | {
         /**
-         * The name of the map that stores the keys. Gateways share their keys if they have this
+         * The name of the map that stores the keys of calls. The keys for a queue, a map or a log are in a map of this
+         * name that is attached to it, under the same grant. Gateways share their keys if they have this
          * name and a token in common. Other nodes cannot read or forge a key's record, but those
          * that may write to the map can delete it. Default: `gateway.idempotency`.
          */
         readonly name?: string | undefined;
+        /** The space that keeps the keys of calls. Default: `"default"`. */
+        readonly space?: string | undefined;
         /** The TTL of a key, in milliseconds. Default: 24 hours. */
         readonly ttlMs?: number | undefined;
       }
@@ -170,6 +173,7 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
     const parameters = readParameters(context, route);
     const { signal, end } = open.begin(
       route.isLongLived === true ? "streams" : "requests",
+      route.collection ? node.data.client.spaceOf(route.collection) : defaultSpace,
       context.req.raw,
     );
     let isStreaming = false;
@@ -265,11 +269,14 @@ function readOptions(options: GatewayOptions) {
   } = options.limits ?? {};
   const limits = { bodyBytes, requests, streams };
   for (const [name, value] of Object.entries(limits)) checkInteger(`limits.${name}`, value, 1);
-  const { name = idempotencyDefaults.name, ttlMs = idempotencyDefaults.ttlMs } =
-    options.idempotency ?? {};
+  const {
+    name = idempotencyDefaults.name,
+    space,
+    ttlMs = idempotencyDefaults.ttlMs,
+  } = options.idempotency ?? {};
   // The record of a running call lives somewhat longer than `ttlMs`.
   checkInteger("idempotency.ttlMs", ttlMs, 1, ttlMsMax / 2);
-  return { basePath, limits, idempotency: { name, ttlMs } };
+  return { basePath, limits, idempotency: { name, space, ttlMs } };
 }
 
 /** @param routes - those of the request's path. @throws a problem if none has the request's method. */

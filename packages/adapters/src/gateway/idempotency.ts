@@ -1,5 +1,5 @@
 import { digest, encodeHex, encodeUtf8, isMosaikError, type Logger } from "@mosaik/primitives";
-import type { Transaction } from "@mosaik/store";
+import type { CollectionRef, Transaction } from "@mosaik/store";
 import { idempotencyKeyLengthMax, keptResponseBytesMax, storeGraceMs } from "./config.ts";
 import { isJsonObject } from "./json-values.ts";
 import { HttpProblem, type HttpReply, invalidRequest, problemOf } from "./problem.ts";
@@ -71,6 +71,13 @@ interface KeyedCall {
   run(): Promise<HttpReply>;
 }
 
+/** Runs a write in a transaction, unless its key has been used. */
+type IdempotentWrite = (
+  keyed: KeyedRequest | undefined,
+  signal: AbortSignal,
+  write: (tx: Transaction) => Promise<HttpReply>,
+) => Promise<HttpReply>;
+
 interface IdempotencyInit extends RequestRecordsInit {
   readonly log: Logger;
 }
@@ -79,6 +86,7 @@ interface IdempotencyInit extends RequestRecordsInit {
 export class Idempotency {
   readonly #node: GatewayNode;
   readonly #init: IdempotencyInit;
+  /** The records of calls. */
   readonly #records: RequestRecords;
 
   constructor(node: GatewayNode, init: IdempotencyInit) {
@@ -87,24 +95,31 @@ export class Idempotency {
     this.#records = new RequestRecords(init);
   }
 
-  /** Runs a write in one transaction with the record of its key, so that it takes effect exactly once. */
-  write(
-    keyed: KeyedRequest | undefined,
-    signal: AbortSignal,
-    write: (tx: Transaction) => Promise<HttpReply>,
-  ): Promise<HttpReply> {
-    if (keyed === undefined) return this.#node.transaction(write, { signal });
-    return this.#node.transaction(
-      async (tx) => {
-        const record = await this.#find(tx, keyed);
-        const { stored } = record;
-        if (stored?.reply !== undefined) return replay(stored.reply);
-        const reply = await write(tx);
-        await record.store({ fingerprint: keyed.fingerprint, reply });
-        return reply;
-      },
-      { signal },
-    );
+  /**
+   * Returns a function that runs a write to a collection in one transaction with the record of its key, so that it takes
+   * effect exactly once.
+   *
+   * @throws `RangeError` if the name of the collection leaves no room for that of its records.
+   */
+  writesTo(target: CollectionRef): IdempotentWrite {
+    let records = new RequestRecords(this.#init, target);
+    return (keyed, signal, write) => {
+      PLANTED: if (globalThis.plantedBug === "keys-stay-behind")
+        records = new RequestRecords(
+          { ...this.#init, name: this.#node.data.client.spaceOf(target) },
+          target,
+        );
+      return this.#node.transaction(
+        async (tx) => {
+          const record = keyed && (await findRecord(records, tx, keyed));
+          if (record?.stored?.reply !== undefined) return replay(record.stored.reply);
+          const reply = await write(tx);
+          if (keyed !== undefined) await record?.store({ fingerprint: keyed.fingerprint, reply });
+          return reply;
+        },
+        { signal },
+      );
+    };
   }
 
   /**
@@ -143,7 +158,7 @@ export class Idempotency {
   /** Returns the stored response, or `undefined` if the key now belongs to `owner`. */
   #claim(keyed: KeyedRequest, owner: string, call: KeyedCall): Promise<HttpReply | undefined> {
     return this.#node.transaction(async (tx) => {
-      const record = await this.#find(tx, keyed);
+      const record = await findRecord(this.#records, tx, keyed);
       const { stored } = record;
       if (stored?.reply !== undefined) return replay(stored.reply);
       if (stored !== undefined) {
@@ -174,13 +189,17 @@ export class Idempotency {
       this.#init.log.warn(message, { error });
     }
   }
+}
 
-  async #find(tx: Transaction, { key, token, fingerprint }: KeyedRequest): Promise<RequestRecord> {
-    const record = await this.#records.open(tx, token, key);
-    if (record.stored !== undefined && record.stored.fingerprint !== fingerprint)
-      throw new HttpProblem("IDEMPOTENCY_KEY_REUSED");
-    return record;
-  }
+async function findRecord(
+  records: RequestRecords,
+  tx: Transaction,
+  { key, token, fingerprint }: KeyedRequest,
+): Promise<RequestRecord> {
+  const record = await records.open(tx, token, key);
+  if (record.stored !== undefined && record.stored.fingerprint !== fingerprint)
+    throw new HttpProblem("IDEMPOTENCY_KEY_REUSED");
+  return record;
 }
 
 /** The codes with which a call fails only if no handler has run it. */

@@ -127,8 +127,8 @@ export class LogCursor {
 
   /** Makes a position where no event tells its version. Any read tells the present version of the key space. */
   async #positionAt(offset: number): Promise<LogPosition> {
-    const { name, kind, codec } = this.#definition;
-    const reading = call({ name, kind, codec }, countEntries, null);
+    const { name, kind, codec, space } = this.#definition;
+    const reading = call({ name, kind, codec, space }, countEntries, null);
     const { point } = await this.#client.read(reading, { signal: this.#signal });
     return { offset, version: point.version };
   }

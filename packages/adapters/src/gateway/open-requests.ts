@@ -19,6 +19,8 @@ export class OpenRequests {
     requests: new Map<AbortController, Request>(),
     streams: new Map<AbortController, Request>(),
   };
+  /** How many requests of each kind are open for each space. */
+  readonly #counts = { requests: new Map<string, number>(), streams: new Map<string, number>() };
   #refusesStreams = false;
   #drained: PromiseWithResolvers<void> | undefined;
 
@@ -26,12 +28,19 @@ export class OpenRequests {
     this.#limits = limits;
   }
 
-  /** @throws a problem if the limit is reached, or the gateway is closing. */
-  begin(kind: Kind, request: Request): OpenRequest {
+  /**
+   * Each space has the limits to itself, so that the requests which wait for one leave room for the others.
+   *
+   * @throws a problem if the limit is reached, or the gateway is closing.
+   */
+  begin(kind: Kind, space: string, request: Request): OpenRequest {
     const isRefused = kind === "streams" ? this.#refusesStreams : this.#drained !== undefined;
     if (isRefused) throw new HttpProblem("CLOSED");
     const open = this.#open[kind];
-    if (open.size >= this.#limits[kind]) throw new HttpProblem("OVERLOADED");
+    const counts = this.#counts[kind];
+    const count = (change: number) => counts.set(space, (counts.get(space) ?? 0) + change);
+    if ((counts.get(space) ?? 0) >= this.#limits[kind]) throw new HttpProblem("OVERLOADED");
+    count(1);
     const controller = new AbortController();
     open.set(controller, request);
     const abort = (): void => controller.abort(ended);
@@ -40,7 +49,7 @@ export class OpenRequests {
       signal: controller.signal,
       end: () => {
         listening[Symbol.dispose]();
-        open.delete(controller);
+        if (open.delete(controller)) count(-1);
         abort();
         this.#checkDrained();
       },

@@ -6,7 +6,14 @@ import {
   encodeUtf8,
   type Random,
 } from "@mosaik/primitives";
-import { defineMap, type Transaction } from "@mosaik/store";
+import {
+  type CollectionDefinition,
+  type CollectionRef,
+  defineAttachedMap,
+  defineMap,
+  type Transaction,
+  type TransactionMap,
+} from "@mosaik/store";
 import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import * as v from "valibot";
 import { HttpProblem } from "./problem.ts";
@@ -41,25 +48,35 @@ export interface RequestRecord {
 /** Where, for how long and for whom requests are remembered. */
 export interface RequestRecordsInit {
   readonly name: string;
+  /** The space for the records of calls. */
+  readonly space: string | undefined;
   readonly ttlMs: number;
   readonly tokens: readonly string[];
   readonly random: Random;
 }
 
 const nonceBytes = 24;
+const mapOptions = { schema: v.instance(Uint8Array) };
 
 /**
- * Keeps the requests with idempotency keys in a map of the key space. A record belongs to the token
+ * Keeps the requests with idempotency keys for one collection, or for all functions, in a map. A record belongs to the token
  * of its request: its address and its encryption key are derived from that token, so other users of
  * the map can neither read nor forge it, nor take its key in advance.
  */
 export class RequestRecords {
   readonly #init: RequestRecordsInit;
-  readonly #map: ReturnType<typeof defineMap<string, Uint8Array>>;
+  readonly #map: CollectionDefinition<unknown, TransactionMap<string, Uint8Array>>;
 
-  constructor(init: RequestRecordsInit) {
+  /**
+   * @param target - the collection that the requests write to. Its records are attached to it, so that they can share a
+   * transaction with it wherever it has moved.
+   */
+  constructor(init: RequestRecordsInit, target?: CollectionRef) {
+    const { name, space } = init;
     this.#init = init;
-    this.#map = defineMap(init.name, { schema: v.instance(Uint8Array) });
+    this.#map = target
+      ? defineAttachedMap(target, name, mapOptions)
+      : defineMap(name, { ...mapOptions, space });
   }
 
   /** @throws a problem if the record has been tampered with. */

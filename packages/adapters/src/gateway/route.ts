@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Functions } from "@mosaik/functions";
-import type { CollectionDefinition, KeyspaceServices } from "@mosaik/store";
+import type { CollectionDefinition, CollectionRef, KeyspaceServices } from "@mosaik/store";
 import type { Streams } from "@mosaik/streams";
 import type { ServerEvents } from "./event-stream.ts";
 import type { JsonSchema } from "./json-schema.ts";
@@ -60,6 +60,8 @@ export interface Route {
   /** The path in Hono's syntax. `:name` stands for the name of the definition. */
   readonly pattern: string;
   readonly name: string;
+  /** The queue, map or log that it uses, if any. */
+  readonly collection?: CollectionRef;
   /** The beginning of its `operationId`, such as `addJob`. */
   readonly verb: string;
   readonly summary: string;

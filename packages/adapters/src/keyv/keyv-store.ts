@@ -13,6 +13,7 @@ import {
   defineMap,
   pageEntriesMax,
   type SharedMap,
+  type SpaceOptions,
   type WaitOptions,
 } from "@mosaik/store";
 import type { KeyvEntry } from "keyv";
@@ -24,7 +25,7 @@ import { createTimeLimit, type TimeLimit } from "../stores/time-limit.ts";
 import { type EntryKey, StaleKeys } from "./stale-keys.ts";
 
 /** Options of {@link KeyvStore}. */
-export interface KeyvStoreOptions {
+export interface KeyvStoreOptions extends SpaceOptions {
   /** The name of the map that holds the entries of all namespaces. Default: `"keyv"`. */
   readonly name?: string | undefined;
   /**
@@ -42,7 +43,12 @@ export interface KeyvStoreOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-const optionNames: OptionNames<KeyvStoreOptions> = { name: true, limit: true, timeoutMs: true };
+const optionNames: OptionNames<KeyvStoreOptions> = {
+  name: true,
+  limit: true,
+  timeoutMs: true,
+  space: true,
+};
 
 const keySchema = v.tuple([v.string(), v.string()]);
 /** Keyv's text as it is. If the key was hashed, the original key is kept beside the text, for the iterator. */
@@ -95,8 +101,14 @@ export class KeyvStore {
    */
   constructor(node: StoreNode, options: KeyvStoreOptions = {}) {
     checkOptions("new KeyvStore()", options, optionNames);
-    const { name = defaultNames.keyv, limit, timeoutMs } = options;
-    const map = defineMap(name, { key: keySchema, schema: valueSchema, codec: cborCodec, limit });
+    const { name = defaultNames.keyv, limit, timeoutMs, space } = options;
+    const map = defineMap(name, {
+      key: keySchema,
+      schema: valueSchema,
+      codec: cborCodec,
+      limit,
+      space,
+    });
     // Stores in other processes use the default map too, and may hold entries that must not be evicted.
     if (limit !== undefined && options.name === undefined) {
       throw new TypeError(

@@ -11,7 +11,7 @@ export const tableNameLengthMax = 48;
 export const pollMsDefault = 1_000;
 /** How long after adding a row a node checks that there is a relay, and then how often while there is none, in milliseconds. */
 export const relayCheckMs = 10_000;
-/** How often a relay checks whether its pool is ending, in milliseconds. */
+/** How often a relay checks whether its pool is ending, and which spaces there are, in milliseconds. */
 export const endCheckMs = 500;
 /** How long PostgreSQL may work on one statement of the relay, in milliseconds. */
 export const statementTimeoutMs = 10_000;
@@ -31,7 +31,13 @@ export const pageLimits = {
 } as const;
 /** One write adds at most this many rows, which is the limit of a queue, and this many bytes unless it has only one row. */
 export const batchLimits = { itemsMax: 256, bytesMax: (256 * KiB) as number } as const;
-/** A busy relay removes the receipts of deleted rows once it has this many. An idle relay removes them all. */
+/** How long the relay waits for the writes of a page, in milliseconds. It then goes on without the slow targets. */
+export const laneWaitMs = 100;
+/** The most targets whose claims a relay remembers, besides those for which it is working. It claims the others again. */
+export const lanesMax = 1_024;
+/** How often a relay checks whether the target of another relay has become its own, and how many times for one row. */
+export const foreignTarget = { checkEveryMs: 1_000, checksMax: 600 } as const;
+/** A busy relay removes the receipts of a target's deleted rows once it has this many. An idle relay removes them all. */
 export const spentReceiptsMax = 64;
 
 /** When a held row is tried again. */

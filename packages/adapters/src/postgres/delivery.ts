@@ -3,23 +3,25 @@ import { callsOfEntries, decodeOutboxEntry, type OutboxEntry } from "@mosaik/sto
 import { batchLimits, pageLimits } from "./config.ts";
 import type { Receipts } from "./receipts.ts";
 import type { Row } from "./rows.ts";
+import { storableText } from "./table.ts";
 
-/** What has become of a page of rows. A row that is in neither collection waits for an earlier row with its key. */
-export interface PageOutcome {
+/** What has become of some rows. A row that is in neither collection waits for an earlier row with its key. */
+export interface Outcome {
+  readonly rows: readonly Row[];
   readonly delivered: Set<string>;
   /** The error of each row that was refused. */
   readonly refused: Map<string, string>;
 }
 
 /** A row that can be sent as soon as its previous row has been delivered. */
-interface Candidate {
+export interface Candidate {
   readonly row: Row;
   readonly entry: OutboxEntry;
   /** The id of the first row with its target and key. */
   readonly line: string;
 }
 
-/** These errors mean that a write was not applied, and may be about one of its rows. Any other error ends the term. */
+/** These errors mean that a write was not applied, and may be about one of its rows. Any other error ends the claim. */
 const refusals: ReadonlySet<ErrorCode> = new Set([
   "INCOMPATIBLE",
   "INVALID_VALUE",
@@ -29,15 +31,21 @@ const refusals: ReadonlySet<ErrorCode> = new Set([
   "TOO_LARGE",
 ]);
 
+/** The text that a refused row gets for an error. @throws the error if it is not a refusal. */
+export function refusalOf(error: unknown): string {
+  if (!isMosaikError(error) || !refusals.has(error.code)) throw error;
+  return `${error.code}: ${error.message}`;
+}
+
 /**
- * Adds the jobs and events of a page, with one write unless they are large or some are refused. One rule keeps the
- * order of a key: a row is sent only if the table has no earlier row with its key, or together with or after that row.
+ * Parts a page into the rows that can be sent, and those that cannot. One rule keeps the order of a key: a row is sent
+ * only if the table has no earlier row with its key, or together with or after that row.
  */
-export async function deliver(rows: readonly Row[], receipts: Receipts): Promise<PageOutcome> {
-  const delivery: PageOutcome = { delivered: new Set(), refused: new Map() };
+export function sortOut(page: readonly Row[]): { candidates: Candidate[]; unsent: Outcome } {
+  const refused = new Map<string, string>();
   const lines = new Map<string, string>();
   const candidates: Candidate[] = [];
-  for (const row of rows) {
+  for (const row of page) {
     let line = row.previous === null ? row.id : lines.get(row.previous);
     PLANTED: if (globalThis.plantedBug === "overtakes-held-row") line ??= row.id;
     if (line === undefined) continue;
@@ -45,12 +53,36 @@ export async function deliver(rows: readonly Row[], receipts: Receipts): Promise
       row.payload === null
         ? fail(`the payload has more than ${pageLimits.payloadBytes} bytes`)
         : decodeOutboxEntry(decodeHex(row.payload), row.ageMs);
-    if (entry.ok) {
+    if (!entry.ok) refused.set(row.id, entry.error);
+    // The relay leaves out the rows of a busy target by their column.
+    else if (storableText(entry.value.name) !== row.target)
+      refused.set(row.id, `the payload is for another target, "${entry.value.name}"`);
+    else {
       lines.set(row.id, line);
       candidates.push({ row, entry: entry.value, line });
-    } else delivery.refused.set(row.id, entry.error);
+    }
   }
+  const rows = page.filter(({ id }) => !lines.has(id));
+  return { candidates, unsent: { rows, delivered: new Set(), refused } };
+}
 
+/** The outcome of rows whose target refuses the relay altogether. */
+export function refuseAll(candidates: readonly Candidate[], refusal: string): Outcome {
+  return {
+    rows: candidates.map(({ row }) => row),
+    delivered: new Set(),
+    refused: new Map(candidates.map(({ line }) => [line, refusal])),
+  };
+}
+
+/** Adds the jobs or events of one target, with one write unless they are large or some are refused. */
+export async function deliver(
+  candidates: readonly Candidate[],
+  receipts: Receipts,
+  space: string,
+): Promise<Outcome> {
+  const rows = candidates.map(({ row }) => row);
+  const outcome: Outcome = { rows, delivered: new Set(), refused: new Map() };
   const blockedLines = new Set<string>();
   async function send(wanted: readonly Candidate[]): Promise<void> {
     const batch = wanted.filter(({ line }) => !blockedLines.has(line));
@@ -58,13 +90,13 @@ export async function deliver(rows: readonly Row[], receipts: Receipts): Promise
     if (first === undefined) return;
     const ids = batch.map(({ row }) => row.id);
     try {
-      await receipts.add(ids, callsOfEntries(batch.map(({ entry }) => entry)));
-      for (const id of ids) delivery.delivered.add(id);
+      await receipts.add(ids, callsOfEntries(batch.map(({ entry }) => ({ ...entry, space }))));
+      for (const id of ids) outcome.delivered.add(id);
       return;
     } catch (error) {
-      if (!isMosaikError(error) || !refusals.has(error.code)) throw error;
+      const refusal = refusalOf(error);
       if (batch.length === 1) {
-        delivery.refused.set(first.row.id, `${error.code}: ${error.message}`);
+        outcome.refused.set(first.row.id, refusal);
         blockedLines.add(first.line);
         return;
       }
@@ -81,5 +113,5 @@ export async function deliver(rows: readonly Row[], receipts: Receipts): Promise
 
   const bytesOf = ({ row }: Candidate): number => (row.payload?.length ?? 0) / 2;
   for (const batch of inBatches(candidates, { ...batchLimits, bytesOf })) await send(batch);
-  return delivery;
+  return outcome;
 }

@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { checkOptions, checkType, encodeHex, inSpan, type OptionNames } from "@mosaik/primitives";
-import type { KeyspaceServices } from "@mosaik/store";
+import { attachedName, type KeyspaceServices } from "@mosaik/store";
 import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
 import type { JobOptions, QueueDefinition } from "@mosaik/store/jobs";
 import { type PreparedEntry, prepareEvent, prepareJob } from "@mosaik/store/outbox";
@@ -8,6 +8,7 @@ import { tableDefault } from "./config.ts";
 import type { RelayDatabase } from "./connection.ts";
 import { driverOf, type Queryable, type RunQuery } from "./drivers.ts";
 import { presenceOf } from "./presence.ts";
+import { receiptsName } from "./receipts.ts";
 import { ElectedRelay, type OutboxRelay, type RelayOptions } from "./relay.ts";
 import { createStatement, insertStatement, parseTableName, textToHex } from "./table.ts";
 
@@ -91,7 +92,7 @@ export interface Outbox {
   createTable(database: Queryable): Promise<void>;
   /**
    * Starts the relay, which moves committed rows into their queues and logs. Call it in several
-   * processes: one relay is elected for each table, and keeps one connection of its pool. A relay
+   * processes: one relay is elected for each table and space, and keeps one connection of its pool. A relay
    * needs no definitions. It retries after every failure, and reports the problems
    * `outbox.stalled` and `outbox.held` in `node.status`.
    *
@@ -144,6 +145,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
   // Nothing is awaited before the query, so calls in one transaction insert their rows in the order of the calls.
   const insert = (run: RunQuery, target: string, { key = "", bytes, span }: PreparedEntry) =>
     inSpan(span, async () => {
+      attachedName(target, receiptsName); // refuses a name that leaves no room for that of the receipts
       await run(statement, [textToHex(target), textToHex(key), encodeHex(bytes)]);
       presence.expect();
     });

@@ -2,14 +2,15 @@ import { inBatches, superjsonCodec } from "@mosaik/primitives";
 import {
   type Call,
   type CollectionDefinition,
+  type CollectionRef,
   call,
-  defineMap,
+  checkReads,
+  defineAttachedMap,
   deleteEntries,
   encodeKey,
   encodeValue,
   type Key,
   type KeyspaceClient,
-  type Leadership,
   pageEntriesMax,
   type SharedMap,
   setEntries,
@@ -17,75 +18,109 @@ import {
 import * as v from "valibot";
 import { RowId } from "./rows.ts";
 
-/** The receipts of all outboxes. A key is the outbox and the first row of a write, and its value lists the rows. */
-const ReceiptMap: CollectionDefinition<SharedMap<[string, string], string[]>> = defineMap(
-  "outbox.receipts",
-  { key: v.tuple([v.string(), v.string()]), schema: v.array(RowId) },
-);
+/** A key is an outbox and the first row of a write, and its value lists the rows. The key of a claim has no row. */
+export type ReceiptMap = CollectionDefinition<SharedMap<[string, string], string[]>>;
+
+/** The name under which the receipts are attached to their target, and by which grants name them. */
+export const receiptsName = "outbox.receipts";
+
+const receiptSchemas = { key: v.tuple([v.string(), v.string()]), schema: v.array(RowId) };
 
 /**
- * The writes of a relay in one term. A receipt says that its rows have been added and may still be in the table.
+ * The receipts of all outboxes for one queue or log. They move with it to another space.
  *
- * A term begins by deleting the rows of all receipts, and ends at the first doubt about a write or a deletion. No write
- * of an earlier term can be applied after that beginning, because each is fenced. A row that cannot be deleted yet
- * is not read. So a row that the relay reads has never been added, and the relay need not look for its receipt.
+ * @throws `RangeError` if the name of the target is too long.
+ */
+export function receiptMapOf(target: Pick<CollectionRef, "name" | "space">): ReceiptMap {
+  let name: string = receiptsName;
+  PLANTED: if (globalThis.plantedBug === "receipts-stay-behind") name += `.${target.space}`;
+  return defineAttachedMap(target, name, receiptSchemas);
+}
+
+/** Whose receipts they are, and where they are kept. */
+export interface ReceiptsInit {
+  readonly client: KeyspaceClient;
+  readonly map: ReceiptMap;
+  readonly outbox: string;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * The writes of a relay to one target, under one claim. A receipt says that its rows have been added and may still be in
+ * the table.
+ *
+ * A relay claims a target by overwriting an entry among its receipts, and each later write requires that entry to be
+ * unchanged. So no write under an earlier claim can be applied any more, and the receipts that are read next are
+ * complete. The relay deletes their rows, does not read those that it cannot delete yet, and claims again at the first
+ * doubt about a write. So a row that it reads has never been added, and it need not look for its receipt.
  */
 export class Receipts {
-  readonly #client: KeyspaceClient;
-  readonly #outbox: string;
-  readonly #leadership: Leadership;
+  readonly #init: ReceiptsInit;
+  readonly #fence: Call;
   /** The receipts of this outbox, each with its rows. */
   readonly #own = new Map<Key, readonly string[]>();
 
-  constructor(client: KeyspaceClient, outbox: string, leadership: Leadership) {
-    this.#client = client;
-    this.#outbox = outbox;
-    this.#leadership = leadership;
+  /**
+   * Claims a target, and returns the rows that were added under earlier claims. They include those of other outboxes,
+   * because a database that has moved to another server counts as another outbox, but still has its rows.
+   */
+  static async claim(init: ReceiptsInit): Promise<{ receipts: Receipts; added: string[] }> {
+    const { client, map, outbox, signal } = init;
+    const claim = encodeKey([outbox, ""]);
+    const { version } = await client.write([store(map, claim, [])], { signal });
+    const fence = call(map, checkReads, { version, present: [claim], absent: [], ranges: [] });
+    const receipts = new Receipts(init, fence);
+    const added: string[] = [];
+    for await (const [key, ids] of map.createHandle(client).entries({ signal })) {
+      if (key[0] === outbox && ids.length > 0) receipts.#own.set(encodeKey(key), ids);
+      added.push(...ids);
+    }
+    PLANTED: if (globalThis.plantedBug === "no-receipt") added.length = 0;
+    return { receipts, added };
   }
 
-  get size(): number {
-    return this.#own.size;
+  private constructor(init: ReceiptsInit, fence: Call) {
+    this.#init = init;
+    this.#fence = fence;
   }
 
   /**
-   * Returns the rows that earlier terms have added. It includes those of other outboxes, because a database that has
-   * moved to another server counts as another outbox, but still has its rows.
+   * Carries out the calls that add some rows, and stores their receipt in the same write.
+   *
+   * @throws `CONFLICT` if the claim has ended.
    */
-  async load(): Promise<string[]> {
-    const { signal } = this.#leadership;
-    const rows: string[] = [];
-    for await (const [key, ids] of ReceiptMap.createHandle(this.#client).entries({ signal })) {
-      if (key[0] === this.#outbox) this.#own.set(encodeKey(key), ids);
-      rows.push(...ids);
-    }
-    PLANTED: if (globalThis.plantedBug === "no-receipt") return [];
-    return rows;
-  }
-
-  /** Carries out the calls that add some rows, and stores their receipt in the same write. */
   async add(ids: readonly string[], calls: readonly Call[]): Promise<void> {
-    const key = encodeKey([this.#outbox, ids[0] ?? ""]);
-    const entries = [[key, encodeValue(superjsonCodec, ids)]] as const;
-    await this.#write([call(ReceiptMap, setEntries, { entries, lifetime: "forever" }), ...calls]);
+    const { map, outbox } = this.#init;
+    const key = encodeKey([outbox, ids[0] ?? ""]);
+    await this.#write([store(map, key, ids), ...calls]);
     this.#own.set(key, ids);
   }
 
-  /** Removes the receipts of this outbox, except those of some rows. PostgreSQL must have confirmed the deletion of all others. */
-  async clear(undeleted: readonly string[]): Promise<void> {
+  /** The receipts of this outbox, except those of some rows. PostgreSQL must have confirmed the deletion of all others. */
+  spent(undeleted: readonly string[]): Key[] {
     const kept = new Set(undeleted);
-    const spent = [...this.#own].flatMap(([key, ids]) =>
-      ids.some((id) => kept.has(id)) ? [] : [key],
+    return [...this.#own].flatMap(([key, ids]) =>
+      kept.size > 0 && ids.some((id) => kept.has(id)) ? [] : [key],
     );
+  }
+
+  /** Removes receipts that are {@link spent}. */
+  async remove(spent: Key[]): Promise<void> {
     for (const key of spent) this.#own.delete(key);
     PLANTED: if (globalThis.plantedBug === "leaks-receipts") spent.shift();
     for (const keys of inBatches(spent, { itemsMax: pageEntriesMax })) {
-      await this.#write([call(ReceiptMap, deleteEntries, keys)]);
+      await this.#write([call(this.#init.map, deleteEntries, keys)]);
     }
   }
 
   #write(calls: readonly Call[]): Promise<unknown> {
-    const { lease, signal } = this.#leadership;
-    PLANTED: if (globalThis.plantedBug === "unfenced-relay") return this.#client.write(calls);
-    return this.#client.write([lease.check, ...calls], { signal });
+    const { client, signal } = this.#init;
+    PLANTED: if (globalThis.plantedBug === "unfenced-relay") return client.write(calls);
+    return client.write([this.#fence, ...calls], { signal });
   }
+}
+
+function store(map: ReceiptMap, key: Key, ids: readonly string[]): Call {
+  const entries = [[key, encodeValue(superjsonCodec, ids)]] as const;
+  return call(map, setEntries, { entries, lifetime: "forever" });
 }

@@ -7,13 +7,14 @@ import {
   isMosaikError,
   MosaikError,
   type OptionNames,
+  onAbort,
   sleep,
 } from "@mosaik/primitives";
-import type { KeyspaceServices, Leadership } from "@mosaik/store";
+import type { KeyspaceServices } from "@mosaik/store";
 import { endCheckMs, pollMsDefault, relayBackoff } from "./config.ts";
 import { checkRelayDatabase, connect, isDatabaseClosed, type RelayDatabase } from "./connection.ts";
+import { SpaceElections } from "./elections.ts";
 import type { RelayPresence } from "./presence.ts";
-import { Receipts } from "./receipts.ts";
 import { RelayReport } from "./report.ts";
 import { OutboxRows } from "./rows.ts";
 import type { TableName } from "./table.ts";
@@ -48,8 +49,8 @@ export interface RelayedOutbox {
 }
 
 /**
- * Stands for election whenever it can reach the table. After any failure it gives up the lead, which fences the writes
- * whose outcome is unknown, and lets a process with a better connection take over.
+ * Stands for election whenever it can reach the table. After any failure in PostgreSQL it gives up the lead, which
+ * lets a process with a better connection take over.
  */
 export class ElectedRelay implements OutboxRelay {
   readonly #outbox: RelayedOutbox;
@@ -94,27 +95,31 @@ export class ElectedRelay implements OutboxRelay {
     using _watching = { [Symbol.dispose]: stopWatching };
     for (let failures = 0; ; ) {
       const startedMs = clock.monotonic();
-      let error: unknown;
-      try {
-        const name = await this.#identify();
-        // If the term has failed, this node may now wait for ever behind a leader that does the work.
-        const standingBy = clock.after(2 * relayBackoff.longestMs, () => report.recovered());
-        const lead = (leadership: Leadership) => {
-          standingBy.cancel();
-          return this.#lead(name, leadership).catch((failure: unknown) => failure);
-        };
-        error = await node
-          .elect(`outbox/${name}`, lead, { signal })
-          .finally(() => standingBy.cancel());
-      } catch (failure) {
-        error = failure;
-      }
+      const error = await this.#stand().catch((failure: unknown) => failure);
       // An election also ends with `CLOSED` when a module that was reloaded has started another relay.
       if (signal.aborted || isDatabaseClosed(this.#database) || isMosaikError(error, "CLOSED"))
         return;
       report.failed(error);
       if (clock.monotonic() - startedMs > relayBackoff.longestMs) failures = 0;
       await sleep(clock, backoffMs(relayBackoff, ++failures, random), signal).catch(() => {});
+    }
+  }
+
+  /** Stands for election, and works whenever it leads. It ends only by throwing. */
+  async #stand(): Promise<never> {
+    const { node } = this.#outbox;
+    const { clock } = node.data.client.context;
+    const name = await this.#identify();
+    await node.data.client.meetNetwork({ signal: this.#stop.signal });
+    await using elections = new SpaceElections(node, name, this.#stop.signal);
+    using _reviewing = { [Symbol.dispose]: every(clock, endCheckMs, () => elections.review()) };
+    for (;;) {
+      // After a failure, this node may now wait for ever behind a leader that does the work.
+      const standingBy = clock.after(2 * relayBackoff.longestMs, () => this.#report.recovered());
+      const term = await elections.nextTerm().finally(() => standingBy.cancel());
+      await this.#lead(name, elections, term).catch((error: unknown) => {
+        if (!term.aborted) throw error;
+      });
     }
   }
 
@@ -125,21 +130,25 @@ export class ElectedRelay implements OutboxRelay {
     return await new OutboxRows(connection, table).identify();
   }
 
-  async #lead(name: string, leadership: Leadership): Promise<never> {
+  async #lead(name: string, elections: SpaceElections, term: AbortSignal): Promise<never> {
     const { node, table, notify } = this.#outbox;
     const { client } = node.data;
-    const { context } = client;
-    let { signal } = leadership;
-    PLANTED: if (globalThis.plantedBug === "unfenced-relay") signal = this.#stop.signal;
-    if (client.inSpace().isDurable === false) this.#report.inMemory();
-    using connection = await connect(this.#database, context.clock, signal);
+    const report = this.#report;
+    // The lanes end with the term, whatever has ended that.
+    const ending = new AbortController();
+    using _aborting = { [Symbol.dispose]: () => ending.abort() };
+    PLANTED: if (globalThis.plantedBug === "unfenced-relay") term = this.#stop.signal;
+    using _following = onAbort(term, (reason) => ending.abort(reason));
+    const { signal } = ending;
+    if ([...elections.led].some((space) => client.inSpace(space).isDurable === false))
+      report.inMemory();
+    using connection = await connect(this.#database, client.context.clock, signal);
     const rows = new OutboxRows(connection, table);
     if ((await rows.identify()) !== name)
       throw new MosaikError("UNAVAILABLE", "the pool now connects to another database");
-    const receipts = new Receipts(client, name, leadership);
-    const report = this.#report;
-    const term = new Term({ context, rows, receipts, report, pollMs: this.#pollMs, signal });
-    if (notify) await connection.listen(table.bare, term.wake);
-    return await term.run();
+    const pollMs = this.#pollMs;
+    const work = new Term({ client, outbox: name, elections, rows, report, pollMs, signal });
+    if (notify) await connection.listen(table.bare, work.wake);
+    return await work.run();
   }
 }

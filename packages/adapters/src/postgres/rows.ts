@@ -13,6 +13,7 @@ const Count = v.pipe(v.string(), v.transform(Number));
 /** A row that is new, or is due for another attempt. */
 export interface Row {
   readonly id: string;
+  readonly target: string;
   /** The id of the nearest earlier row with the same target and key, if the table has one. */
   readonly previous: string | null;
   /** Hexadecimal digits, or `null` if the payload is too large. */
@@ -24,6 +25,7 @@ export interface Row {
 
 const Row: v.GenericSchema<unknown, Row> = v.object({
   id: RowId,
+  target: v.string(),
   previous: v.nullable(RowId),
   payload: v.nullable(v.string()),
   ageMs: Count,
@@ -93,27 +95,41 @@ export class OutboxRows {
   }
 
   /**
-   * Reads the first new rows and the held rows that are due, in the order of their insertion. It always starts from the
-   * beginning, because a transaction can commit a low position at any time.
+   * Reads the first new rows of each target, in equal shares, and the held rows that are due, in the order of their
+   * insertion. It always starts from the beginning, because a transaction can commit a low position at any time.
    *
    * @param except - the ids of rows to leave out.
+   * @param exceptTargets - the targets whose rows are left out.
    */
-  async read(except: readonly string[]): Promise<Row[]> {
+  async read(except: readonly string[], exceptTargets: readonly string[]): Promise<Row[]> {
     const { sql } = this.#table;
-    const share = (where: string, order: string, rowsMax: number) => `SELECT * FROM (
+    const targets = exceptTargets.map((target) => textFromHex(`'${textToHex(target)}'`));
+    const isFree = `target <> ALL (ARRAY[${targets}]::text[])`;
+    const isWanted = `id <> ALL (${idArray(except)})`;
+    const upToBytes = (order: string, rows: string) => `SELECT * FROM (
       SELECT *, sum(length(payload)) OVER (ORDER BY ${order} ROWS UNBOUNDED PRECEDING) - length(payload) AS bytes_before
-      FROM (
-        SELECT * FROM ${sql} WHERE ${where} AND id <> ALL (${idArray(except)})
-        ORDER BY ${order} LIMIT ${rowsMax} ${unlessLocked}
-      ) AS first
+      FROM (${rows}) AS first
     ) AS counted WHERE bytes_before < ${pageLimits.bytes}`;
     let isNew = "retry_at IS NULL";
     PLANTED: if (globalThis.plantedBug === "high-water-mark") isNew += " AND position > last_read";
+    // This jumps through the index from one target to the next, so the backlog of a target costs the others nothing.
+    const firstTarget = (where: string) =>
+      `(SELECT target FROM ${sql} WHERE retry_at IS NULL AND ${where} ORDER BY target LIMIT 1)`;
+    const waiting = `WITH RECURSIVE waiting (target) AS (
+      SELECT ${firstTarget("true")}
+      UNION ALL SELECT ${firstTarget("target > waiting.target")} FROM waiting WHERE target IS NOT NULL
+    ), free AS (SELECT target FROM waiting WHERE target IS NOT NULL AND ${isFree})`;
+    const newRows = `SELECT own.*, row_number() OVER (PARTITION BY own.target ORDER BY position) AS turn FROM free, LATERAL (
+        SELECT * FROM ${sql} WHERE ${isNew} AND target = free.target AND ${isWanted} ORDER BY position
+        LIMIT (SELECT greatest(1, ${pageLimits.newRows} / greatest(1, count(*))) FROM free) ${unlessLocked}
+      ) AS own ORDER BY turn, position LIMIT ${pageLimits.newRows}`;
+    const heldRows = `SELECT *, 0 AS turn FROM ${sql} WHERE retry_at <= now() AND ${isFree} AND ${isWanted}
+      ORDER BY retry_at, position LIMIT ${pageLimits.heldRows} ${unlessLocked}`;
     // PostgreSQL logs the locks as a change, but they end with this statement and need not reach the disk.
     const rows = await this.#run(
       "read",
       `SET LOCAL synchronous_commit = off;
-      SELECT id::text, attempts::text,
+      ${waiting} SELECT id::text, target, attempts::text,
         CASE WHEN retry_at IS NULL THEN 'new' ELSE 'held' END AS state,
         CASE WHEN length(payload) <= ${pageLimits.payloadBytes} THEN encode(payload, 'hex') END AS payload,
         floor(1000 * greatest(0, extract(epoch FROM now()) - extract(epoch FROM created_at)))::text AS "ageMs",
@@ -121,8 +137,8 @@ export class OutboxRows {
           WHERE earlier.target = page.target AND earlier.key = page.key AND earlier.position < page.position
           ORDER BY earlier.position DESC LIMIT 1) AS previous
       FROM (
-        ${share(isNew, "position", pageLimits.newRows)}
-        UNION ALL ${share("retry_at <= now()", "retry_at, position", pageLimits.heldRows)}
+        ${upToBytes("turn, position", newRows)}
+        UNION ALL ${upToBytes("retry_at, position", heldRows)}
       ) AS page ORDER BY page.position`,
     );
     return rows.map((row) => v.parse(Row, row));

@@ -57,7 +57,7 @@ function tableStatements({ sql, bare }: TableName): string {
   error text,
   retry_at timestamptz
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 1000);
-CREATE INDEX IF NOT EXISTS "${bare}_new" ON ${sql} (position) WHERE retry_at IS NULL;
+CREATE INDEX IF NOT EXISTS "${bare}_new" ON ${sql} (target, position) WHERE retry_at IS NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_held" ON ${sql} (retry_at, position) WHERE retry_at IS NOT NULL;
 CREATE INDEX IF NOT EXISTS "${bare}_key" ON ${sql} (target, key, position) WHERE key IS NOT NULL;
 `;
@@ -94,9 +94,14 @@ export function insertStatement({ sql, bare }: TableName, notify: boolean): stri
 ) SELECT ${waitForDisk}${notify ? `, pg_notify('${bare}', '')` : ""}`;
 }
 
-/** Encodes a text for {@link textFromHex}. PostgreSQL cannot store the character U+0000, so that is replaced. */
+/** PostgreSQL cannot store the character U+0000, so that is replaced. */
+export function storableText(text: string): string {
+  return text.replaceAll("\0", "\uFFFD");
+}
+
+/** Encodes a text for {@link textFromHex}. */
 export function textToHex(text: string): string {
-  return encodeHex(encodeUtf8(text.replaceAll("\0", "\uFFFD")));
+  return encodeHex(encodeUtf8(storableText(text)));
 }
 
 /** The SQL expression that decodes a text from an expression with hexadecimal digits. */

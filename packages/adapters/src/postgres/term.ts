@@ -1,24 +1,25 @@
-import { backoffMs, Deadline, onAbort } from "@mosaik/primitives";
-import type { KeyspaceClient } from "@mosaik/store";
-import { heldCount, rowBackoff, spentReceiptsMax } from "./config.ts";
-import { deliver, type PageOutcome } from "./delivery.ts";
-import type { Receipts } from "./receipts.ts";
-import type { RelayReport } from "./report.ts";
+import { backoffMs, Deadline, onAbort, waitAtMost } from "@mosaik/primitives";
+import { heldCount, lanesMax, laneWaitMs, rowBackoff, spentReceiptsMax } from "./config.ts";
+import { type Outcome, sortOut } from "./delivery.ts";
+import { Lane, type LaneParts, type StepResult } from "./lane.ts";
 import { type OutboxRows, type Row, type Settlement, waitsForKey } from "./rows.ts";
 
 /** What a relay works with while it leads. */
-export interface TermParts {
-  readonly context: KeyspaceClient["context"];
+export interface TermParts extends LaneParts {
   readonly rows: OutboxRows;
-  readonly receipts: Receipts;
-  readonly report: RelayReport;
   readonly pollMs: number;
-  readonly signal: AbortSignal;
 }
 
-/** The time for which one relay leads. It moves pages of rows until anything fails. */
+/**
+ * The time for which one relay leads. It reads pages of rows and hands them to a lane for each target, until anything
+ * fails in PostgreSQL. A lane that takes long is left out of the next pages, so it delays no other.
+ */
 export class Term {
   readonly #parts: TermParts;
+  readonly #lanes = new Map<string, Lane>();
+  /** The targets whose lanes have begun a step that is not settled yet. */
+  readonly #busy = new Set<string>();
+  readonly #finished: (StepResult & { readonly target?: string })[] = [];
   #isWoken = false;
   #endWait: (() => void) | undefined;
   /** When the held rows are counted next, on the monotonic clock. */
@@ -36,47 +37,99 @@ export class Term {
     this.#endWait?.();
   };
 
-  /** Ends only by throwing. It is then unknown whether the last write or deletion was applied. */
+  /** Ends only by throwing. It is then unknown whether the last writes or deletions were applied. */
   async run(): Promise<never> {
-    const { rows, receipts, report } = this.#parts;
-    this.#undeleted = await receipts.load();
+    const { rows, report } = this.#parts;
     try {
-      for (;;) {
+      for (let hasSettled = false; ; ) {
         this.#isWoken = false;
-        if (this.#undeleted.length > 0)
-          this.#undeleted = await rows.settle({
-            delivered: this.#undeleted,
-            held: [],
-            unblocking: [],
-          });
-        const page = await rows.read(this.#undeleted);
-        if (page.length > 0) await this.#move(page);
-        report.recovered();
-        if (receipts.size >= spentReceiptsMax) await receipts.clear(this.#undeleted);
+        hasSettled = (await this.#settle()) || hasSettled;
+        const page = await rows.read(this.#undeleted, [...this.#busy]);
+        this.#forgetLanes(page);
+        // A read alone proves little, because it may be the deletions that fail.
+        const isFailing = [...this.#lanes.values()].some((lane) => lane.isFailing);
+        if (!isFailing && (hasSettled || page.length === 0)) report.recovered();
+        if (page.length > 0) await this.#send(page);
         await this.#countHeld();
         if (page.length > 0) continue;
         await this.#wait();
         // Right after a row, this write would delay the next row.
-        if (!this.#isWoken) await receipts.clear(this.#undeleted);
+        if (!this.#isWoken) await this.#tidy(1);
       }
     } finally {
       report.held(0);
     }
   }
 
-  async #move(page: readonly Row[]): Promise<void> {
-    const { rows, receipts, report } = this.#parts;
-    const delivery = await deliver(page, receipts);
-    report.delivered(delivery.delivered.size);
-    const settlement = this.#settlementOf(page, delivery);
-    this.#undeleted = this.#undeleted.concat(await rows.settle(settlement));
-    PLANTED: if (globalThis.plantedBug === "forgets-locked-row") this.#undeleted = [];
-    if (settlement.held.length > 0 && this.#countAtMs === Number.POSITIVE_INFINITY)
-      this.#countAtMs = 0;
+  async #send(page: readonly Row[]): Promise<void> {
+    const { candidates, unsent } = sortOut(page);
+    this.#finished.push({ outcome: unsent });
+    const byTarget = Map.groupBy(candidates, ({ entry }) => entry.name);
+    await this.#await(
+      [...byTarget].map(([target, own]) => {
+        const lane = this.#lanes.get(target) ?? new Lane(this.#parts);
+        this.#lanes.set(target, lane);
+        return [target, lane.send(own)];
+      }),
+    );
   }
 
-  #settlementOf(page: readonly Row[], { delivered, refused }: PageOutcome): Settlement {
-    const { random } = this.#parts.context;
+  async #tidy(atLeast: number): Promise<void> {
+    const steps = [...this.#lanes].flatMap(([target, lane]) => {
+      const step = this.#busy.has(target) ? undefined : lane.tidy(this.#undeleted, atLeast);
+      return step === undefined ? [] : [[target, step] as const];
+    });
+    await this.#await(steps);
+  }
+
+  /** Waits a moment for some steps, so that they are usually settled together, and before the next page is read. */
+  async #await(steps: readonly (readonly [string, Promise<StepResult>])[]): Promise<void> {
+    const awaited = steps.flatMap(([target, step]) => {
+      this.#busy.add(target);
+      const finishing = step.then((result) => {
+        this.#finished.push({ ...result, target });
+        this.wake();
+      });
+      return this.#lanes.get(target)?.isFailing ? [] : [finishing];
+    });
+    if (awaited.length > 0)
+      await waitAtMost(this.#parts.client.context.clock, laneWaitMs, Promise.all(awaited));
+  }
+
+  /** Tells the table what the lanes have done, and frees them. Returns true if that took a statement. */
+  async #settle(): Promise<boolean> {
+    const results = this.#finished.splice(0);
+    const settlements = results.flatMap(({ outcome }) =>
+      outcome ? this.#settlementOf(outcome) : [],
+    );
+    const held = settlements.flatMap((each) => each.held);
+    const delivered = [
+      ...this.#undeleted,
+      ...results.flatMap(({ added = [] }) => added),
+      ...settlements.flatMap((each) => each.delivered),
+    ];
+    const hasNews = delivered.length + held.length > 0;
+    if (hasNews) {
+      const unblocking = settlements.flatMap((each) => each.unblocking);
+      this.#undeleted = await this.#parts.rows.settle({ delivered, held, unblocking });
+    }
+    PLANTED: if (globalThis.plantedBug === "forgets-locked-row") this.#undeleted = [];
+    if (held.length > 0 && this.#countAtMs === Number.POSITIVE_INFINITY) this.#countAtMs = 0;
+    for (const { target } of results) if (target !== undefined) this.#busy.delete(target);
+    if (delivered.length > 0) await this.#tidy(spentReceiptsMax);
+    return hasNews;
+  }
+
+  /** Forgets the failures of targets that have no rows any more, and the oldest lanes if there are too many. */
+  #forgetLanes(page: readonly Row[]): void {
+    for (const [target, { isFailing }] of this.#lanes) {
+      const isUseless = (isFailing && page.length === 0) || this.#lanes.size > lanesMax;
+      if (isUseless && !this.#busy.has(target)) this.#lanes.delete(target);
+    }
+  }
+
+  #settlementOf({ rows: page, delivered, refused }: Outcome): Settlement {
+    const { random } = this.#parts.client.context;
     const held = page
       .filter(({ id }) => !delivered.has(id))
       .map(({ id, attempts }) => ({
@@ -95,7 +148,8 @@ export class Term {
   }
 
   async #countHeld(): Promise<void> {
-    const { context, rows, report } = this.#parts;
+    const { client, rows, report } = this.#parts;
+    const { context } = client;
     if (context.clock.monotonic() < this.#countAtMs) return;
     const held = await rows.countHeld();
     report.held(held.rows, held.error);
@@ -105,9 +159,9 @@ export class Term {
 
   /** Waits for a notification, or until it is time to poll. */
   async #wait(): Promise<void> {
-    const { context, pollMs, signal } = this.#parts;
+    const { client, pollMs, signal } = this.#parts;
     if (this.#isWoken) return;
-    using deadline = new Deadline(context.clock, pollMs, { signal });
+    using deadline = new Deadline(client.context.clock, pollMs, { signal });
     const { promise, resolve } = Promise.withResolvers<void>();
     using _ending = onAbort(deadline.signal, () => resolve());
     this.#endWait = resolve;

@@ -16,7 +16,8 @@ export interface WebServer {
   sent: number;
 }
 
-interface Stage<Server = WebServer> {
+/** What the clients of a simulation share. */
+export interface Stage<Server = WebServer> {
   readonly sim: Simulation;
   readonly dice: Dice;
   readonly servers: ReadonlySet<Server>;

@@ -7,6 +7,11 @@ export const plantedBugs: readonly PlantedBug[] = [
   { name: "own-events-replayed", bug: "a client gets the last events of its former server twice" },
 ];
 
+/** Bugs that only a move shows. */
+export const moveBugs: readonly PlantedBug[] = [
+  { name: "keys-stay-behind", bug: "each space has its own idempotency keys for a log" },
+];
+
 /** Bugs that the models of sessions and of the cache must find. */
 export const storeBugs: readonly PlantedBug[] = [
   { name: "revives-session", bug: "a late save stores a session that was destroyed" },

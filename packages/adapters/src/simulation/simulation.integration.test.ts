@@ -1,7 +1,7 @@
-import { simulate } from "@mosaik/simulator";
+import { movers, simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { webStores } from "./stores-workload.ts";
-import { webClients } from "./workload.ts";
+import { movedWebClients, webClients } from "./workload.ts";
 
 it.each([1, 2, 3])(
   "web clients that move between failing servers miss nothing in silence (seed %i)",
@@ -23,3 +23,12 @@ it.each([1, 2, 3])(
     }
   },
 );
+
+it.each([
+  [movedWebClients, "replays"],
+  [webStores, "cacheHits"],
+] as const)("the guarantees of $0.name hold while its data moves", async (workload, count) => {
+  const { violations, errors, counts } = await simulate([movers(), workload], 4);
+  expect([...errors, ...violations]).toEqual([]);
+  for (const name of [count, "moves"]) expect(counts[name], name).toBeGreaterThan(0);
+});

@@ -20,6 +20,7 @@ export const webStores: Workload<{ readonly faults: readonly FaultName[] }> = {
     const caches = new Set<CacheServer>();
     const keys: CachedKey[] = [];
     let isOver = false;
+    sim.sets.push({ collections: ["sessions"] }, { collections: ["cache"] });
 
     function program(process: Process): Program {
       const [sessions, cache] = [new SessionServer(process), new CacheServer(sim, process)];

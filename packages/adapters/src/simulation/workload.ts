@@ -5,8 +5,9 @@ import { Server } from "socket.io";
 import { z } from "zod";
 import { createGateway } from "../gateway/index.ts";
 import { createAdapter } from "../socket.io/index.ts";
-import { EventSourceClient, SocketClient, token, type WebServer } from "./clients.ts";
-import { plantedBugs } from "./planted-bugs.ts";
+import { chooseServer, EventSourceClient, SocketClient, token, type WebServer } from "./clients.ts";
+import { OrderingClient, Orders } from "./orders.ts";
+import { moveBugs, plantedBugs } from "./planted-bugs.ts";
 
 const Ticks = defineEventLog("web.ticks", { schema: z.number(), retain: { forMs: 2_000 } });
 
@@ -26,7 +27,8 @@ export const faults: readonly FaultName[] = [
 
 /**
  * Web servers broadcast numbered events with Socket.IO, and append to an event log that their gateways expose. Clients
- * keep moving between them. Within a session, or after a position, nothing may be repeated or silently missing.
+ * keep moving between them. Within a session, or after a position, nothing may be repeated or silently missing. An order
+ * with an idempotency key is appended once.
  */
 export const webClients: Workload<{ readonly faults: readonly FaultName[] }> = {
   name: "web-clients",
@@ -39,6 +41,10 @@ export const webClients: Workload<{ readonly faults: readonly FaultName[] }> = {
     const sockets = Array.from({ length: 4 }, () => new SocketClient(stage));
     const sources = Array.from({ length: 2 }, () => new EventSourceClient(stage));
     const clients = [...sockets, ...sources];
+    const ordering = new OrderingClient(stage);
+    // The sessions of Socket.IO can be parted from its messages.
+    for (const name of [Ticks.name, Orders.name, "socket.io.messages", "socket.io.sessions"])
+      sim.sets.push({ collections: [name] });
     return {
       async start() {
         await sim.untilSettled();
@@ -48,10 +54,10 @@ export const webClients: Workload<{ readonly faults: readonly FaultName[] }> = {
         }
       },
       async act() {
-        const visit = async (client: (typeof clients)[number]): Promise<void> => {
+        const visit = async (client: Pick<SocketClient, "visit">): Promise<void> => {
           while (sim.isStormy) await client.visit(dice.between(10, 1_500));
         };
-        await Promise.all(clients.map(visit));
+        await Promise.all([...clients, ordering].map(visit));
       },
       async settle() {
         // A hole shows with the next event, so each client must hear from each server once more.
@@ -67,10 +73,18 @@ export const webClients: Workload<{ readonly faults: readonly FaultName[] }> = {
           })();
         }
         await sim.expect("all clients get new events", hasHeard);
+        await ordering.checkLog((await chooseServer(stage)).process.node);
       },
       check: () => [],
     };
   },
+};
+
+/** The same, for a run in which the movers move its collections. */
+export const movedWebClients: typeof webClients = {
+  ...webClients,
+  name: "web-clients-moved",
+  plantedBugs: moveBugs,
 };
 
 function serve(sim: Simulation, process: Process, servers: Set<WebServer>): Program {
@@ -81,7 +95,7 @@ function serve(sim: Simulation, process: Process, servers: Set<WebServer>): Prog
   });
   io.use((_, next) => void clock.after(dice.between(0, 50), () => next()));
   io.on("connection", (socket) => void socket.join("news"));
-  const gateway = createGateway(node, { token, logs: [Ticks] });
+  const gateway = createGateway(node, { token, logs: [Ticks, Orders] });
   const server: WebServer = { name: `${machine.name}.${life}`, process, io, gateway, sent: 0 };
   servers.add(server);
   void (async () => {

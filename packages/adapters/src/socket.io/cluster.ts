@@ -48,7 +48,9 @@ export interface ClusterInit {
   readonly requestTimeoutMs: number;
   readonly onError: ((error: unknown) => void) | undefined;
   /** Set if connection state recovery is on. */
-  readonly recovery: { readonly node: StoreNode; readonly keptMs: number } | undefined;
+  readonly recovery:
+    | { readonly node: StoreNode; readonly space: string; readonly keptMs: number }
+    | undefined;
 }
 
 /** A namespace of this server, as the cluster sees it. */
@@ -148,6 +150,7 @@ export class Cluster {
       new MessageLog({
         node: recovery.node,
         name: `${topic.name}.messages`,
+        space: recovery.space,
         keptMs: recovery.keptMs,
         started: this.#starting,
         closed: this.#closed.signal,

@@ -1,5 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { checkInteger, checkOptions, type OptionNames, type PeerId } from "@mosaik/primitives";
+import { checkSpace } from "@mosaik/store";
 import type { Topics } from "@mosaik/streams/topics";
 import type { Namespace } from "socket.io";
 import type { Adapter } from "socket.io-adapter";
@@ -36,12 +37,15 @@ export interface SocketIoAdapterOptions {
    * link broke. Socket.IO's `emit` has no way to tell its caller. Default: the node logs an error.
    */
   readonly onError?: (error: unknown) => void;
+  /** The space that keeps the sessions and messages for `connectionStateRecovery`. Default: `"default"`. */
+  readonly space?: string | undefined;
 }
 
 const optionNames: OptionNames<SocketIoAdapterOptions> = {
   topic: true,
   requestTimeoutMs: true,
   onError: true,
+  space: true,
 };
 
 /**
@@ -86,12 +90,13 @@ export function createAdapter(
   if (onError !== undefined && typeof onError !== "function")
     throw new TypeError(`onError must be a function, got ${typeof onError}`);
   const topic = defineAdapterTopic(options.topic ?? "socket.io");
+  const space = checkSpace(options.space);
   const clusters = new WeakMap<object, Cluster>();
 
   // Socket.IO calls this with `new`, so it cannot be an arrow function.
   return function adapterOf(namespace) {
     const { server } = namespace;
-    const settings = readRecoverySettings(server, node, topic.name);
+    const settings = readRecoverySettings(server, node, topic.name, space);
     let cluster = clusters.get(server);
     if (cluster === undefined || cluster.isClosed) {
       cluster = new Cluster({ node, topic, requestTimeoutMs, onError, recovery: settings });

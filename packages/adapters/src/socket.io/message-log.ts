@@ -62,6 +62,7 @@ function sizeOf(bytes: Uint8Array): number {
 interface MessageLogInit {
   readonly node: StoreNode;
   readonly name: string;
+  readonly space: string;
   readonly keptMs: number;
   /** Nothing is appended before it resolves. */
   readonly started: Promise<unknown>;
@@ -105,8 +106,9 @@ export class MessageLog {
     const { clock, random, lifecycle } = init.node.data.client.context;
     this.#init = init;
     this.server = encodeHex(random.bytes(6));
+    const { name, space } = init;
     const retain = { forMs: init.keptMs, bytes: keptBytesMax };
-    this.#definition = defineEventLog(init.name, { schema: Part, codec: cborCodec, retain });
+    this.#definition = defineEventLog(name, { schema: Part, codec: cborCodec, retain, space });
     // A worker that only emits may close its node without closing its server.
     const work = lifecycle.addWork((withinMs) => waitAtMost(clock, withinMs, this.stored()));
     void this.#follow().finally(() => work[Symbol.dispose]());
@@ -115,6 +117,15 @@ export class MessageLog {
   /** The offset of the next message to be read. It is `undefined` until this server has read what came before its start. */
   get nextOffset(): number | undefined {
     return this.#nextOffset.value;
+  }
+
+  /**
+   * Changes when a backup of the log's space is restored. It also changes when the log moves, because the epoch of its
+   * new space says nothing about a restore of the former.
+   */
+  get epoch(): string {
+    const { client } = this.#init.node.data;
+    return `${client.spaceOf(this.#definition)}/${client.at(this.#definition).epoch.value}`;
   }
 
   /** The name that the next message will get. */
@@ -201,7 +212,7 @@ export class MessageLog {
       const log = await node.open(this.#definition, { signal });
       const { firstOffset, nextOffset } = await log.status({ signal });
       // Older messages are only kept. Clients may have connected since, while the data nodes were out of reach.
-      const liveFromMs = client.inSpace().time().now - (clock.monotonic() - createdMs);
+      const liveFromMs = client.at(this.#definition).time().now - (clock.monotonic() - createdMs);
       // After a failure, reading the past again could deliver a message twice, or fail again.
       const start = { offset: hasBegun ? nextOffset : firstOffset };
       if (hasBegun) this.append("hole");

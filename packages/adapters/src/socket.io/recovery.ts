@@ -19,7 +19,7 @@ const StoredSession = v.object({
   offset: v.number(),
   mark: v.object({ server: v.string(), number: v.number() }),
   /** It changes when a backup is restored, which can bring back a session without the events after it. */
-  epoch: v.number(),
+  epoch: v.string(),
 });
 type StoredSession = v.InferOutput<typeof StoredSession>;
 
@@ -27,17 +27,22 @@ type StoredSession = v.InferOutput<typeof StoredSession>;
 export type RecoverySettings = NonNullable<ReturnType<typeof readRecoverySettings>>;
 
 /** Returns `undefined` if connection state recovery is off. @throws `TypeError` if the node cannot use the key space. */
-export function readRecoverySettings(server: Server, given: Partial<StoreNode>, topic: string) {
+export function readRecoverySettings(
+  server: Server,
+  given: Partial<StoreNode>,
+  topic: string,
+  space: string,
+) {
   const { connectionStateRecovery, pingInterval = 25_000, pingTimeout = 20_000 } = server._opts;
   if (!connectionStateRecovery) return undefined;
   const node = given as StoreNode; // `openOnFirstUse` checks it
   const ttlMs = Math.ceil(connectionStateRecovery.maxDisconnectionDuration ?? 0);
   // Engine.IO notices a dead connection within this time, so a client has received everything that is older.
   const inDoubtMs = pingInterval + pingTimeout;
-  const sessions = defineMap(`${topic}.sessions`, { schema: StoredSession });
+  const sessions = defineMap(`${topic}.sessions`, { schema: StoredSession, space });
   const owner = "createAdapter() with connectionStateRecovery";
   const openSessions = openOnFirstUse(owner, node, sessions, undefined);
-  return { node, sessions, openSessions, ttlMs, inDoubtMs, keptMs: ttlMs + inDoubtMs };
+  return { node, space, sessions, openSessions, ttlMs, inDoubtMs, keptMs: ttlMs + inDoubtMs };
 }
 
 interface SentEvent {
@@ -126,22 +131,14 @@ export class Recovery {
 
   /** Stores the session of a socket that is disconnecting, unless its client could not recover anyway. */
   persist({ sid, pid, rooms, data }: Omit<Session, "missedPackets">): void {
-    const { node, openSessions, ttlMs } = this.#settings;
-    const { nextOffset: offset, nextName: mark, holes } = this.#log;
+    const { openSessions, ttlMs } = this.#settings;
+    const { nextOffset: offset, nextName: mark, holes, epoch } = this.#log;
     const events = this.#sent.get(sid) ?? [];
     this.#trim(events, this.#cluster.clock.monotonic());
     const sent = events.filter((event) => event.holes === holes).map(({ id }) => id);
     if (offset === undefined || sent.length === 0) return;
     this.#log.append("mark");
-    const session = {
-      sid,
-      rooms,
-      data,
-      sent,
-      offset,
-      mark,
-      epoch: node.data.client.inSpace().epoch.value,
-    };
+    const session = { sid, rooms, data, sent, offset, mark, epoch };
     const storing = openSessions()
       .then((sessions) => sessions.set(this.#keyOf(pid), session, { ttlMs }))
       .catch(this.#cluster.report)
@@ -221,8 +218,7 @@ export class Recovery {
     const { sent, offset, mark, rooms, epoch } = session;
     const later = this.#log.since(offset);
     // Without the mark, the log was dropped, and the offset means nothing.
-    const isSameLog =
-      epoch === this.#settings.node.data.client.inSpace().epoch.value && this.#log.find(idOf(mark));
+    const isSameLog = epoch === this.#log.epoch && this.#log.find(idOf(mark));
     if (later === undefined || !isSameLog || !sent.includes(lastId)) return undefined;
 
     const missed: MissedEvent[] = [];

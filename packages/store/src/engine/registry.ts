@@ -1,6 +1,7 @@
 import { invariant, MosaikError } from "@mosaik/primitives";
 import type { ByteReader } from "@mosaik/primitives/binary";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
+import { attachmentSeparator, parseAttachedName } from "../spaces/names.ts";
 import { commonOperations } from "./common-operations.ts";
 import {
   type AnyOperation,
@@ -39,6 +40,11 @@ export class Registry {
     const isFit = own?.some((one) => one.name === name && one.codec === codec);
     if (!(isFit ?? !name.startsWith(reservedPrefix))) {
       const message = `names that begin with "${reservedPrefix}" are reserved for mosaik's own collections`;
+      throw new MosaikError("INVALID_VALUE", message);
+    }
+    // Its grants are those of a map, and must not open a consumer group or anything else.
+    if (name.includes(attachmentSeparator) && !(kindName === "map" && parseAttachedName(name))) {
+      const message = `only a map that is attached to another collection can have "${attachmentSeparator}" in its name`;
       throw new MosaikError("INVALID_VALUE", message);
     }
     if (limit !== undefined && (own !== undefined || (limit.evicts && !kind.mayEvict)))

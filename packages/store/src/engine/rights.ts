@@ -2,6 +2,7 @@ import { decodeUtf8, MosaikError } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import { reservedPrefix } from "../config.ts";
 import { parseGroupName } from "../event-log/group-names.ts";
+import { parseAttachedName } from "../spaces/names.ts";
 import type {
   Call,
   CollectionAction,
@@ -40,6 +41,8 @@ export function need(
   ...others: readonly CollectionAction[]
 ): Requirement {
   if (name.startsWith(reservedPrefix)) return first === "read" ? needToList : needToKeep;
+  const attached = parseAttachedName(name);
+  if (attached !== undefined) return need({ name: attached.map, kind: "map" }, first, ...others);
   const group = kind === "queue" ? parseGroupName(name) : undefined;
   if (kind === "event-log" || group !== undefined) {
     const log = group?.log ?? name;
@@ -97,5 +100,10 @@ export function needsOfCall(
       ? [need(collection, needs)]
       : needs(input, { collection, kindOf: (other) => registry.kindOf(other) });
   // Any call may store a limit with its collection, and a limit evicts entries or keeps others from writing.
-  return collection.limit === undefined ? own : [...own, need(collection, "write")];
+  const all = collection.limit === undefined ? own : [...own, need(collection, "write")];
+  const owner = parseAttachedName(collection.name)?.owner;
+  if (owner === undefined || (operation.access === "read" && all === own)) return all;
+  // Otherwise the grant for one map would let a node create any number of maps, and burden the moves of other people's data.
+  const anyOf = [`add:queue:${owner}`, `append:log:${owner}`, `write:collection:${owner}`] as const;
+  return [...all, { anyOf }];
 }

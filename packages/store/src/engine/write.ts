@@ -1,7 +1,6 @@
 import { spareBytes, spareTicketShare } from "../config.ts";
 import type { Moves, WithMoves } from "../spaces/moves.ts";
-import type { Whereabouts } from "../spaces/names.ts";
-import { type Subject, unitOf } from "../spaces/names.ts";
+import { attachmentSeparator, type Subject, unitOf, type Whereabouts } from "../spaces/names.ts";
 import type { Head } from "./head.ts";
 import type {
   Call,
@@ -160,6 +159,13 @@ export class Write implements WriteContext, WithMoves {
     if (collection === undefined) return;
     registry.kindOf(ref).dropping?.(this.table(ref), this, ref);
     store.drop(collection, this.version);
+    // A map that stayed would belong to no space once its owner is created again elsewhere.
+    const start = ref.name + attachmentSeparator;
+    for (;;) {
+      const [attached] = store.list({ start, limit: 1 });
+      if (!attached?.name.startsWith(start)) return;
+      this.drop(attached);
+    }
   }
 
   leaseEnded(lease: EndedLease): void {

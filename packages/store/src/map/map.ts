@@ -45,7 +45,7 @@ import { Keys, type WatchedKeys } from "../encoding/keys.ts";
 import type { Values } from "../encoding/values.ts";
 import type { CollectionRef } from "../engine/operation.ts";
 import type { Entry, Key } from "../engine/table.ts";
-import { spaceIn } from "../spaces/names.ts";
+import { attachedName, type Placed, spaceIn } from "../spaces/names.ts";
 import { KeyedTable } from "./keyed-table.ts";
 import { type MapChange, type MapReplica, type MapView, trackMap } from "./map-replica.ts";
 import { getValues, setEntries } from "./operations.ts";
@@ -102,6 +102,28 @@ export function defineMap<K extends CollectionKey = string, Value = unknown, Inp
   options: MapOptions<K, Value, Input>,
 ): CollectionDefinition<SharedMap<K, Value, Input>, TransactionMap<K, Value, Input>> {
   checkDefinitionOptions("defineMap", name, options, mapOptions);
+  return mapDefinition(name, options);
+}
+
+/**
+ * Defines a map that is attached to a collection, such as `mails##outbox.receipts`. It can share a write with its
+ * owner in whichever space that is. Its options are not checked, and it has no `space` of its own.
+ *
+ * @throws `RangeError` if the two names together are too long.
+ */
+export function defineAttachedMap<K extends CollectionKey = string, Value = unknown, Input = Value>(
+  owner: Placed,
+  name: string,
+  options: MapOptions<K, Value, Input>,
+): CollectionDefinition<SharedMap<K, Value, Input>, TransactionMap<K, Value, Input>> {
+  return mapDefinition(attachedName(owner.name, name), { ...options, space: owner.space });
+}
+
+/** As {@link defineMap}, but without its checks, so the name can be that of an attached map. */
+export function mapDefinition<K extends CollectionKey = string, Value = unknown, Input = Value>(
+  name: string,
+  options: MapOptions<K, Value, Input>,
+): CollectionDefinition<SharedMap<K, Value, Input>, TransactionMap<K, Value, Input>> {
   const { schema } = options;
   const keys = new Keys(name, options.key);
   const limit = readLimit(name, options.limit, { mayEvict: true });

@@ -18,9 +18,14 @@ import type { JobOptions } from "../jobs/queue/job.ts";
 import { decodeJobId, jobOptions, messageOf, queueFormats } from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
 import { jobIdAttribute, tracedJob } from "../jobs/spans.ts";
+import { checkSpace, defaultSpace } from "../spaces/names.ts";
 
-/** A job or an event, with everything that is needed to add it. Its `kind`, `name` and `codec` are those of its target. */
-export type OutboxEntry = { readonly name: string; readonly codec: string } & (
+/** A job or an event, with everything that is needed to add it. Its first fields are those of its target's definition. */
+export type OutboxEntry = {
+  readonly name: string;
+  readonly codec: string;
+  readonly space: string;
+} & (
   | { readonly kind: "queue"; readonly job: NewJob }
   | { readonly kind: "event-log"; readonly event: NewEvent; readonly retain: LogRetention }
 );
@@ -37,7 +42,7 @@ export interface PreparedEntry {
 /** The first byte of an entry. Entries outlive a deploy, so a change of their layout after a release must raise it. */
 const formatVersion = 1;
 
-const target = { name: layout.text(collectionNameMax), codec: layout.text() };
+const target = { name: layout.text(collectionNameMax), codec: layout.text(), space: layout.text() };
 
 // An entry is not a call of any operation, so whoever can write to the other database can do nothing but add.
 const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tuple(
@@ -63,8 +68,8 @@ export function prepareJob(
   const id = decodeJobId(job.id);
   const span = context.tracer?.start(format.spans.addInTransaction);
   span?.set(jobIdAttribute, id);
-  const { name, codec } = queue;
-  const bytes = encodeEntry({ kind: "queue", name, codec, job: tracedJob(job, span) });
+  const { name, codec, space = defaultSpace } = queue;
+  const bytes = encodeEntry({ kind: "queue", name, codec, space, job: tracedJob(job, span) });
   // If replacements changed places, an older value would replace the last value.
   return { id, bytes, key: options?.key ?? (job.replace ? id : undefined), span };
 }
@@ -83,8 +88,15 @@ export function prepareEvent(
   const { format, retain } = parts;
   const event = format.newEvent(input, options);
   const span = context.tracer?.start(format.transactionSpan);
-  const { name, codec } = log;
-  const bytes = encodeEntry({ kind: "event-log", name, codec, event: traced(event, span), retain });
+  const { name, codec, space = defaultSpace } = log;
+  const bytes = encodeEntry({
+    kind: "event-log",
+    name,
+    codec,
+    space,
+    event: traced(event, span),
+    retain,
+  });
   return { bytes, key: options?.key, span };
 }
 
@@ -104,6 +116,7 @@ export function decodeOutboxEntry(bytes: Uint8Array, ageMs: number): Result<Outb
   try {
     [, entry] = layout.decode(entryLayout, bytes);
     checkCollectionName(entry.name);
+    checkSpace(entry.space);
   } catch (error) {
     return fail(`the payload is not a job or an event: ${messageOf(error)}`);
   }
@@ -118,7 +131,7 @@ export function callsOfEntries(entries: readonly OutboxEntry[]): Call[] {
   );
   return [...groups.values()].flatMap((group): Call[] => {
     const [first] = group as [OutboxEntry]; // no group is empty
-    const target = { name: first.name, kind: first.kind, codec: first.codec };
+    const target = { name: first.name, kind: first.kind, codec: first.codec, space: first.space };
     if (first.kind === "queue") {
       const jobs = group.flatMap((entry) => ("job" in entry ? [entry.job] : []));
       return [call(target, addJobs, jobs)];

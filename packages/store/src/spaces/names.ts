@@ -1,5 +1,5 @@
 import { checkType } from "@mosaik/primitives";
-import { reservedPrefix } from "../config.ts";
+import { collectionNameMax, reservedPrefix } from "../config.ts";
 
 /** The space of everything that names no other. */
 export const defaultSpace = "default";
@@ -112,4 +112,30 @@ export function subjectOfUnit(unit: string): Subject {
 /** A subject in a message, such as `"orders"` or `the lock "invoice:7"`. */
 export function describeSubject({ sort, name }: Subject): string {
   return sort === "collection" ? `"${name}"` : `the ${sort} "${name}"`;
+}
+
+/** It is doubled, so that no consumer group can take the name of an attached map. */
+export const attachmentSeparator: string = companionSeparator + companionSeparator;
+
+/**
+ * The full name of a map that is attached to a collection, such as `mails##outbox.receipts`. An attached map is a
+ * companion that keeps records about the writes to its owner. Grants name it by its own name alone, and it is dropped
+ * with its owner.
+ *
+ * @throws `RangeError` if the full name would be too long.
+ */
+export function attachedName(owner: string, map: string): string {
+  const name = owner + attachmentSeparator + map;
+  if (name.length <= collectionNameMax) return name;
+  const lengthMax = collectionNameMax - (name.length - owner.length);
+  throw new RangeError(
+    `the name "${owner}" is too long to have "${map}" stored with it: use at most ${lengthMax} characters`,
+  );
+}
+
+/** Splits the full name of an attached map. Returns `undefined` for any other name. */
+export function parseAttachedName(name: string): { owner: string; map: string } | undefined {
+  if (!name.includes(attachmentSeparator)) return undefined;
+  const [, owner, map] = /^([^#]+)##([^#]+)$/.exec(name) ?? [];
+  return owner === undefined || map === undefined ? undefined : { owner, map };
 }

@@ -15,7 +15,7 @@ import { queueDefinition } from "../jobs/queue/define-queue.ts";
 import type { Queue } from "../jobs/queue/queue.ts";
 import { defineList, type SharedList } from "../list/list.ts";
 import { defineCell, type SharedCell } from "../map/cell.ts";
-import { defineMap, type SharedMap } from "../map/map.ts";
+import { mapDefinition, type SharedMap } from "../map/map.ts";
 import { defineOnce, type SharedOnce } from "../map/once.ts";
 import { defineSet, type SharedSet } from "../map/set.ts";
 import { definePriorityQueue, type SharedPriorityQueue } from "../priority-queue/priority-queue.ts";
@@ -92,7 +92,11 @@ export async function openByName(
   };
   switch (kind) {
     case "map":
-      return { ...stored, kind, handle: defineMap(name, { ...values, key }).createHandle(client) };
+      return {
+        ...stored,
+        kind,
+        handle: mapDefinition(name, { ...values, key }).createHandle(client),
+      };
     case "set":
       return { ...stored, kind, handle: defineSet(name, { schema: key }).createHandle(client) };
     case "cell":

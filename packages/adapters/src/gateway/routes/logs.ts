@@ -56,6 +56,7 @@ export function logRoutes(context: RouteContext, definition: EventLogDefinition<
   const { node, components, idempotency } = context;
   const { name, schemas } = definition;
   const open = openLazily(node, definition);
+  const writeOnce = idempotency.writesTo(definition);
   const input = new InputShape(components, `logs.${name}.input`, schemas?.value);
   const newEvent = components.addJson(`logs.${name}.newEvent`, newEventSchema(input.json));
   const event = components.addJson(
@@ -126,7 +127,7 @@ export function logRoutes(context: RouteContext, definition: EventLogDefinition<
         ? body.map((each, index) => readEvent(each, [index]))
         : [readEvent(body, [])];
       // `appendMany` could fail halfway, although a problem may say that the request had no effect.
-      return idempotency.write(keyed, signal, async (tx) => {
+      return writeOnce(keyed, signal, async (tx) => {
         for (const { value, options } of events) await tx.open(definition).append(value, options);
         return { status: 204, headers: {} };
       });

@@ -51,6 +51,7 @@ export function mapRoutes(context: RouteContext, definition: AnyMapDefinition): 
   const { node, components, idempotency } = context;
   const { name, schemas } = definition;
   const open = openLazily(node, definition);
+  const writeOnce = idempotency.writesTo(definition);
   const input = new InputShape(components, `maps.${name}.input`, schemas?.value);
   const output = describeOutput(components, `maps.${name}.value`, schemas?.value);
   const keys = new InputShape(components, `maps.${name}.key`, schemas?.key);
@@ -117,7 +118,7 @@ export function mapRoutes(context: RouteContext, definition: AnyMapDefinition): 
       return { status: 204, headers: {} };
     };
     if (keyed === undefined && !isConditional) return apply(await open(signal));
-    return idempotency.write(keyed, signal, (tx) => apply(tx.open(definition)));
+    return writeOnce(keyed, signal, (tx) => apply(tx.open(definition)));
   };
 
   const entry = { pattern: "/maps/:name/entries/:key", name };

@@ -148,6 +148,7 @@ export function queueRoutes(context: RouteContext, definition: QueueDefinition<u
   const { node, clock, components, idempotency } = context;
   const { name, schemas } = definition;
   const open = openLazily(node, definition);
+  const writeOnce = idempotency.writesTo(definition);
   const input = new InputShape(components, `queues.${name}.input`, schemas?.value);
   const result = describeOutput(components, `queues.${name}.result`, schemas?.result);
   const job = components.addJson(
@@ -206,7 +207,7 @@ export function queueRoutes(context: RouteContext, definition: QueueDefinition<u
       if (keyed === undefined)
         return added(await (await open(signal)).add(value, { ...options, signal }));
       // The key does not become the job's id, because the duplicate window may end long before the key expires.
-      return idempotency.write(keyed, signal, async (tx) =>
+      return writeOnce(keyed, signal, async (tx) =>
         added(await tx.open(definition).add(value, options)),
       );
     },

@@ -2,10 +2,12 @@ import { decodeHex, decodeUtf8 } from "@mosaik/primitives";
 import type { Dice, Process, Simulation } from "@mosaik/simulator";
 import { pageLimits } from "../config.ts";
 import type { PgConnection, PgPool, RunQuery } from "../index.ts";
+import { textToHex } from "../table.ts";
 
 interface StoredRow {
   readonly id: string;
   readonly position: number;
+  readonly target: string;
   /** The target and the key, if the row has a key. */
   readonly line: string | undefined;
   readonly payload: string;
@@ -59,7 +61,15 @@ export class ModelDatabase {
         const position = ++this.#lastPosition;
         const id = `${this.#number}-${position}`.padStart(36, "0");
         const line = key === "" ? undefined : decodeUtf8(decodeHex(`${target}00${key}`));
-        inserted.push({ id, position, line, payload, attempts: 0, retryAt: undefined });
+        inserted.push({
+          id,
+          position,
+          target: decodeUtf8(decodeHex(target)),
+          line,
+          payload,
+          attempts: 0,
+          retryAt: undefined,
+        });
       },
       commit: () => {
         if (this.isDown) return false;
@@ -116,7 +126,9 @@ export class ModelDatabase {
   #read(sql: string): object[] {
     const all = this.#sorted();
     const except = this.#named(sql);
-    const free = all.filter((row) => !this.#isLocked(row) && !except.includes(row));
+    const isLeftOut = (row: StoredRow) =>
+      except.includes(row) || sql.includes(`'${textToHex(row.target)}'`);
+    const free = all.filter((row) => !this.#isLocked(row) && !isLeftOut(row));
     const from = sql.includes("position > last_read") ? this.#lastRead : 0;
     // The pages are often small, so that keys reach across them.
     const newRows = free
@@ -134,8 +146,9 @@ export class ModelDatabase {
     }
     return all
       .filter((row) => newRows.includes(row) || dueRows.includes(row))
-      .map(({ id, line, position, payload, attempts, retryAt }) => ({
+      .map(({ id, target, line, position, payload, attempts, retryAt }) => ({
         id,
+        target,
         payload,
         ageMs: "0",
         attempts: `${attempts}`,

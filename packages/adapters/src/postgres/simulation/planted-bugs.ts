@@ -12,3 +12,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   { name: "forgets-locked-row", bug: "a row that could not be deleted is added again" },
   { name: "leaks-receipts", bug: "some receipts are never removed" },
 ];
+
+/** Bugs that only a move shows. */
+export const moveBugs: readonly PlantedBug[] = [
+  { name: "receipts-stay-behind", bug: "each space has its own receipts for a target" },
+];

@@ -1,6 +1,6 @@
-import { simulate } from "@mosaik/simulator";
+import { movers, simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
-import { outbox } from "./workload.ts";
+import { movedOutbox, outbox } from "./workload.ts";
 
 it.each([1, 2, 3])(
   "exactly the committed rows arrive, once and in the order of their keys (seed %i)",
@@ -12,3 +12,9 @@ it.each([1, 2, 3])(
     }
   },
 );
+
+it.each([1, 4])("each row is added once while its target moves (seed %i)", async (seed) => {
+  const { violations, errors, counts } = await simulate([movers(), movedOutbox], seed);
+  expect([...errors, ...violations]).toEqual([]);
+  for (const name of ["arrivals", "moves"]) expect(counts[name], name).toBeGreaterThan(0);
+});

@@ -4,8 +4,9 @@ import { defineEventLog, defineQueue } from "mosaik";
 import { z } from "zod";
 import { faults as webFaults } from "../../simulation/workload.ts";
 import { createOutbox, type Outbox } from "../index.ts";
+import { countReceipts } from "../test/receipts.ts";
 import { ModelDatabase } from "./database.ts";
-import { plantedBugs } from "./planted-bugs.ts";
+import { moveBugs, plantedBugs } from "./planted-bugs.ts";
 
 // The events have no ids, so nothing but the receipts can keep them from being appended twice.
 const Events = defineEventLog("outbox.events", { schema: z.number() });
@@ -42,6 +43,18 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[] }> = {
       invariant(application.process !== undefined, "the application is never stopped");
       return application.process;
     };
+
+    sim.sets.push({ collections: [Events.name] }, { collections: [Jobs.name] });
+    // The worst moment for a move is when some rows have been added and cannot be deleted.
+    sim.moveListeners.push(({ step }) => {
+      if (step !== "beginning" || !dice.chance(0.3)) return;
+      const database = dice.pick(databases);
+      database.onRead = () => {
+        database.onRead = () => {};
+        database.isDown = true;
+        void sim.sleep(dice.pick([300, 1_500])).then(() => (database.isDown = false));
+      };
+    });
 
     function relay(process: Process): Program {
       for (const database of databases) createOutbox(process.node).relay(database.poolOf(process));
@@ -140,13 +153,33 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[] }> = {
           for await (const { value } of log.read({ start: "first" })) arrived.event.push(value);
         })().catch(() => {});
         await sim.expect("every committed item has arrived", () => items.every(hasArrived));
-        // A late statement or a failed term may keep a relay from its receipts for this long.
+        // A late statement or a failed term may keep a relay from its work for this long.
         await sim.sleep(20_000);
-        const receipts = (await node.data.list()).find(({ name }) => name === "outbox.receipts");
-        if (receipts?.entries) sim.violation(`${receipts.entries} receipts have been left behind`);
+        // The receipts of an earlier term stay until their target's next row.
+        for (const database of databases) {
+          const tx = database.begin();
+          const next = (target: Item["target"]) =>
+            items.push({ target, key: undefined, after: [], isCommitted: true }) - 1;
+          await createOutbox(node).add(tx.run, Jobs, next("job"));
+          await createOutbox(node).append(tx.run, Events, next("event"));
+          tx.commit();
+        }
+        await sim.expect("the last items have arrived", () => items.every(hasArrived));
+        await sim.sleep(5_000);
+        for (const target of [Jobs, Events]) {
+          const receipts = await countReceipts(node, target);
+          if (receipts > 0) sim.violation(`${receipts} receipts have been left behind`);
+        }
         sim.count("arrivals", arrived.job.length + arrived.event.length);
       },
       check: () => [...checkArrivals("job"), ...checkArrivals("event")],
     };
   },
+};
+
+/** The same, for a run in which the movers move the queue and the log. */
+export const movedOutbox: typeof outbox = {
+  ...outbox,
+  name: "outbox-moved",
+  plantedBugs: moveBugs,
 };

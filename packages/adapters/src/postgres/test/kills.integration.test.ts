@@ -11,6 +11,7 @@ import pg from "pg";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
 import { createOutbox } from "../index.ts";
+import { countReceipts } from "./receipts.ts";
 import { postgresVersion, startPostgres } from "./server.ts";
 
 const duplicateWindowMs = 500;
@@ -151,9 +152,15 @@ it.skipIf(postgresVersion() === undefined)(
     const byWriter = (ids: number[]) => Object.groupBy(ids, (id) => id % writers);
     expect(byWriter(events)).toEqual(byWriter(committed));
     expect((await (await node.open(Jobs)).counts()).waiting).toBe(committed.length);
-    const receipts = async () =>
-      (await node.data.list()).find(({ name }) => name === "outbox.receipts")?.entries;
-    await expect.poll(receipts, patiently).toBe(0);
+    // The receipts of a relay that was killed stay until their target's next row.
+    const client = await pool.connect();
+    await client.query("BEGIN");
+    await Promise.all([outbox.append(client, Events, -1), outbox.add(client, Jobs, -1)]);
+    await client.query("COMMIT");
+    client.release();
+    await untilDelivered();
+    for (const target of [Events, Jobs])
+      await expect.poll(() => countReceipts(node, target), patiently).toBe(0);
     expect(crashes).toEqual([]);
   },
 );

@@ -1,10 +1,12 @@
 import { PGlite } from "@electric-sql/pglite";
 import { InMemoryMeter, type Span, type Tracer } from "@mosaik/primitives";
-import { defineQueue } from "mosaik";
+import { call, clearEntries } from "@mosaik/store";
+import { defineQueue, type Grant } from "mosaik";
 import { afterAll, beforeEach, expect, it } from "vitest";
 import { z } from "zod";
 import { Scene } from "../../../../mosaik/test/rights/scene.ts";
 import { createOutbox, outboxSql } from "../index.ts";
+import { receiptMapOf } from "../receipts.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 const Bills = defineQueue("bills", { schema: z.string() });
@@ -44,6 +46,31 @@ it("a relay needs the documented grants and a writer none, and a row beyond them
     }
     await scene.world.sleep(30_000);
     expect(writer.status.value.problems).toEqual([]);
+  });
+});
+
+it("the grant for the receipts opens nothing else, and no grant on a target opens its receipts", () => {
+  const scene = new Scene();
+  return scene.play(async () => {
+    await scene.start({ data: "memory" });
+    async function tryToClear(grants: Grant[], name: string, kind = "map"): Promise<unknown> {
+      const node = await scene.visit([{ class: "join", grants }]);
+      const collection = { ...receiptMapOf(Mails), name, kind };
+      return node.data.client.run(call(collection, clearEntries, null)).then(
+        () => "allowed",
+        ({ code }) => code,
+      );
+    }
+    const relay: Grant[] = ["write:collection:outbox.receipts", "append:log:orders"];
+    expect(await tryToClear(relay, "orders##outbox.receipts")).toBe("allowed");
+    expect(await tryToClear(relay, "bills##outbox.receipts")).toBe("NOT_ALLOWED");
+    expect(await tryToClear(relay, "orders##other")).toBe("NOT_ALLOWED");
+    for (const name of ["orders##more##outbox.receipts", "orders#more##outbox.receipts"])
+      expect(await tryToClear(relay, name)).toBe("INVALID_VALUE");
+    // As a queue, it would be a consumer group, which can see all events.
+    expect(await tryToClear(relay, "orders##outbox.receipts", "queue")).toBe("INVALID_VALUE");
+    const owner: Grant[] = ["manage:log:orders", "manage:collection:orders*"];
+    expect(await tryToClear(owner, "orders##outbox.receipts")).toBe("NOT_ALLOWED");
   });
 });
 

@@ -4,8 +4,9 @@ import { defineEventLog, defineMap, defineQueue, jsonCodec } from "mosaik";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
 import { afterAll, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { loseQuorum, spaceOf } from "../../stores/test/cluster.ts";
+import { loseQuorum } from "../../stores/test/cluster.ts";
 import { createOutbox, outboxSql, type PGliteDatabase } from "../index.ts";
+import { countReceipts } from "./receipts.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
 const Bills = defineQueue("bills", { schema: z.string() });
@@ -129,7 +130,7 @@ describe("the relay", () => {
     await node.advance(3_000);
     expect(await rowsLeft()).toEqual([]);
     expect(await eventsOf(node)).toEqual(events);
-    expect((await spaceOf(node, "outbox.receipts")).entries).toBe(0);
+    expect(await countReceipts(node, Orders)).toBe(0);
   });
 
   it("adds nothing twice if the database fails before the deletion, for longer than the duplicate window", async () => {
@@ -149,7 +150,7 @@ describe("the relay", () => {
     expect(await eventsOf(node)).toEqual(["paid"]);
     expect(await rowsLeft()).toEqual([]);
     expect(problemsOf(node)).toEqual([]);
-    expect((await spaceOf(node, "outbox.receipts")).entries).toBe(0);
+    expect(await countReceipts(node, Orders)).toBe(0);
   });
 
   it("takes no row for an earlier row that had its position", async () => {
@@ -166,7 +167,7 @@ describe("the relay", () => {
     outbox.relay(db);
     await node.advance(2_000);
     expect(await eventsOf(node)).toEqual(["before", "after"]);
-    expect((await spaceOf(node, "outbox.receipts")).entries).toBe(0);
+    expect(await countReceipts(node, Orders)).toBe(0);
   });
 
   it("keeps the rows while the data nodes have no quorum", async () => {
@@ -280,23 +281,30 @@ describe("a row that cannot be delivered", () => {
       await outbox.add(tx, Json, "codec");
       await outbox.append(tx, Orders, "kind");
       await tx.exec(`INSERT INTO mosaik.outbox (target, payload)
-        VALUES ('cut', '\\x0100'), ('huge', convert_to(repeat('x', 3000000), 'UTF8'))`);
+        VALUES ('cut', '\\x0100'), ('huge', convert_to(repeat('x', 3000000), 'UTF8'));
+        INSERT INTO mosaik.outbox (target, payload) SELECT 'other', payload FROM mosaik.outbox WHERE target = 'bills'`);
       await outbox.add(tx, Mails, "fine");
     });
     outbox.relay(db);
     await node.advance(1_000);
     expect((await mails.counts()).waiting).toBe(1);
     expect((await rowsLeft()).map(({ error }) => error)).toEqual(
-      [/full/, /draining/, /^INCOMPATIBLE/, /^INCOMPATIBLE/, /not a job/, /more than/].map((text) =>
-        expect.stringMatching(text),
-      ),
+      [
+        /full/,
+        /draining/,
+        /^INCOMPATIBLE/,
+        /^INCOMPATIBLE/,
+        /not a job/,
+        /more than/,
+        /another target/,
+      ].map((text) => expect.stringMatching(text)),
     );
 
     await bills.resume();
     await retryNow();
     await node.advance(1_100);
     expect((await bills.counts()).waiting).toBe(1);
-    expect((await rowsLeft()).filter(({ attempts }) => attempts > 1)).toHaveLength(5);
+    expect((await rowsLeft()).filter(({ attempts }) => attempts > 1)).toHaveLength(6);
   });
 
   it("does not starve a new row, even if thousands of them are always due", async () => {
@@ -308,9 +316,9 @@ describe("a row that cannot be delivered", () => {
       SELECT target, payload, 'refused', '2000-01-01' FROM mosaik.outbox, generate_series(1, 5000)`);
     await db.transaction((tx) => outbox.append(tx, Orders, "paid"));
     let reads = 0;
-    // The relay gets only one page.
-    const isSecondRead = (sql: string) => sql.includes("outbox read") && ++reads > 1;
-    outbox.relay(intercepted((sql) => (isSecondRead(sql) ? new Promise(() => {}) : db.exec(sql))));
+    // The relay gets only one page besides that with which it claims the targets.
+    const isThirdRead = (sql: string) => sql.includes("outbox read") && ++reads > 2;
+    outbox.relay(intercepted((sql) => (isThirdRead(sql) ? new Promise(() => {}) : db.exec(sql))));
     await node.advance(1_000);
     expect(await eventsOf(node)).toEqual(["paid"]);
   });

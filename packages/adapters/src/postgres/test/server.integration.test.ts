@@ -10,8 +10,8 @@ import pg from "pg";
 import postgres from "postgres";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { z } from "zod";
-import { spaceOf } from "../../stores/test/cluster.ts";
 import { createOutbox, type Outbox, type Queryable } from "../index.ts";
+import { countReceipts } from "./receipts.ts";
 import { type Postgres, postgresVersion, startPostgres } from "./server.ts";
 
 const Mails = defineQueue("mails", { schema: z.string() });
@@ -170,7 +170,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
   });
 
   it("adds a row once that is locked just before its deletion, and passes it, also in the next term", async () => {
-    const receipts = async () => (await spaceOf(node, "outbox.receipts")).entries;
+    const receipts = () => countReceipts(node, Orders);
     const rowsLeft = async () => (await pool.query("SELECT FROM mosaik.outbox")).rowCount;
     // Without an id, nothing but its receipt keeps an event from being appended again.
     const Orders = defineEventLog("orders", { schema: z.string() });

@@ -3,6 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { silentLogger } from "@mosaik/primitives";
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
+import { moveData } from "@mosaik/store/tools";
 import { createNode, type Node } from "mosaik";
 import { createMemoryNetwork } from "mosaik/advanced";
 import { Server, type ServerOptions, type Socket } from "socket.io";
@@ -14,7 +15,7 @@ import { untilCounted } from "./site.ts";
 type RecoveryOptions = ServerOptions["connectionStateRecovery"];
 
 /** Starts a data node and two real Socket.IO servers. A new client joins the room "news", and is greeted. */
-async function startSite(recovery: RecoveryOptions = {}) {
+async function startSite(recovery: RecoveryOptions = {}, space?: string) {
   const network = createMemoryNetwork({ clock: systemClock, random: systemRandom });
   const nodes: Node[] = [];
   const ios: Server[] = [];
@@ -26,7 +27,14 @@ async function startSite(recovery: RecoveryOptions = {}) {
   const startNode = async (data: "memory" | false) => {
     const seeds = nodes[0]?.addresses ?? [];
     const transport = network.transport();
-    const node = await createNode({ network: "chat", transport, seeds, data, log: silentLogger });
+    const node = await createNode({
+      network: "chat",
+      transport,
+      seeds,
+      data,
+      log: silentLogger,
+      ...(data && space && { space: ["default", space] }),
+    });
     nodes.push(node);
     return node;
   };
@@ -35,7 +43,7 @@ async function startSite(recovery: RecoveryOptions = {}) {
     const http = createServer().listen(0, "127.0.0.1");
     await once(http, "listening");
     const errors: unknown[] = [];
-    const adapter = createAdapter(node, { onError: (error) => errors.push(error) });
+    const adapter = createAdapter(node, { onError: (error) => errors.push(error), space });
     const io = new Server(http, { ...options, adapter });
     ios.push(io);
     io.on("connection", (socket) => {
@@ -236,6 +244,33 @@ test.each<[string, (server: SiteServer) => unknown]>([
   await act(b);
   await b.io.timeout(500).fetchSockets().catch(String);
   expect(await client.moveTo(b)).toBe(false);
+});
+
+test("a client recovers in any space, also after a move, but not if it was away during the move", async () => {
+  const { a, b, dataNode } = await startSite({}, "events");
+  const [staying, away] = [await connect(a), await connect(a)];
+  async function expectToRecover(from: SiteServer, to: SiteServer): Promise<void> {
+    await staying.leave();
+    from.io.to("news").emit("value", "missed");
+    await untilHeard(from);
+    expect(await staying.moveTo(to)).toBe(true);
+    expect(await staying.takeValues(to)).toEqual(["missed"]);
+  }
+  await expectToRecover(a, b);
+  const collections = ["socket.io.messages", "socket.io.sessions"];
+  expect(await dataNode.data.list()).toMatchObject(
+    collections.map((name) => ({ name, space: "events" })),
+  );
+
+  await away.leave();
+  await untilHeard(a);
+  const moving = moveData(dataNode.data.client, { to: "default", collections });
+  for (const value of [1, 2, 3]) a.io.to("news").emit("value", value);
+  await moving;
+  expect(await staying.takeValues(a)).toEqual([1, 2, 3]);
+  expect(await away.moveTo(b)).toBe(false);
+  await expectToRecover(b, a);
+  expect([...a.errors, ...b.errors]).toEqual([]);
 });
 
 test("a client is not told that it has recovered if that becomes impossible during a middleware", async () => {

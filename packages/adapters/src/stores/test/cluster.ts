@@ -1,4 +1,7 @@
-import type { TestCluster, TestNode } from "mosaik/testing";
+import { silentLogger } from "@mosaik/primitives";
+import { moveData } from "@mosaik/store/tools";
+import { createTestCluster, type TestCluster, type TestNode } from "mosaik/testing";
+import { expect } from "vitest";
 
 /** What the data nodes hold of a map. This counts expired entries too, until they are really removed. */
 export async function spaceOf(node: Pick<TestNode, "data">, name: string) {
@@ -14,5 +17,49 @@ export async function loseQuorum(cluster: TestCluster): Promise<() => Promise<vo
   return async () => {
     for (const node of crashed) await cluster.restart(node);
     await cluster.leader();
+  };
+}
+
+/** Starts a network whose spaces `default` and `events` have one data node each, and a client. */
+export async function startTwoSpaces(options: { readonly quotaBytes?: number } = {}) {
+  const cluster = await createTestCluster({
+    dataNodes: 1,
+    space: "default",
+    log: silentLogger,
+    ...options,
+  });
+  const [main] = cluster.dataNodes as [TestNode];
+  const dataNodes = {
+    default: main,
+    events: await cluster.addNode({ space: "events" }),
+  };
+  const node = await cluster.addNode();
+  const move = (to: string, ...collections: string[]) =>
+    cluster.advanceUntil(moveData(node.data.client, { to, collections }));
+  /** Begins a move, and leaves the collections frozen. */
+  const freeze = async (to: string, ...collections: string[]): Promise<void> => {
+    const stop = new AbortController();
+    const moving = moveData(
+      node.data.client,
+      { to, collections },
+      {
+        signal: stop.signal,
+        onProgress: ({ step }) => void (step === "copying" && stop.abort()),
+      },
+    );
+    await expect(cluster.advanceUntil(moving)).rejects.toMatchObject({ name: "AbortError" });
+  };
+  const placeOf = async (name: string) =>
+    (await node.data.list())
+      .filter((each) => each.name === name)
+      .map(({ space = "default" }) => space);
+  return {
+    cluster,
+    dataNodes,
+    node,
+    move,
+    freeze,
+    placeOf,
+    [Symbol.asyncDispose]: () => cluster[Symbol.asyncDispose](),
   };
 }

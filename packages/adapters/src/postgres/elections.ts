@@ -1,0 +1,91 @@
+import { condition, MosaikError, onAbort, WatchSource } from "@mosaik/primitives";
+import { defaultSpace, type KeyspaceServices, type Leadership } from "@mosaik/store";
+
+/**
+ * The elections of one outbox, one in each space, so that a space which is down costs no other space its relay. They
+ * only share out the work. What keeps a row from being added twice is the claim on its target.
+ */
+export class SpaceElections implements AsyncDisposable {
+  /** Aborts when an election has failed for good, or the relay closes. */
+  readonly signal: AbortSignal;
+  readonly #node: Pick<KeyspaceServices, "data" | "elect">;
+  readonly #name: string;
+  readonly #failure = new AbortController();
+  readonly #stopping: Disposable;
+  readonly #standing = new Map<string, { stop: AbortController; done: Promise<unknown> }>();
+  readonly #led = new Set<string>();
+  /** The present term, which lasts while this relay leads in any space. */
+  readonly #term = new WatchSource<AbortController | undefined>(undefined);
+
+  constructor(node: Pick<KeyspaceServices, "data" | "elect">, outbox: string, stop: AbortSignal) {
+    this.#node = node;
+    this.#name = `outbox/${outbox}`;
+    this.signal = this.#failure.signal;
+    this.#stopping = onAbort(stop, (reason) => this.#fail(reason));
+    this.review();
+  }
+
+  /** The spaces in which this relay leads. */
+  get led(): ReadonlySet<string> {
+    return this.#led;
+  }
+
+  /** Whether this relay delivers the rows for a space. */
+  isInChargeOf(space: string): boolean {
+    // Somebody has to try a space that no data node names: a laptop serves it anyway, and elsewhere the error says why not.
+    const [first = defaultSpace] = this.#node.data.client.spaces();
+    return this.#led.has(this.#standing.has(space) ? space : first);
+  }
+
+  /** Stands for election in the spaces that exist now, and in no others. */
+  review(): void {
+    if (this.signal.aborted) return;
+    const spaces = this.#node.data.client.spaces();
+    for (const space of spaces) if (!this.#standing.has(space)) this.#stand(space);
+    for (const [space, { stop }] of this.#standing)
+      if (!spaces.includes(space)) stop.abort(new MosaikError("CLOSED", "the space is gone"));
+  }
+
+  /** Waits until this relay leads in some space, and returns a signal that aborts when it leads in none. */
+  async nextTerm(): Promise<AbortSignal> {
+    for (;;) {
+      await condition(this.#term, (term) => term !== undefined, { signal: this.signal });
+      this.signal.throwIfAborted();
+      if (this.#term.value !== undefined) return this.#term.value.signal;
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopping[Symbol.dispose]();
+    this.#fail(new MosaikError("CLOSED", "the relay has given up its lead"));
+    await Promise.all([...this.#standing.values()].map(({ done }) => done));
+  }
+
+  #stand(space: string): void {
+    const stop = new AbortController();
+    // The names differ, because an operator can move an election into another space.
+    const name = space === defaultSpace ? this.#name : `${this.#name}/${space}`;
+    const done = this.#node
+      .elect(name, (leadership) => this.#lead(space, leadership), { space, signal: stop.signal })
+      .catch((error: unknown) => {
+        if (!stop.signal.aborted) this.#fail(error);
+      })
+      .finally(() => this.#standing.delete(space));
+    this.#standing.set(space, { stop, done });
+  }
+
+  async #lead(space: string, { signal }: Leadership): Promise<void> {
+    this.#led.add(space);
+    if (this.#term.value === undefined) this.#term.set(new AbortController());
+    await new Promise((resolve) => onAbort(signal, resolve));
+    this.#led.delete(space);
+    if (this.#led.size > 0) return;
+    this.#term.value?.abort(signal.reason);
+    this.#term.set(undefined);
+  }
+
+  #fail(error: unknown): void {
+    this.#failure.abort(error);
+    for (const { stop } of this.#standing.values()) stop.abort(error);
+  }
+}

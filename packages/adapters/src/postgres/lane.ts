@@ -1,0 +1,106 @@
+import { backoffMs, isMosaikError, sleep } from "@mosaik/primitives";
+import { type CollectionRef, call, countEntries, type KeyspaceClient } from "@mosaik/store";
+import { foreignTarget, relayBackoff } from "./config.ts";
+import { type Candidate, deliver, type Outcome, refusalOf, refuseAll } from "./delivery.ts";
+import type { SpaceElections } from "./elections.ts";
+import { Receipts, receiptMapOf } from "./receipts.ts";
+import type { RelayReport } from "./report.ts";
+
+/** What the lanes of a term share. */
+export interface LaneParts {
+  readonly client: KeyspaceClient;
+  /** The name of the outbox. */
+  readonly outbox: string;
+  readonly elections: Pick<SpaceElections, "isInChargeOf">;
+  readonly report: RelayReport;
+  /** Aborts when the term ends. */
+  readonly signal: AbortSignal;
+}
+
+/** What a step of a lane leaves for the table. Its target's rows must not be read again until the table has it. */
+export interface StepResult {
+  readonly outcome?: Outcome;
+  /** The rows that were added under earlier claims. */
+  readonly added?: readonly string[];
+}
+
+/** The work of a relay for one queue or log. It takes one step at a time, and its steps never reject. */
+export class Lane {
+  /** True from a failed step until a step succeeds. */
+  isFailing = false;
+  readonly #parts: LaneParts;
+  #claim:
+    | { readonly target: Pick<CollectionRef, "name" | "space">; readonly receipts: Receipts }
+    | undefined;
+  #failures = 0;
+
+  constructor(parts: LaneParts) {
+    this.#parts = parts;
+  }
+
+  /** Delivers some rows. Without a claim it makes one instead, and the rows must be read again. */
+  send(candidates: readonly Candidate[]): Promise<StepResult> {
+    const { client, elections, report } = this.#parts;
+    return this.#step(async () => {
+      const claim = this.#claim;
+      if (claim === undefined || !elections.isInChargeOf(client.spaceOf(claim.target)))
+        return this.#makeClaim(candidates);
+      const outcome = await deliver(candidates, claim.receipts, client.spaceOf(claim.target));
+      report.delivered(outcome.delivered.size);
+      this.#failures = 0;
+      return { outcome };
+    });
+  }
+
+  /** Removes the receipts of deleted rows, or returns `undefined` if there are fewer than `atLeast`. */
+  tidy(undeleted: readonly string[], atLeast: number): Promise<StepResult> | undefined {
+    const receipts = this.#claim?.receipts;
+    const spent = receipts?.spent(undeleted) ?? [];
+    if (receipts === undefined || spent.length < atLeast) return undefined;
+    return this.#step(() => receipts.remove(spent).then(() => ({})));
+  }
+
+  async #makeClaim(candidates: readonly Candidate[]): Promise<StepResult> {
+    const { client, outbox, elections, report, signal } = this.#parts;
+    const [{ entry }] = candidates as [Candidate]; // a step has at least one row
+    const target = { name: entry.name, space: entry.space };
+    this.#claim = undefined;
+    try {
+      await client.locate(target, { signal });
+      // While another relay is in charge, this step keeps the rows out of our pages. Only a request shows a move.
+      for (let checks = 0; ; checks++) {
+        const map = receiptMapOf({ name: target.name, space: client.spaceOf(target) });
+        if (elections.isInChargeOf(client.spaceOf(target))) {
+          const { receipts, added } = await Receipts.claim({ client, map, outbox, signal });
+          this.#claim = { target, receipts };
+          if (client.at(target).isDurable === false) report.inMemory();
+          return { added };
+        }
+        if (checks === foreignTarget.checksMax) return {};
+        await sleep(client.context.clock, foreignTarget.checkEveryMs, signal);
+        await client.run(call(map, countEntries, null), { signal });
+      }
+    } catch (error) {
+      const refusal = error instanceof RangeError ? error.message : refusalOf(error);
+      return { outcome: refuseAll(candidates, refusal) };
+    }
+  }
+
+  async #step(work: () => Promise<StepResult>): Promise<StepResult> {
+    const { client, report, signal } = this.#parts;
+    try {
+      const result = await work();
+      this.isFailing = false;
+      return result;
+    } catch (error) {
+      // A write may have been applied, or may still be. The next claim fences it, and finds its receipt.
+      this.#claim = undefined;
+      // A claim ends without any fault if another relay has led meanwhile, or the target was dropped or moved.
+      this.isFailing = !isMosaikError(error, "CONFLICT") && !signal.aborted;
+      if (this.isFailing) report.failed(error);
+      const { clock, random } = client.context;
+      await sleep(clock, backoffMs(relayBackoff, ++this.#failures, random), signal).catch(() => {});
+      return {};
+    }
+  }
+}
