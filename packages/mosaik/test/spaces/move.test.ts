@@ -278,6 +278,17 @@ describe("a move refuses", () => {
     await pay({ lock: await node.lock("invoice:8") });
   });
 
+  test("to part what a transaction has only read", async () => {
+    const spaces = await twoSpaces();
+    const maps = [Orders, defineMap("prices", { schema })];
+    for (const map of maps) await spaces.node.open(map);
+    await spaces.node.transaction((tx) => Promise.all(maps.map((map) => tx.open(map).get("a"))));
+    await spaces.cluster.advance(0);
+    await expect(move(spaces, { to, collections: ["prices"] })).rejects.toThrow(
+      '"prices" has been used together with "orders"',
+    );
+  });
+
   test("to part a parent from the child that it waits for, even if it is forced", async () => {
     const spaces = await twoSpaces();
     const parents = await spaces.node.open(defineQueue("parents", { schema }));

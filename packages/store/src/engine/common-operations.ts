@@ -2,7 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { collectionNameMax, pageBytesMax, pageEntriesMax, reservedPrefix } from "../config.ts";
 import { findWhereabouts } from "../spaces/whereabouts.ts";
-import { checkReads, fetchEntries } from "../transaction/operations.ts";
+import { checkReads, fetchEntries, tieCollection } from "../transaction/operations.ts";
 import { endReservation, reserveKeys } from "../transaction/reservation-operations.ts";
 import {
   type AnyOperation,
@@ -136,6 +136,7 @@ export const commonOperations: readonly AnyOperation[] = [
   dropCollection,
   fetchEntries,
   checkReads,
+  tieCollection,
 ];
 
 /** Lists the collections whose names sort after `after`, a page at a time. An empty page is the last. */

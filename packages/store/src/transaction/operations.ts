@@ -6,6 +6,7 @@ import {
   defineWrite,
   entryLayout,
   keyLayout,
+  noInput,
   type ReadOperation,
   type WriteOperation,
 } from "../engine/operation.ts";
@@ -82,6 +83,15 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
     if (!ranges.every((range) => isUnchanged(table, range, version))) throw conflict("a range");
     if (count !== undefined && table.count() !== count) throw conflict("the size");
   },
+});
+
+/** Changes nothing, but ties its collection to the others of its write, as every write does. See `Moves.tie`. */
+export const tieCollection: WriteOperation<null, void> = defineWrite({
+  name: "transaction.tie",
+  needs: "add",
+  input: noInput,
+  output: layout.nothing,
+  run: () => {},
 });
 
 function isUnchanged(table: ReadonlyTable, [start, end, entries]: ReadRange, version: number) {

@@ -28,18 +28,19 @@ import {
   conflictPauseMsMax,
   lossesBeforeReserving,
   lossesBeforeReservingAll,
+  placesMax,
   reservationLimits,
   reservationMs,
   transactionTimeoutMs,
 } from "../config.ts";
 import { catalogCollection } from "../engine/common-operations.ts";
 import type { CollectionKeys } from "../engine/head.ts";
-import type { Call } from "../engine/operation.ts";
+import { type Call, call } from "../engine/operation.ts";
 import { bytesOfKeys } from "../engine/reservations.ts";
 import { moveNoticeOf } from "../spaces/whereabouts.ts";
 import { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
-import { checkReads } from "./operations.ts";
+import { checkReads, tieCollection } from "./operations.ts";
 import { allKeys } from "./range-set.ts";
 
 /** The argument of a `node.transaction` callback. It is valid until the callback ends. */
@@ -330,6 +331,7 @@ async function commit(
   if (writes.length === 0 && fences.every(({ operation }) => operation.access === "read")) {
     // All reads were made at one version, which is the place of this transaction in the order of all writes.
     await Promise.all(fences.map((fence) => client.read(fence, { signal })));
+    reportTies(client, attempt, fences);
     return;
   }
   const calls = [...fences, ...attempt.checks(), ...writes];
@@ -350,6 +352,25 @@ async function commit(
       "the transaction was aborted while its commit was under way, so it may or may not have been applied";
     throw new MosaikError("UNKNOWN_OUTCOME", message, { cause: error });
   }
+}
+
+/** For each client, the sets of collections that it has reported as read together. */
+const reportedTies = new WeakMap<KeyspaceClient, Set<string>>();
+
+/**
+ * Data nodes learn from writes which collections a move must not part. A transaction that only reads therefore sends
+ * one write that changes nothing, the first time that this node reads those collections together.
+ */
+function reportTies(client: KeyspaceClient, attempt: Attempt, fences: readonly Call[]): void {
+  const { collections } = attempt;
+  if (collections.length + fences.length < 2) return;
+  const reported = reportedTies.get(client) ?? new Set<string>();
+  const key = JSON.stringify([...collections, ...collectionsOf(fences)].map(({ name }) => name));
+  if (reported.has(key)) return;
+  if (reported.size >= placesMax) reported.clear();
+  reportedTies.set(client, reported.add(key));
+  const ties = collections.map((one) => call({ ...one, limit: undefined }, tieCollection, null));
+  client.write([...fences, ...ties]).catch(() => {}); // A node that may only read cannot report anything.
 }
 
 function timedOut(timeoutMs: number, { count, last, hasIncremented }: Conflicts) {
