@@ -65,6 +65,7 @@ export type { RoleName, StoredState } from "./raft/node.ts";
 export { type GroupsOptions, groups } from "./service.ts";
 export {
   downloadSnapshot,
+  peekSnapshot,
   type ReadSnapshot,
   readSnapshot,
   uploadSnapshot,

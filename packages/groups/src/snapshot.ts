@@ -179,6 +179,36 @@ export async function verifySnapshot(file: SnapshotFile): Promise<SnapshotHead> 
   return (await readChunks(file, () => {})).head;
 }
 
+/**
+ * Like {@link verifySnapshot}, but also returns the first chunk that the machine's `snapshot()` has yielded. A machine
+ * that begins with a summary can thus be described without loading its state.
+ *
+ * @throws The errors of {@link verifySnapshot}.
+ * @example
+ * ```ts
+ * import { createReadStream } from "node:fs";
+ *
+ * async function summaryOf(path: string) {
+ *   const { firstChunk } = await peekSnapshot(createReadStream(path));
+ *   return new TextDecoder().decode(firstChunk);
+ * }
+ * ```
+ */
+export async function peekSnapshot(
+  file: SnapshotFile,
+): Promise<{ readonly head: SnapshotHead; readonly firstChunk: Uint8Array | undefined }> {
+  let firstChunk: Uint8Array | undefined;
+  const restore = (chunk: Uint8Array): void => {
+    firstChunk ??= Uint8Array.from(chunk);
+  };
+  const state = new SnapshotRestore({ restore }, () => {});
+  const { head } = await readChunks(file, (_, chunk) => {
+    if (firstChunk !== undefined) return;
+    for (const isOurs of state.take(chunk)) if (!isOurs) throw bad("the file is damaged");
+  });
+  return { head, firstChunk };
+}
+
 /** Passes each chunk of a file to `take`, and compares their hash with the one at its end. */
 async function readChunks(
   file: SnapshotFile,

@@ -61,6 +61,7 @@ export {
   perSecond,
   sumOf,
 } from "./operations/snapshot/rates.ts";
+export { spacesOffered } from "./operations/snapshot/spaces.ts";
 export {
   type ObservedProducer,
   type ObservedRefusal,

@@ -5,3 +5,4 @@
  * @module
  */
 export { keyspaceMachine } from "./data-node/data-node.ts";
+export { readBackedUpSpace } from "./tools/backup.ts";

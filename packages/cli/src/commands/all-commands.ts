@@ -15,6 +15,7 @@ import {
 } from "@commander-js/extra-typings";
 import {
   acting,
+  CommandLineOption,
   calling,
   collect,
   inspecting,
@@ -447,12 +448,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
     area("data", "inspect, back up and restore the shared data", [
       command("status", listing, "list the data nodes and show how many failures they tolerate")
         .option("--check", "exit with 7 if the data nodes have a problem")
+        .addOption(spacesOption())
         .action(run(async () => (await import("./data/status.ts")).dataStatus)),
-      command(
-        "locks",
-        listing,
-        "list the locks and elections with their holders and waiters",
-      ).action(run(async () => (await import("./data/coordination.ts")).printLocks)),
+      command("locks", listing, "list the locks and elections with their holders and waiters")
+        .addOption(spacesOption())
+        .action(run(async () => (await import("./data/coordination.ts")).printLocks)),
       command("end-lease", acting, "take a lock, an election or jobs from their holder")
         .argument("<name>", "name of the lock, election or schedule, or of the workers' queue")
         .addOption(
@@ -466,10 +466,50 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--holder <peer-id>", "end only this node's leases, even if it is still waiting")
         .option("--force", "pass the lease on before its holder has been told")
         .addHelpText("after", examples("mosaik data end-lease deploy"))
+        .addOption(
+          new CommandLineOption(
+            "--space <name>",
+            "the key space of the lock, if several have one with this name",
+          ),
+        )
         .action(run(async () => (await import("./data/end-lease.ts")).endChosenLeases)),
-      command("schedules", listing, "list the schedules with their last and next runs").action(
-        run(async () => (await import("./data/coordination.ts")).printSchedules),
-      ),
+      command("schedules", listing, "list the schedules with their last and next runs")
+        .addOption(spacesOption())
+        .action(run(async () => (await import("./data/coordination.ts")).printSchedules)),
+      command("move", acting, "move collections, queues, event logs and locks to another key space")
+        .argument("[name...]", "collections, queues and event logs to move together")
+        .addOption(new CommandLineOption("--to <space>", "the space to move them to"))
+        .addOption(
+          memberOption(
+            "lock",
+            "the lock with this name, or all that begin like it if it ends with *",
+          ),
+        )
+        .addOption(memberOption("election", "the election with this name"))
+        .addOption(memberOption("schedule", "the schedule of node.schedule with this name"))
+        .addOption(
+          new CommandLineOption(
+            "--from <space>",
+            "where the locks are, if no name is given (default: default)",
+          ),
+        )
+        .option(
+          "--drain <duration>",
+          "how long running jobs and held locks get to finish (default: 30s)",
+          parseDuration,
+        )
+        .addOption(new CommandLineOption("--force", "part things that have been used together"))
+        .option("--dry-run", "print the plan and the estimated pause, and change nothing")
+        .addOption(new CommandLineOption("--cancel", "call off a move that was left unfinished"))
+        .addHelpText(
+          "after",
+          examples(
+            "mosaik data move emails --to jobs --dry-run",
+            "mosaik data move orders invoices --lock 'invoice:*' --to billing",
+            "mosaik data move --cancel",
+          ),
+        )
+        .action(run(async () => (await import("./data/move.ts")).move)),
       command(
         "backup",
         inspecting,
@@ -481,23 +521,32 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "read the folder of a stopped data node instead of the network",
         )
         .addHelpText("after", examples("mosaik data backup shop-2026-01-31.backup"))
+        .addOption(spacesOption())
         .action(run(async () => (await import("./data/backup.ts")).backUp)),
       command("restore", acting, "replace all shared data with a backup")
         .argument("<file>", "file created by mosaik data backup")
         .option("--save <file>", "file to save the current data to (default: <file>.before)")
+        .addOption(spacesOption())
+        .addOption(
+          new CommandLineOption("--force", "restore even if that undoes only one half of a move"),
+        )
         .addHelpText("after", examples("mosaik data restore shop-2026-01-31.backup"))
-        .action(run(async () => (await import("./data/backup.ts")).restore)),
+        .action(run(async () => (await import("./data/restore.ts")).restore)),
       command(
         "recover",
         acting,
         "continue after a majority was permanently lost, or has halted before an entry of the log",
-      ).action(run(async () => (await import("./data/backup.ts")).recover)),
+      )
+        .addOption(
+          new CommandLineOption("--space <name>", "the key space to recover, if several need it"),
+        )
+        .action(run(async () => (await import("./data/restore.ts")).recover)),
     ]),
 
     area("collections", "inspect and edit the shared collections", [
-      command("ls", listing, "list the collections and queues with their sizes").action(
-        run(async () => (await import("./collections/list.ts")).printCollections),
-      ),
+      command("ls", listing, "list the collections and queues with their sizes")
+        .addOption(spacesOption())
+        .action(run(async () => (await import("./collections/list.ts")).printCollections)),
       command("get", inspecting, "print a value; exits with 3 if there is none")
         .argument("<name>", collectionText)
         .argument("[key]", keyText)
@@ -555,15 +604,19 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./collections/edit.ts")).importEntries)),
       command("drop", acting, "delete a collection, a queue or an event log and everything in it")
         .argument("<name>", collectionText)
+        .addOption(
+          new CommandLineOption(
+            "--space <name>",
+            "the key space to drop it from, if several have it",
+          ),
+        )
         .action(run(async () => (await import("./collections/edit.ts")).dropWholeCollection)),
     ]),
 
     area("queue", "inspect job queues and workflows, and add, signal, cancel or retry jobs", [
-      command(
-        "ls",
-        listing,
-        "list the queues with their workers and the number of jobs by state",
-      ).action(run(async () => (await import("./queue/show.ts")).listQueues)),
+      command("ls", listing, "list the queues with their workers and the number of jobs by state")
+        .addOption(spacesOption())
+        .action(run(async () => (await import("./queue/show.ts")).listQueues)),
       command(
         "jobs",
         inspecting,
@@ -656,9 +709,9 @@ export function createCommands(environment: Environment): AnyCommand[] {
     ]),
 
     area("log", "inspect event logs and their consumer groups, and read or append events", [
-      command("ls", listing, "list the event logs").action(
-        run(async () => (await import("./log/show.ts")).listLogs),
-      ),
+      command("ls", listing, "list the event logs")
+        .addOption(spacesOption())
+        .action(run(async () => (await import("./log/show.ts")).listLogs)),
       command("show", inspecting, "list the consumer groups of a log with their lag")
         .argument("<name>", logText)
         .action(run(async () => (await import("./log/show.ts")).showLog)),
@@ -708,6 +761,9 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "mosaik lock nightly -- ./report.sh",
           "mosaik lock migration --wait 0 -- ./migrate.sh",
         ),
+      )
+      .addOption(
+        new CommandLineOption("--space <name>", "the key space of the lock (default: default)"),
       )
       .action(run(async () => (await import("./data/lock.ts")).runLocked)),
 
@@ -847,4 +903,16 @@ function codecOption() {
     "--codec <codec>",
     "encoding of items (default: the codec that the stream's nodes use)",
   ).choices(["superjson", "json", "msgpack", "raw"] as const);
+}
+
+function spacesOption() {
+  const text = "only this key space, or these with commas between them (default: all)";
+  return new CommandLineOption("--space <names>", text).argParser(parseSpaces);
+}
+
+function memberOption<Sort extends string>(sort: Sort, what: string) {
+  return new CommandLineOption(
+    `--${sort} <name>` as const,
+    `also move ${what}; repeatable`,
+  ).argParser(collect);
 }

@@ -1,9 +1,10 @@
+import { catalogPages } from "@mosaik/store/tools";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { Printer } from "../output/printer.ts";
-import { connectToData } from "./data/data-nodes.ts";
+import { connectToSpaces } from "./data/data-nodes.ts";
 import { readGroupViews } from "./groups/views.ts";
 import { readStreams } from "./streams/list.ts";
 
@@ -26,8 +27,14 @@ export async function printNames(
         return streams.map(({ name }) => name);
       },
       collections: async () => {
-        const data = await connectToData(environment, options, session, "list");
-        return (await data.list({ signal: session.deadline })).map(({ name }) => name);
+        const spaces = await connectToSpaces(environment, options, session, "list");
+        const names: string[] = [];
+        for (const { name: space } of spaces.filter(({ problem }) => problem === undefined)) {
+          const query = { space, signal: session.deadline };
+          for await (const page of catalogPages(session.node.data.client, query))
+            names.push(...page.map(({ name }) => name));
+        }
+        return names;
       },
     };
     // Peers choose these names, and shells would split them at spaces.

@@ -280,6 +280,12 @@ export function parseSpaces(text: string, before: readonly string[] | undefined)
   return [...(before ?? []), ...text.split(",").map((name) => name.trim())];
 }
 
+/**
+ * An option that chooses what a command works on, and so is never taken from a variable, the config file or a context.
+ * The `MOSAIK_SPACE` of a data node must not narrow the backup that is made on its machine.
+ */
+export class CommandLineOption<Usage extends string> extends Option<Usage> {}
+
 /** Collects the values of a repeatable option. */
 export function collect(text: string, before: readonly string[] | undefined): string[] {
   return [...(before ?? []), text];

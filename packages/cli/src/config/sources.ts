@@ -9,7 +9,7 @@ import {
 import { checkOptions, checkVariables } from "@mosaik/primitives";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { collect, programOf, secretOf, withSubcommands } from "./options.ts";
+import { CommandLineOption, collect, programOf, secretOf, withSubcommands } from "./options.ts";
 
 /** Values of options that are not on the command line. */
 export interface Sources {
@@ -261,6 +261,7 @@ export async function fillFromSources(environment: Environment, command: Command
   checkVariables(environment.env, command.options.map(variableOf), correct);
   const best = new Map<string, readonly [Option, SettingValue]>();
   for (const option of command.options) {
+    if (option instanceof CommandLineOption) continue;
     const secret = secretOf(option);
     const isOpen = secret === undefined ? !isGiven(option) : !givenSecrets.has(secret);
     const found = isOpen ? sources.find(option) : undefined;

@@ -47,10 +47,12 @@ export class Reporter implements Disposable {
   report(): DataNodeReport {
     const { group, machine, load } = this.#node;
     const { problem, isDurable, origin, epoch, version, now } = this.#node.status();
+    const { lastMoves } = machine.head.pastMoves;
     const { role, members } = group.status.value;
     const isVoter = members.some(({ id, voting }) => id === group.me && voting);
     const [collections, entries, bytes] = machine.store.totals;
     const { quota } = machine;
+    const { move } = machine.head;
     const [smallest] = machine.head.quota.capacities;
     const troubled = unlessEngineFails(() => this.#queues.troubled()) ?? [];
     return {
@@ -58,6 +60,7 @@ export class Reporter implements Disposable {
       group: group.id,
       role: role === "leader" ? "leader" : isVoter ? "voter" : "spare",
       ...(problem !== undefined && { problem: problem.slice(0, reportLimits.textLength) }),
+      ...(lastMoves.length > 0 && { lastMoves: [...lastMoves] }),
       durable: isDurable,
       origin,
       epoch,
@@ -78,6 +81,7 @@ export class Reporter implements Disposable {
           areJobsHeld: quota.exceeds(1),
         },
       }),
+      ...(move !== null && { move }),
       ...(troubled.length > 0 && { troubledQueues: troubled }),
     };
   }

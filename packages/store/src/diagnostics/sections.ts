@@ -1,9 +1,11 @@
 import { defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { servedSpacesMax } from "../config.ts";
+import { movePhases } from "../spaces/move.ts";
 import { reportLimits } from "./limits.ts";
 
 const text = v.pipe(v.string(), v.maxLength(reportLimits.textLength));
+const names = v.pipe(v.array(text), v.readonly());
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 /** A `ConsumerGroupReport`, which describes these fields. */
@@ -27,6 +29,8 @@ const dataNode = v.object({
   space: text,
   /** The id of the group that replicates the key space, as in `GroupsSection`. */
   group: text,
+  /** For each other space, the id of the last move that has taken something there or from there. */
+  lastMoves: v.optional(v.array(v.object({ space: text, id: count }))),
   role: v.picklist(["leader", "voter", "spare"]),
   /** Why it cannot serve requests at the moment. */
   problem: v.optional(text),
@@ -62,6 +66,20 @@ const dataNode = v.object({
       level: v.picklist(["ok", "nearly-full", "full"]),
       /** True if results have used up the reserve above the quota, so that no job starts. */
       areJobsHeld: v.boolean(),
+    }),
+  ),
+  /** The move in which the space takes part, as its source or its target. */
+  move: v.optional(
+    v.object({
+      id: count,
+      from: text,
+      to: text,
+      phase: v.picklist(movePhases),
+      /** When it began, in the time of the space. */
+      startedAt: count,
+      /** The version at which the set was frozen, or 0 until then. */
+      frozenAt: count,
+      set: v.object({ collections: names, locks: names, elections: names, schedules: names }),
     }),
   ),
   /** Up to 16 job queues and consumer groups that need attention. It is absent if none does. */

@@ -64,6 +64,8 @@ export interface PastMoves {
   readonly locks: readonly { readonly pattern: string; readonly space: string }[];
   /** For each source, the last move from it that has ended here, so that a delayed request cannot begin it again. */
   readonly arrivals: readonly MoveEnd[];
+  /** For each other space, the last move that has taken a set there or from there. A restore compares these. */
+  readonly lastMoves: readonly { readonly space: string; readonly id: number }[];
 }
 
 /** How a move has ended at its target. */
@@ -74,7 +76,7 @@ export interface MoveEnd {
 }
 
 /** The state of a space that has seen no move. */
-export const noPastMoves: PastMoves = { changedAt: 0, locks: [], arrivals: [] };
+export const noPastMoves: PastMoves = { changedAt: 0, locks: [], arrivals: [], lastMoves: [] };
 
 const names = layout.list(layout.text(lockNameBytesMax), moveLimits.names);
 

@@ -38,6 +38,7 @@ import {
   type MoveSet,
   membersOf,
   moveSetLayout,
+  type PastMoves,
 } from "./move.ts";
 import { movesOf } from "./moves.ts";
 import { companionSeparator, describeSubject, isSpaceName, ownerOf } from "./names.ts";
@@ -261,7 +262,10 @@ export const commitMove: WriteOperation<number, void> = defineWrite({
     for (const member of membersOf(move.set))
       if (member.sort !== "lock") moves.setPlace(member, place);
     const rules = move.set.locks.map((pattern) => ({ pattern, space: move.to }));
-    moves.set({ ...move, phase: "moved" }, { locks: [...moves.past.locks, ...rules] });
+    moves.set(
+      { ...move, phase: "moved" },
+      { locks: [...moves.past.locks, ...rules], lastMoves: withLast(context, move.to, id) },
+    );
   },
 });
 
@@ -292,6 +296,7 @@ export const activateSet: WriteOperation<
     moves.set(null, {
       locks,
       arrivals: withEnd(context, { from: move.from, id, hasArrived: true }),
+      lastMoves: withLast(context, move.from, id),
     });
   },
 });
@@ -338,6 +343,11 @@ export const discardSet: WriteOperation<Pick<Move, "id" | "from">, void> = defin
     });
   },
 });
+
+function withLast(context: WriteContext, space: string, id: number): PastMoves["lastMoves"] {
+  const { lastMoves } = movesOf(context).past;
+  return [...lastMoves.filter((last) => last.space !== space), { space, id }];
+}
 
 function withEnd(context: WriteContext, end: MoveEnd): MoveEnd[] {
   const moves = movesOf(context);

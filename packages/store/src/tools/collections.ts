@@ -1,26 +1,28 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
-import { checkCollectionName } from "../client/definition.ts";
 import { catalogPages, type Keyspace } from "../client/keyspace.ts";
-import { type CollectionInfo, call } from "../engine/operation.ts";
+import { reservedPrefix } from "../config.ts";
+import { catalogCollection, dropCollection, probe } from "../engine/common-operations.ts";
+import { type CollectionInfo, type CollectionRef, call } from "../engine/operation.ts";
 import { isQueueOrLog } from "../engine/stored-collection.ts";
+import { type SpaceOptions, spaceIn } from "../spaces/names.ts";
+import { type FindOptions, findByName } from "./find.ts";
 import {
   type CollectionReport,
-  findCollection,
   readCollectionReport,
   reportOfRecord,
   toolsCollection,
 } from "./operations.ts";
 
 /**
- * Yields the application's collections, queues, event logs and consumer groups, sorted by name, in pages of up to
+ * Yields the collections, queues, event logs and consumer groups of one space, sorted by name, in pages of up to
  * 1,000. A queue or a log that this node may not read has a `problem` in place of its status.
  *
  * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `list:data`.
  */
 export async function* listCollections(
   { client }: Pick<Keyspace, "client">,
-  options?: WaitOptions & { readonly onlyQueuesAndLogs?: boolean | undefined },
+  options?: WaitOptions & SpaceOptions & { readonly onlyQueuesAndLogs?: boolean | undefined },
 ): AsyncGenerator<CollectionReport[], void> {
   for await (const page of catalogPages(client, options)) {
     const reports = await Promise.all(page.map((one) => describeListed(client, one, options)));
@@ -36,7 +38,7 @@ export async function describeListed(
 ): Promise<CollectionReport | null> {
   if (!isQueueOrLog(collection)) return reportOfRecord(collection);
   try {
-    return await client.run(call(toolsCollection, readCollectionReport, collection), options);
+    return await readReport(client, collection, options);
   } catch (error) {
     // These concern one collection, which must not hide the others.
     if (!isMosaikError(error, "NOT_ALLOWED") && !isMosaikError(error, "REJECTED")) throw error;
@@ -52,12 +54,41 @@ export async function describeListed(
 export async function describeCollection(
   { client }: Pick<Keyspace, "client">,
   name: string,
-  options?: WaitOptions,
+  options?: FindOptions,
 ): Promise<CollectionReport | undefined> {
-  checkCollectionName(name);
-  const found = await client.run(call(toolsCollection, findCollection, name), options);
-  if (found === undefined) return undefined;
-  return (
-    (await client.run(call(toolsCollection, readCollectionReport, found), options)) ?? undefined
-  );
+  const found = await findByName(client, name, options);
+  return (found && (await readReport(client, found, options))) ?? undefined;
+}
+
+/** Drops a collection as `node.data.drop` does, but only from the given `space` if there is one. */
+export async function dropByName(
+  { client }: Pick<Keyspace, "client">,
+  name: string,
+  options?: FindOptions,
+): Promise<boolean> {
+  if (name.startsWith(reservedPrefix))
+    throw new MosaikError("REJECTED", `"${name}" belongs to mosaik itself, and cannot be dropped`);
+  const found = await findByName(client, name, options);
+  if (found !== undefined) await client.run(call(found, dropCollection, null), options);
+  return found !== undefined;
+}
+
+/** Resolves once a space has answered a read. */
+export async function probeSpace(
+  { client }: Pick<Keyspace, "client">,
+  space: string,
+): Promise<void> {
+  await client.run(call({ ...catalogCollection, space }, probe, null));
+}
+
+/** The read is addressed to the space, and not to the collection, so that it does not wait for a move. */
+async function readReport(
+  client: KeyspaceClient,
+  collection: CollectionRef,
+  options: WaitOptions | undefined,
+): Promise<CollectionReport | null> {
+  const place = spaceIn(collection);
+  const tools = { ...toolsCollection, ...place };
+  const report = await client.run(call(tools, readCollectionReport, collection), options);
+  return report && { ...report, ...place };
 }

@@ -8,6 +8,7 @@ export { catalogPages } from "../client/keyspace.ts";
 export { OpaqueValue } from "../encoding/any-value.ts";
 export type { ConsumerGroupReport } from "../event-log/operations/group-report.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "../jobs/error-chain.ts";
+export { listSchedulesIn } from "../jobs/schedule/schedule-records.ts";
 export type { LockListing, LockReport } from "../lock/listing-operations.ts";
 export type { Move, MoveSet } from "../spaces/move.ts";
 export { type MovePlan, type MoveRequest, planMove, readMove } from "../spaces/move-plan.ts";
@@ -18,7 +19,13 @@ export {
   type MoveResult,
   moveData,
 } from "../spaces/mover.ts";
-export { describeCollection, describeListed, listCollections } from "./collections.ts";
+export {
+  describeCollection,
+  describeListed,
+  dropByName,
+  listCollections,
+  probeSpace,
+} from "./collections.ts";
 export {
   type EntryEdit,
   type EntryQuery,
@@ -28,7 +35,7 @@ export {
   removeEntry,
   writeEntries,
 } from "./entries.ts";
-export { endLeases, type LeaseChoice, listLocks } from "./locks.ts";
+export { countLeases, endLeases, type LeaseChoice, listLocks } from "./locks.ts";
 export {
   type NamedLog,
   type NamedQueue,

@@ -1,11 +1,10 @@
 import { type Codec, fail, MosaikError, type Schema } from "@mosaik/primitives";
-import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
-import { checkCollectionName } from "../client/definition.ts";
+import type { KeyspaceClient } from "../client/client.ts";
 import type { Keyspace } from "../client/keyspace.ts";
 import { anyValue } from "../encoding/any-value.ts";
 import type { CollectionKey } from "../encoding/key-format.ts";
 import { findCodec } from "../encoding/value-format.ts";
-import { type CollectionRef, call } from "../engine/operation.ts";
+import type { CollectionRef } from "../engine/operation.ts";
 import type { ConsumerGroup } from "../event-log/consumer-group.ts";
 import { EventFormat } from "../event-log/event-format.ts";
 import { EventLog } from "../event-log/event-log.ts";
@@ -19,7 +18,8 @@ import { mapDefinition, type SharedMap } from "../map/map.ts";
 import { defineOnce, type SharedOnce } from "../map/once.ts";
 import { defineSet, type SharedSet } from "../map/set.ts";
 import { definePriorityQueue, type SharedPriorityQueue } from "../priority-queue/priority-queue.ts";
-import { findCollection, toolsCollection } from "./operations.ts";
+import { spaceIn } from "../spaces/names.ts";
+import { type FindOptions, findByName } from "./find.ts";
 
 /** A queue that was opened by name. It has no `work`, because a worker stores the rules of its definition. */
 export type NamedQueue = Omit<Queue<unknown, unknown>, "work">;
@@ -31,6 +31,8 @@ export type NamedLog = Omit<EventLog<unknown>, "work">;
 export type Opened = {
   readonly name: string;
   readonly codec: string;
+  /** Its space, unless that is the default space. */
+  readonly space?: string | undefined;
   readonly client: KeyspaceClient;
 } & (
   | { readonly kind: "map"; readonly handle: SharedMap<CollectionKey> }
@@ -50,8 +52,8 @@ export type Opened = {
 );
 
 /**
- * Opens a collection, a queue, an event log or a consumer group (`LOG#GROUP`) without its definition. Unlike
- * `node.open`, it writes nothing, so it neither creates anything nor changes a limit or a retention.
+ * Opens a collection, a queue, an event log or a consumer group (`LOG#GROUP`) without its definition, in
+ * whichever space it is. Unlike `node.open`, it writes nothing, so it neither creates anything nor changes a limit or a retention.
  *
  * The handle accepts every key and value, and reads a value that it cannot decode as an `OpaqueValue`. It does not
  * enforce what only the definition knows: the schema, a capacity, or a default deadline. Like any handle, it
@@ -68,24 +70,24 @@ export type Opened = {
 export async function openByName(
   { client }: Pick<Keyspace, "client">,
   name: string,
-  options?: WaitOptions,
+  options?: FindOptions,
 ): Promise<Opened> {
-  checkCollectionName(name);
-  const found = await client.run(call(toolsCollection, findCollection, name), options);
+  const found = await findByName(client, name, options);
   if (found === undefined) {
     const message = `there is no collection, queue or event log "${name}"`;
     throw new MosaikError("NOT_FOUND", message, { data: { collection: name } });
   }
   const { kind } = found;
-  const stored = { name, codec: found.codec, client };
+  const place = spaceIn(found);
+  const stored = { name, codec: found.codec, client, ...place };
   const codec = storedCodec(found);
   const key = anyValue as Schema<CollectionKey>; // handles check that a key has one of these types
-  const values = { schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
+  const values = { ...place, schema: anyValue, codec, unknownFields: "drop" } as const; // nothing is unknown to this schema
   const logOf = (log: string) => {
     const format = new EventFormat(log, anyValue, codec, duplicateWindowMsDefault);
     return new EventLog(
       client,
-      { name: log, kind: "event-log", codec: found.codec },
+      { name: log, kind: "event-log", codec: found.codec, ...place },
       format,
       undefined,
     );
@@ -98,7 +100,11 @@ export async function openByName(
         handle: mapDefinition(name, { ...values, key }).createHandle(client),
       };
     case "set":
-      return { ...stored, kind, handle: defineSet(name, { schema: key }).createHandle(client) };
+      return {
+        ...stored,
+        kind,
+        handle: defineSet(name, { ...place, schema: key }).createHandle(client),
+      };
     case "cell":
       return { ...stored, kind, handle: defineCell(name, values).createHandle(client) };
     case "once":
@@ -112,7 +118,12 @@ export async function openByName(
     case "event-log":
       return { ...stored, kind, handle: logOf(name) };
     case "queue": {
-      const definition = queueDefinition(name, { schema: anyValue, result: anyValue, codec });
+      const definition = queueDefinition(name, {
+        ...place,
+        schema: anyValue,
+        result: anyValue,
+        codec,
+      });
       const handle = definition.createHandle(client);
       const names = parseGroupName(name);
       if (names === undefined) return { ...stored, kind, handle };
@@ -132,7 +143,7 @@ export async function openByName(
 export async function openQueueByName(
   data: Pick<Keyspace, "client">,
   name: string,
-  options?: WaitOptions,
+  options?: FindOptions,
 ): Promise<NamedQueue> {
   const opened = await openByName(data, name, options);
   if (opened.kind === "queue" || opened.kind === "consumer-group") return opened.handle;
@@ -147,7 +158,7 @@ export async function openQueueByName(
 export async function openLogByName(
   data: Pick<Keyspace, "client">,
   name: string,
-  options?: WaitOptions,
+  options?: FindOptions,
 ): Promise<NamedLog> {
   const opened = await openByName(data, name, options);
   if (opened.kind === "event-log") return opened.handle;

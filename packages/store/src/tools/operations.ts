@@ -21,6 +21,8 @@ import { countItems } from "../priority-queue/operations.ts";
 /** A collection, a job queue, an event log or a consumer group, with its size and its status. */
 export interface CollectionReport {
   readonly name: string;
+  /** Its space, unless that is the default space. */
+  readonly space?: string | undefined;
   /** `map`, `set`, `cell`, `once`, `list`, `priority-queue`, `queue`, `event-log` or `consumer-group`. */
   readonly kind: string;
   readonly codec: string;

@@ -1,6 +1,12 @@
 import { createInterface } from "node:readline";
 import { isMosaikError } from "@mosaik/primitives";
-import { describeCollection, type EntryEdit, removeEntry, writeEntries } from "@mosaik/store/tools";
+import {
+  describeCollection,
+  dropByName,
+  type EntryEdit,
+  removeEntry,
+  writeEntries,
+} from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import { readInput } from "../../config/secrets.ts";
 import type { Environment } from "../../environment.ts";
@@ -8,7 +14,14 @@ import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { notice, Printer } from "../../output/printer.ts";
-import { connectToData } from "../data/data-nodes.ts";
+import {
+  chooseSpaces,
+  connectToData,
+  connectToSpaces,
+  describeSilent,
+  quoted,
+  type SpacesFlag,
+} from "../data/data-nodes.ts";
 import { parseLine } from "./lines.ts";
 import { noCollection, openCollection } from "./list.ts";
 
@@ -75,20 +88,37 @@ export async function deleteCollectionEntry(
 export async function dropWholeCollection(
   environment: Environment,
   name: string,
-  options: ActFlags,
+  options: ActFlags & SpacesFlag,
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    await connectToData(environment, options, session, "act");
-    const found = await describeCollection(session.node.data, name, { signal: session.deadline });
+    const { data } = session.node;
+    const all = await connectToSpaces(environment, options, session, "act");
+    const spaces = chooseSpaces(all, options);
+    for (const space of spaces)
+      if (space.problem !== undefined) notice(environment, options, describeSilent(space));
+    const serving = spaces.filter(({ problem }) => problem === undefined).map(({ name }) => name);
+    // A restore by force can leave a name in two spaces, and the wrong copy must not be dropped.
+    const wait = { signal: session.deadline };
+    const reports = await Promise.all(
+      serving.map((space) => describeCollection(data, name, { ...wait, space })),
+    );
+    const holders = serving.filter((_, at) => reports[at] !== undefined);
+    if (holders.length > 1) {
+      const message = `'${name}' is in the spaces ${quoted(holders)}, so nothing was dropped`;
+      throw new CliError("USAGE", message, { hint: "choose one with --space" });
+    }
+    const found = reports.find((report) => report !== undefined);
     if (found === undefined) throw noCollection(name);
     const { kind, size } = found;
+    const [space] = holders;
+    const where = all.length > 1 ? ` of the space '${space}'` : "";
     await confirm(
       environment,
       options,
-      `drop the ${kind} '${name}' and everything in it (${size})? This cannot be undone`,
+      `drop the ${kind} '${name}'${where} and everything in it (${size})? This cannot be undone`,
     );
-    await session.node.data.drop(name, { signal: session.deadline });
+    await dropByName(data, name, { space, signal: session.deadline });
     printer.one({ collection: name }, () => [[{ text: `dropped ${name}` }]]);
   });
 }

@@ -5,13 +5,11 @@ import {
   type Opened,
   openByName,
 } from "@mosaik/store/tools";
-import type { ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import type { ClientNode, NodeSession } from "../../network/join.ts";
-import { showListing } from "../../network/listing.ts";
 import { type Column, type Facts, notice } from "../../output/printer.ts";
-import { connectToData } from "../data/data-nodes.ts";
+import { type DataListFlags, listData } from "../data/listing.ts";
 
 /** What a listing of collections prints. */
 interface Listing<Row> {
@@ -23,22 +21,23 @@ interface Listing<Row> {
 /** Prints the collections, the queues or the event logs, sorted by name. Each page is printed as it arrives. */
 export async function printListing<Row extends Facts>(
   environment: Environment,
-  options: ListFlags,
+  options: DataListFlags,
   { name, columns, rowOf }: Listing<Row>,
 ): Promise<void> {
-  await showListing(environment, options, async (session, printer) => {
-    const data = await connectToData(environment, options, session, "list");
-    const onlyQueuesAndLogs = name !== "collections";
-    async function* pages(): AsyncGenerator<Row[]> {
-      const query = { onlyQueuesAndLogs, signal: session.deadline };
-      for await (const collections of listCollections(data, query)) {
+  const onlyQueuesAndLogs = name !== "collections";
+  await listData(environment, options, {
+    name,
+    intent: "list",
+    columns,
+    async *pagesOf({ node, deadline: signal }, space) {
+      const query = { onlyQueuesAndLogs, space, signal };
+      for await (const collections of listCollections(node.data, query)) {
         yield collections.map(rowOf).filter((row) => row !== undefined);
         for (const { name, problem } of collections)
           if (problem !== undefined)
             notice(environment, options, `'${name}' cannot be described: ${problem}`);
       }
-    }
-    await printer.pages(name, pages(), columns);
+    },
   });
 }
 
@@ -68,7 +67,7 @@ export function noCollection(name: string): CliError {
 /** Lists the collections and job queues of the network. */
 export async function printCollections(
   environment: Environment,
-  options: ListFlags,
+  options: DataListFlags,
 ): Promise<void> {
   await printListing<CollectionReport & Facts>(environment, options, {
     name: "collections",

@@ -1,70 +1,169 @@
-import { existsSync, readFileSync } from "node:fs";
+import { createReadStream, existsSync, readFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { snapshotFromFiles } from "@mosaik/groups/node";
-import { formatBytes, networkId } from "@mosaik/primitives";
+import { formatBytes, networkId, type PeerId } from "@mosaik/primitives";
 import { openIdentity } from "@mosaik/primitives/storage/node";
 import { ed25519 } from "@mosaik/primitives/system";
-import { defaultSpace, keyspaceGroupKey, keyspaceMachineName } from "@mosaik/store";
-import { keyspaceMachine } from "@mosaik/store/machine";
+import { defaultSpace, keyspaceGroupKey } from "@mosaik/store";
+import { keyspaceMachine, readBackedUpSpace } from "@mosaik/store/machine";
 import { sqliteEngine } from "@mosaik/store/node";
-import type { ActFlags, InspectFlags } from "../../config/options.ts";
+import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
-import { withNode } from "../../network/join.ts";
+import { CliError, failIfTerminated } from "../../errors.ts";
+import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
-import { type RestoreFlags, recoverGroup, restoreSnapshot, verifyFile } from "../groups/recover.ts";
-import { saveFile, saveSnapshot } from "../groups/snapshot.ts";
-import { instancesOf } from "../groups/views.ts";
-import { readKeyspaceGroup } from "./status.ts";
+import { saveFile, saveSnapshot, unwritable } from "../groups/snapshot.ts";
+import { findGroup, type GroupView, instancesOf, readGroupViews } from "../groups/views.ts";
+import { joinSnapshots } from "./backup-file.ts";
+import {
+  chooseSpaces,
+  describeSilent,
+  type InspectedDataNode,
+  type InspectedSpace,
+  quoted,
+  readSpaces,
+  type SpacesFlag,
+} from "./data-nodes.ts";
 
-/**
- * Writes a consistent snapshot of the whole key space to a new file, while clients keep writing.
- */
+type BackupFlags = InspectFlags & SpacesFlag & { readonly fromDir?: string | undefined };
+
+/** A space that is ready to be saved. */
+interface Source {
+  readonly name: string;
+  readonly group: GroupView;
+  /** What its best data node reported before the first space was saved. */
+  readonly report: InspectedDataNode;
+}
+
+/** Writes a consistent snapshot of every space to one new file, while clients keep writing. */
 export async function backUp(
   environment: Environment,
   name: string,
-  options: InspectFlags & { readonly fromDir?: string | undefined },
+  options: BackupFlags,
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const file = resolve(environment.cwd, name);
-  if (options.fromDir !== undefined) {
-    const folder = resolve(environment.cwd, options.fromDir);
-    const { size, peer } = await saveFolder(environment, options, folder, file);
-    const text = `${file}: ${formatBytes(size)}, from ${folder}`;
-    return printer.one({ file, bytes: size, peer }, () => [[{ text }]], file);
-  }
+  if (options.fromDir !== undefined)
+    return saveFolder(environment, options, resolve(environment.cwd, options.fromDir), file).catch(
+      failIfTerminated,
+    );
   await withNode(environment, options, async (session) => {
-    const group = await readKeyspaceGroup(environment, options, session);
-    if (instancesOf(group).length === 0) {
-      throw new CliError(
-        "NO_QUORUM",
-        "the data nodes have not bootstrapped yet, so there is nothing to back up",
-        {
-          hint: "mosaik data status",
-        },
-      );
+    const [all, groups] = await Promise.all([
+      readSpaces(environment, options, session),
+      readGroupViews(environment, options, session),
+    ]);
+    const sources = chooseSpaces(all, options).map((space) => sourceOf(space, all, groups));
+    const names = all.map((space) => space.name);
+    const partners = sources
+      .flatMap(({ report }) => report.lastMoves ?? [])
+      .map(({ space }) => space);
+    for (const gone of new Set(partners.filter((space) => !names.includes(space)))) {
+      const text = `the space '${gone}' has taken part in a move, but has no data node now, so it is not in this backup`;
+      notice(environment, options, text);
     }
-    const { size, peer } = await saveSnapshot(environment, options, session, group, file);
-    if (group.reports.get(peer)?.online !== true) {
+
+    const { size, saved } = await saveSpaces(environment, options, session, sources, file);
+    for (const { peer } of saved.filter(({ isOnline }) => !isOnline)) {
       const text = `${peerLabel(peer)} is not up to date with a leader, so the backup may lack the latest writes`;
       notice(environment, options, text);
     }
-    printer.one(
-      { file, bytes: size, peer },
-      () => [[{ text: `${file}: ${formatBytes(size)}, from ${peerLabel(peer)}` }]],
-      file,
-    );
+    const spaces = saved.map(({ isOnline: _, ...facts }) => facts);
+    const [only] = spaces;
+    if (only !== undefined && all.length === 1) {
+      const text = `${file}: ${formatBytes(size)}, from ${peerLabel(only.peer)}`;
+      return printer.one({ file, bytes: size, peer: only.peer }, () => [[{ text }]], file);
+    }
+    const lines = [
+      `${file}: ${formatBytes(size)}`,
+      ...spaces.map(
+        ({ space, bytes, peer }) =>
+          `  the space '${space}': ${formatBytes(bytes)}, from ${peerLabel(peer)}`,
+      ),
+    ];
+    printer.one({ file, bytes: size, spaces }, () => lines.map((text) => [{ text }]), file);
+  }).catch(failIfTerminated);
+}
+
+function sourceOf(
+  space: InspectedSpace,
+  all: readonly InspectedSpace[],
+  groups: readonly GroupView[],
+): Source {
+  const { name, dataNodes } = space;
+  const [report] = dataNodes;
+  const others = all.filter((other) => other !== space).map((other) => other.name);
+  const hint =
+    others.length === 0
+      ? "mosaik data status"
+      : `to save only the others, add --space ${others.join(",")}`;
+  if (report === undefined)
+    throw new CliError("UNAVAILABLE", `nothing was saved, because ${describeSilent(space)}`, {
+      hint,
+    });
+  const group = findGroup(groups, report.group);
+  if (instancesOf(group).length === 0) {
+    const whose = others.length === 0 ? "" : ` of the space '${name}'`;
+    const message = `the data nodes${whose} have not bootstrapped yet, so there is nothing to back up`;
+    throw new CliError("NO_QUORUM", message, { hint });
+  }
+  if (report.move !== undefined) throw movedMeanwhile(name);
+  return { name, group, report };
+}
+
+function movedMeanwhile(space: string): CliError {
+  const message = `the space '${space}' has taken part in a move during the backup, so nothing was saved: the data that moves could be missing from the file`;
+  return new CliError("CONFLICT", message, {
+    hint: "run this again when the move has ended; mosaik data status shows it",
   });
 }
 
-/** Writes the key space in the folder of a stopped data node to a new file. */
+/**
+ * Saves each space to a temporary file, and joins these. The spaces are saved at different moments, so they fit
+ * together only if none has taken part in a move since the reports, which all come before the first snapshot.
+ */
+async function saveSpaces(
+  environment: Environment,
+  options: BackupFlags,
+  session: NodeSession<ClientNode>,
+  sources: readonly Source[],
+  file: string,
+) {
+  if (existsSync(file)) throw unwritable(file, "the file already exists");
+  const partOf = ({ name }: Source): string => `${file}.${name}.${process.pid}.part`;
+  const saved: { space: string; bytes: number; peer: PeerId; isOnline: boolean }[] = [];
+  try {
+    for (const source of sources) {
+      const { name: space, group, report } = source;
+      const target = sources.length === 1 ? file : partOf(source);
+      const { size, peer } = await saveSnapshot(environment, options, session, group, target);
+      saved.push({ space, bytes: size, peer, isOnline: group.reports.get(peer)?.online === true });
+      // A single space has no other to fit, and a restore checks it against the network.
+      if (sources.length === 1) return { size, saved };
+      const { move, lastMoves } = await readBackedUpSpace(createReadStream(target));
+      const before = (report.lastMoves ?? []).map(({ id }) => id);
+      const isSame =
+        lastMoves.length === before.length && lastMoves.every(({ id }) => before.includes(id));
+      if (move !== null || !isSame) throw movedMeanwhile(space);
+    }
+    const parts = sources.map(async function* (source) {
+      yield* createReadStream(partOf(source));
+      await rm(partOf(source)); // so that the backup needs little more room than its file
+    });
+    return { size: (await saveFile(file, joinSnapshots(parts), session)).size, saved };
+  } finally {
+    await Promise.all(sources.map((source) => rm(partOf(source), { force: true })));
+  }
+}
+
+/** Writes the spaces in the folder of a stopped data node to a new file. */
 async function saveFolder(
   environment: Environment,
-  options: InspectFlags,
+  options: BackupFlags,
   folder: string,
   file: string,
-): Promise<{ readonly size: number; readonly peer: string }> {
+): Promise<void> {
   // Opening the identity would create a key.
   if (!["node.key", "network"].every((name) => existsSync(join(folder, name)))) {
     throw new CliError("NOT_FOUND", `${folder} is not the folder of a node`, {
@@ -75,55 +174,45 @@ async function saveFolder(
   const identity = await openIdentity(folder);
   try {
     const { peer } = ed25519.identity(identity.secretKey);
-    const chunks = snapshotFromFiles(join(folder, "groups"), {
-      key: keyspaceGroupKey(networkId(network), true),
-      machine: keyspaceMachine(defaultSpace, undefined, sqliteEngine),
-      peer,
+    const held = spacesIn(folder);
+    const spaces = chooseSpaces(held, options, folder).map(({ name }) => name);
+    const isNamed = held.some(({ name }) => name !== defaultSpace);
+    const snapshots = spaces.map((space) =>
+      snapshotFromFiles(join(folder, "groups"), {
+        key: keyspaceGroupKey(networkId(network), true),
+        machine: keyspaceMachine(space, undefined, sqliteEngine),
+        peer,
+      }),
+    );
+    const { result, size } = await saveFile(file, joinSnapshots(snapshots), {
+      deadline: environment.signal,
     });
-    const { result, size } = await saveFile(file, chunks, { deadline: environment.signal });
-    const why = result.haltReason ?? "other data nodes may have later writes";
-    notice(environment, options, `the backup ends with entry ${result.head.position}; ${why}`);
-    return { size, peer };
+    for (const [at, { head, haltReason }] of result.entries()) {
+      const what = isNamed ? `the backup of the space '${spaces[at]}'` : "the backup";
+      const why = haltReason ?? "other data nodes may have later writes";
+      notice(environment, options, `${what} ends with entry ${head.position}; ${why}`);
+    }
+    const text = `${file}: ${formatBytes(size)}, from ${folder}${isNamed ? `, with only ${quoted(spaces)} of the spaces` : ""}`;
+    const facts = {
+      file,
+      bytes: size,
+      peer,
+      ...(isNamed && { spaces: spaces.map((space) => ({ space })) }),
+    };
+    new Printer(environment, options).one(facts, () => [[{ text }]], file);
   } finally {
     await identity.close();
   }
 }
 
-/**
- * Replaces the whole key space with a backup. After any error except `UNKNOWN_OUTCOME`, nothing has
- * changed.
- */
-export async function restore(
-  environment: Environment,
-  file: string,
-  options: RestoreFlags,
-): Promise<void> {
-  const printer = new Printer(environment, options);
-  const verified = await verifyFile(environment, file);
-  const { path, head } = verified;
-  if (head.machine !== keyspaceMachineName(defaultSpace)) {
-    const message = `${path} is a snapshot of the group '${head.machine}', not a backup of the shared data`;
-    throw new CliError("USAGE", message, { hint: "mosaik groups restore GROUP FILE" });
-  }
-  await withNode(environment, options, async (session) => {
-    const group = await readKeyspaceGroup(environment, options, session);
-    const { peer, saved, behind } = await restoreSnapshot(
-      environment,
-      options,
-      session,
-      group,
-      verified,
-    );
-    printer.one({ file: path, peer, ...(saved && { saved: saved.file }), behind }, () => [
-      ...(saved ? [[{ text: `the previous data was saved to ${saved.file}` }]] : []),
-      [{ text: `restored ${path}` }],
-    ]);
-  });
-}
-
-/**
- * Recovers the key space after a majority was permanently lost, or has halted before an entry.
- */
-export function recover(environment: Environment, options: ActFlags): Promise<void> {
-  return recoverGroup(environment, keyspaceMachineName(defaultSpace), options);
+/** The spaces whose files a data node has in its folder. */
+function spacesIn(folder: string): { readonly name: string }[] {
+  const record = join(folder, "data.json");
+  const held: readonly { space: string; group: string }[] = existsSync(record)
+    ? JSON.parse(readFileSync(record, "utf8")).held
+    : [];
+  const present = held.filter(({ group }) => existsSync(join(folder, "groups", group)));
+  return present.length === 0
+    ? [{ name: defaultSpace }]
+    : present.map(({ space }) => ({ name: space }));
 }

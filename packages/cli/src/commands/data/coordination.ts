@@ -1,11 +1,15 @@
 import type { ScheduleInfo } from "@mosaik/store";
-import { type LockReport, listLocks } from "@mosaik/store/tools";
-import type { ListFlags } from "../../config/options.ts";
+import { type LockReport, listLocks, listSchedulesIn } from "@mosaik/store/tools";
 import type { Environment } from "../../environment.ts";
-import { showListing } from "../../network/listing.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { type Column, formatCount, formatDuration, notice } from "../../output/printer.ts";
-import { connectToData } from "./data-nodes.ts";
+import {
+  type Column,
+  type Facts,
+  formatCount,
+  formatDuration,
+  notice,
+} from "../../output/printer.ts";
+import { type DataListFlags, listData } from "./listing.ts";
 
 /** A schedule as it is printed. Its times are in milliseconds since 1970. */
 type ScheduleRow = Readonly<Record<"name" | "times" | "timeZone" | "author", string>> & {
@@ -15,19 +19,23 @@ type ScheduleRow = Readonly<Record<"name" | "times" | "timeZone" | "author", str
 };
 
 /** Lists the locks and elections that are held or waited for. */
-export async function printLocks(environment: Environment, options: ListFlags): Promise<void> {
-  await showListing(environment, options, async (session, printer) => {
-    const data = await connectToData(environment, options, session, "read");
-    const { locks, total } = await listLocks(data, { signal: session.deadline });
-    const rows = locks.map(({ name, kind, holder, waiting, waiters }) => ({
-      name,
-      kind,
-      ...(holder && { holder }),
-      waiting,
-      waiters,
-    }));
-    printer.list("locks", rows, lockColumns);
-    if (total > locks.length) notice(environment, options, `${locks.length} of ${total} are shown`);
+export async function printLocks(environment: Environment, options: DataListFlags): Promise<void> {
+  await listData<LockReport & Facts>(environment, options, {
+    name: "locks",
+    intent: "read",
+    columns: lockColumns,
+    async *pagesOf({ node, deadline: signal }, space) {
+      const { locks, total } = await listLocks(node.data, { space, signal });
+      yield locks.map(({ name, kind, holder, waiting, waiters }) => ({
+        name,
+        kind,
+        ...(holder && { holder }),
+        waiting,
+        waiters,
+      }));
+      if (total > locks.length)
+        notice(environment, options, `${locks.length} of ${total} are shown`);
+    },
   });
 }
 
@@ -42,22 +50,28 @@ const lockColumns: readonly Column<LockReport>[] = [
 ];
 
 /** Lists the schedules of `node.schedule` and of job queues. */
-export async function printSchedules(environment: Environment, options: ListFlags): Promise<void> {
-  await showListing(environment, options, async (session, printer) => {
-    await connectToData(environment, options, session, "list");
-    const stored: ScheduleInfo[] = [];
-    for await (const one of session.node.schedule.list({ signal: session.deadline }))
-      stored.push(one);
-    const schedules = stored.map(({ name, queue, times, timeZone, author, last, next }) => ({
-      name,
-      ...(queue !== undefined && { queue }),
-      times: typeof times === "string" ? times : `every ${times.everyMs / 1_000} s`,
-      timeZone,
-      author,
-      ...(last && { lastAt: last.getTime() }),
-      ...(next && { nextAt: next.getTime() }),
-    }));
-    printer.list("schedules", schedules, scheduleColumns);
+export async function printSchedules(
+  environment: Environment,
+  options: DataListFlags,
+): Promise<void> {
+  await listData<ScheduleRow>(environment, options, {
+    name: "schedules",
+    intent: "list",
+    columns: scheduleColumns,
+    async *pagesOf({ node, deadline: signal }, space) {
+      const stored: ScheduleInfo[] = [];
+      for await (const one of listSchedulesIn(node.data.client, space, { signal }))
+        stored.push(one);
+      yield stored.map(({ name, queue, times, timeZone, author, last, next }) => ({
+        name,
+        ...(queue !== undefined && { queue }),
+        times: typeof times === "string" ? times : `every ${times.everyMs / 1_000} s`,
+        timeZone,
+        author,
+        ...(last && { lastAt: last.getTime() }),
+        ...(next && { nextAt: next.getTime() }),
+      }));
+    },
   });
 }
 

@@ -1,53 +1,125 @@
 import type { PeerId } from "@mosaik/primitives";
 import { type DataNodeReport, DataNodeSection, dataNodeOffer, type Keyspace } from "@mosaik/store";
-import { dataAccessOf, dataNodesOf } from "mosaik/internal";
+import { dataAccessOf, dataNodesOf, spacesOffered } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { inspectNodes, notAnOperator, readKeyOf } from "../../network/inspect.ts";
-import type { ClientNode, CliNode, NodeSession } from "../../network/join.ts";
+import { notAnOperator, readKeyOf } from "../../network/inspect.ts";
+import type { ClientNode, NodeSession } from "../../network/join.ts";
+import { readDisappeared } from "../../network/names.ts";
+import { type Column, notice } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 
-/** How often, and at what interval, a command asks again whether the data nodes have elected a leader. */
-const electionWait = { times: 8, everyMs: 250 };
+/** For how long, and at what interval, a command asks again whether the data nodes have elected a leader. */
+const electionWait = { forMs: 2_500, everyMs: 250 };
 
 /** The report of a data node, with its peer id. */
 export type InspectedDataNode = DataNodeReport & { readonly peer: PeerId };
 
+/** A space, as its data nodes describe it. */
+export interface InspectedSpace {
+  readonly name: string;
+  /** The leader comes first, and those that cannot serve requests last. It is empty if none can be inspected. */
+  readonly dataNodes: readonly InspectedDataNode[];
+  /** Why the space serves no requests. */
+  readonly problem: string | undefined;
+}
+
+/** The option of commands that can be limited to some spaces. */
+export interface SpacesFlag {
+  readonly space?: string | readonly string[] | undefined;
+}
+
 /**
- * The reports of the data nodes that can be inspected. The leader comes first, and those that cannot serve requests last.
+ * Describes all spaces, the default space first. A space whose data nodes have all disappeared is among them for as
+ * long as the network remembers those nodes.
  *
  * @throws `UNAVAILABLE` if the network has no data node, or the error of the first data node if none can be inspected.
  */
-export async function readDataNodes(
+export async function readSpaces(
   environment: Environment,
   options: InspectFlags,
-  { node, deadline: signal }: NodeSession<CliNode>,
-): Promise<[InspectedDataNode, ...InspectedDataNode[]]> {
+  session: NodeSession<ClientNode>,
+): Promise<InspectedSpace[]> {
+  const [reports, disappeared] = await Promise.all([
+    readDataNodes(environment, options, session),
+    readDisappeared(environment, options, session),
+  ]);
+  const served = session.node.data.client.spaces();
+  const lost = disappeared.filter(({ dismissed }) => !dismissed).flatMap(spacesOffered);
+  return [...new Set([...served, ...lost.sort()])].map((name) => {
+    const dataNodes = reports.filter(({ space }) => space === name);
+    const [best] = dataNodes;
+    return { name, dataNodes, problem: best ? best.problem : "none of its data nodes answers" };
+  });
+}
+
+async function readDataNodes(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<ClientNode>,
+): Promise<InspectedDataNode[]> {
+  const { node } = session;
   const offering = node.discovery.catalog.value.offering(dataNodeOffer.kind, dataNodeOffer.id);
   if (offering.length === 0) {
     throw new CliError("UNAVAILABLE", "the network has no running data node", {
       hint: "start one with mosaik node --dir FOLDER, or pass `dir` to createNode",
     });
   }
-  const peers = offering.map(({ peer }) => peer);
-  const init = { key: await readKeyOf(environment, options), signal };
-  const results = await inspectNodes(node, peers, init, (inspection) =>
-    inspection.read(DataNodeSection, { signal }),
+  const key = await readKeyOf(environment, options);
+  // Data nodes that hang must not hide those of other spaces, so each has its own place in line and its own deadline.
+  const results = await Promise.allSettled(
+    offering.map(async ({ peer }) => {
+      const signal = session.deadline;
+      await using inspection = await node.diagnostics.inspect(peer, {
+        signal,
+        ...(key !== undefined && { key }),
+      });
+      return { peer, dataNode: await inspection.read(DataNodeSection, { signal }) };
+    }),
   );
-  const reports: { readonly peer: PeerId; readonly dataNode: readonly DataNodeReport[] }[] = [];
-  let failure: unknown;
-  for (const [peer, result] of results) {
-    if (result.ok) reports.push({ peer, dataNode: result.value });
-    else failure ??= result.error;
-  }
-  const [best, ...others] = dataNodesOf(reports);
-  if (best === undefined) throw failure;
-  return [best, ...others];
+  session.signal.throwIfAborted();
+  const answers = results.flatMap((result) =>
+    result.status === "fulfilled" ? [result.value] : [],
+  );
+  if (answers.length === 0) throw results.find((result) => result.status === "rejected")?.reason;
+  return dataNodesOf(answers);
+}
+
+/** The spaces that `--space` names, or all without it. @throws `NOT_FOUND`. */
+export function chooseSpaces<Space extends { readonly name: string }>(
+  spaces: readonly Space[],
+  { space }: SpacesFlag,
+  owner = "the network",
+): readonly Space[] {
+  if (space === undefined) return spaces;
+  const wanted = [space].flat();
+  const names = spaces.map(({ name }) => name);
+  const unknown = wanted.find((name) => !names.includes(name));
+  if (unknown === undefined) return spaces.filter(({ name }) => wanted.includes(name));
+  const message = `${owner} has no space '${unknown}', only ${quoted(names)}`;
+  throw new CliError("NOT_FOUND", message, { hint: "mosaik data status" });
+}
+
+/** Names in a message: `'a', 'b'`. */
+export function quoted(names: readonly string[]): string {
+  return names.map((name) => `'${name}'`).join(", ");
+}
+
+/** The column of a listing that has several spaces. */
+export const spaceColumn: Column<{ readonly space?: string | undefined }> = {
+  title: "SPACE",
+  of: ({ space = "" }) => space,
+};
+
+/** Says why a space is of no use now. */
+export function describeSilent({ name, problem }: Omit<InspectedSpace, "dataNodes">): string {
+  return `the space '${name}' does not answer: ${problem}`;
 }
 
 /**
- * Returns `node.data` once it is clear that the data nodes serve requests, and that this command may do what it intends.
+ * Returns `node.data` once it is clear that data nodes serve requests, and that this command may do what it intends.
+ * It warns of spaces that do not, because a name that is not found may be there.
  *
  * @throws `NOT_ALLOWED`, `UNAVAILABLE` if the network has no data node, or `NO_QUORUM`.
  */
@@ -55,16 +127,36 @@ export async function connectToData(
   environment: Environment,
   options: InspectFlags & Pick<ActFlags, "authorityKey">,
   session: NodeSession<ClientNode>,
-  intent: "list" | "read" | "act",
+  intent: Intent,
 ): Promise<Keyspace> {
+  for (const space of await connectToSpaces(environment, options, session, intent))
+    if (space.problem !== undefined) notice(environment, options, describeSilent(space));
+  return session.node.data;
+}
+
+/** What a command means to do with the data. */
+export type Intent = "list" | "read" | "act";
+
+/** Like {@link connectToData}, but returns the spaces, of which at least one serves requests. */
+export async function connectToSpaces(
+  environment: Environment,
+  options: InspectFlags & Pick<ActFlags, "authorityKey">,
+  session: NodeSession<ClientNode>,
+  intent: Intent,
+): Promise<InspectedSpace[]> {
   const { node } = session;
+  const endMs = performance.now() + electionWait.forMs;
+  let spaces = await readSpaces(environment, options, session);
   // The client would wait for a majority until `--timeout`, and the command could then not say why.
-  for (let attempt = 1; ; attempt++) {
-    const [{ problem }] = await readDataNodes(environment, options, session);
-    if (problem === undefined) break;
-    if (attempt === electionWait.times)
-      throw new CliError("NO_QUORUM", problem, { hint: "mosaik data status" });
+  const isElecting = ({ dataNodes, problem }: InspectedSpace): boolean =>
+    dataNodes.length > 0 && problem !== undefined;
+  while (spaces.some(isElecting) && performance.now() < endMs) {
     await pause(electionWait.everyMs, session.signal);
+    spaces = await readSpaces(environment, options, session);
+  }
+  if (spaces.every(({ problem }) => problem !== undefined)) {
+    const problems = spaces.map((one) => (spaces.length > 1 ? describeSilent(one) : one.problem));
+    throw new CliError("NO_QUORUM", problems.join("; "), { hint: "mosaik data status" });
   }
   if (intent !== "list") {
     const key = await readKeyOf(environment, options);
@@ -77,5 +169,5 @@ export async function connectToData(
   }
   // A node that is kept between commands remembers the key space of an earlier command.
   node.data.acceptDataLoss();
-  return node.data;
+  return spaces;
 }

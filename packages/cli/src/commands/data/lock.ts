@@ -1,16 +1,14 @@
 import { isMosaikError, onAbort } from "@mosaik/primitives";
 import type { JoinFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, Exit, exitCodes, Interrupted } from "../../errors.ts";
+import { CliError, Exit, exitCodes, failIfTerminated } from "../../errors.ts";
 import { startCliNode, withCustomNode } from "../../network/join.ts";
 import { notice } from "../../output/printer.ts";
 import { startCommand } from "../node/child-command.ts";
 
-/** The exit code that shells give a process that SIGTERM has ended. */
-const terminatedExitCode = 143;
-
-/** Options of `lock`. Both are in milliseconds. */
+/** Options of `lock`. The times are in milliseconds. */
 export type LockFlags = JoinFlags & {
+  readonly space?: string | undefined;
   readonly wait?: number | undefined;
   readonly lease?: number | undefined;
 };
@@ -25,20 +23,22 @@ export async function runLocked(
   command: readonly string[],
   options: LockFlags,
 ): Promise<void> {
-  const { wait: waitMs = Number.POSITIVE_INFINITY, lease: leaseMs } = options;
+  const { wait: waitMs = Number.POSITIVE_INFINITY, lease: leaseMs, space } = options;
   let exitCode: number = exitCodes.failed;
   // Ctrl-Z would suspend only this process, and the command would go on without the lock.
   const ignore = (): void => {};
   await withCustomNode(environment, options, startCliNode, async ({ node, signal }) => {
     notice(environment, options, `waiting for the lock '${name}'`);
-    const lock = await node.lock(name, { waitMs, leaseMs, signal }).catch((cause: unknown) => {
-      if (!isMosaikError(cause, "TIMEOUT")) throw cause;
-      const hint = "raise --wait, or see who holds it: mosaik data locks";
-      throw new CliError("TIMEOUT", `the lock '${name}' is held by another process`, {
-        cause,
-        hint,
+    const lock = await node
+      .lock(name, { waitMs, leaseMs, space, signal })
+      .catch((cause: unknown) => {
+        if (!isMosaikError(cause, "TIMEOUT")) throw cause;
+        const hint = "raise --wait, or see who holds it: mosaik data locks";
+        throw new CliError("TIMEOUT", `the lock '${name}' is held by another process`, {
+          cause,
+          hint,
+        });
       });
-    });
     process.on("SIGTSTP", ignore);
     try {
       notice(environment, options, `holding the lock '${name}' with token ${lock.token}`);
@@ -55,11 +55,6 @@ export async function runLocked(
       process.off("SIGTSTP", ignore);
       await lock.release();
     }
-  }).catch((error: unknown) => {
-    // SIGTERM is a clean end for other commands, but here 0 would claim that the user's command has succeeded.
-    throw error instanceof Interrupted && error.exitCode === exitCodes.ok
-      ? new Exit(terminatedExitCode)
-      : error;
-  });
+  }).catch(failIfTerminated);
   throw new Exit(exitCode);
 }

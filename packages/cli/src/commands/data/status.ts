@@ -1,24 +1,29 @@
 import { formatBytes } from "@mosaik/primitives";
 import type { DataNodeReport } from "@mosaik/store";
 import { formatMargin } from "mosaik/internal";
-import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
-import { readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, formatCount, notice } from "../../output/printer.ts";
 import { type CatchingUp, catchUpColumns } from "../groups/catch-up.ts";
-import { findGroup, type GroupView, memberLabel, readGroupViews } from "../groups/views.ts";
-import { type InspectedDataNode, readDataNodes } from "./data-nodes.ts";
+import { type GroupView, memberLabel, readGroupViews } from "../groups/views.ts";
+import {
+  chooseSpaces,
+  type InspectedDataNode,
+  type InspectedSpace,
+  readSpaces,
+  spaceColumn,
+} from "./data-nodes.ts";
+import type { DataListFlags } from "./listing.ts";
 
 /**
  * A row for a data node. If the node does not answer, the row has only what other nodes know about
  * it.
  */
-type DataNodeRow = Partial<DataNodeReport> &
+type DataNodeRow = Partial<Omit<DataNodeReport, "space">> &
   CatchingUp & {
+    readonly space?: string | undefined;
     readonly peer: string;
     readonly name: string;
     readonly state: "ready" | "catching up" | "halted" | "not ready" | "not inspected" | "missing";
@@ -27,40 +32,49 @@ type DataNodeRow = Partial<DataNodeReport> &
 /** Prints the data nodes, and how many of them may fail. */
 export async function dataStatus(
   environment: Environment,
-  options: ListFlags & { readonly check?: true | undefined },
+  options: DataListFlags & { readonly check?: true | undefined },
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    const reports = await readDataNodes(environment, options, session);
-    const group = findGroup(await readGroupViews(environment, options, session), reports[0].group);
-    await readDisappeared(environment, options, session);
-    const rows = rowsOf(reports, group);
-    printer.list("dataNodes", rows, [...columns, ...catchUpColumns(rows)]);
+    const [all, groups] = await Promise.all([
+      readSpaces(environment, options, session),
+      readGroupViews(environment, options, session),
+    ]);
+    const areSeveral = all.length > 1;
+    const spaces = chooseSpaces(all, options).map((space) => {
+      const group = groups.find(({ id }) => id === space.dataNodes[0]?.group);
+      const rows = group ? rowsOf(space.dataNodes, group) : [];
+      const named = rows.map((row) => ({ ...row, space: areSeveral ? space.name : undefined }));
+      return { name: space.name, rows: named, ...judge(space, group) };
+    });
+    const rows = spaces.flatMap((space) => space.rows);
+    const shown = areSeveral ? columns.toSpliced(1, 0, spaceColumn) : columns;
+    printer.list("dataNodes", rows, [...shown, ...catchUpColumns(rows)]);
 
-    const isServed = reports.some(({ problem }) => problem === undefined);
-    // A halted data node knows the cause, while the others only know that they have no leader.
-    const halted = reports.find(({ peer }) => group.reports.get(peer)?.state === "halted");
-    const problem = isServed ? undefined : (halted ?? reports[0]).problem;
-    const titles = group.problems.map(({ title }) => title);
-    const level = reports[0].quota?.level ?? "ok";
-    if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
-    const text = [formatMargin(group), ...(problem ? [problem] : titles)].join("; ");
-    if (options.check && (!isServed || titles.length > 0)) throw new CliError("UNHEALTHY", text);
-    notice(environment, options, text);
+    const lineOf = ({ name, text }: (typeof spaces)[number]) =>
+      areSeveral ? `${name}: ${text}` : text;
+    const troubled = spaces.filter(({ isHealthy }) => !isHealthy);
+    if (options.check && troubled.length > 0)
+      throw new CliError("UNHEALTHY", troubled.map(lineOf).join(". "));
+    notice(environment, options, spaces.map(lineOf).join("\n"));
   });
 }
 
-/**
- * The group that replicates the key space.
- *
- * @throws `UNAVAILABLE` if there is no data node, or the reason why no data node can be inspected.
- */
-export async function readKeyspaceGroup(
-  environment: Environment,
-  options: InspectFlags,
-  session: NodeSession<CliNode>,
-): Promise<GroupView> {
-  const [{ group }] = await readDataNodes(environment, options, session);
-  return findGroup(await readGroupViews(environment, options, session), group);
+function judge(
+  { dataNodes, problem }: InspectedSpace,
+  group: GroupView | undefined,
+): { readonly isHealthy: boolean; readonly text: string } {
+  if (group === undefined)
+    return { isHealthy: false, text: problem ?? "its data nodes do not answer" };
+  // A halted data node knows the cause, while the others only know that they have no leader.
+  const halted = dataNodes.find(({ peer }) => group.reports.get(peer)?.state === "halted");
+  const cause = problem && (halted?.problem ?? problem);
+  const titles = group.problems.map(({ title }) => title);
+  const { quota, move } = dataNodes[0] ?? {};
+  const level = quota?.level ?? "ok";
+  if (level !== "ok") titles.push(`the key space is ${level.replace("-", " ")}`);
+  const moving = move ? [`a move from '${move.from}' to '${move.to}' is under way`] : [];
+  const text = [formatMargin(group), ...(cause ? [cause] : titles), ...moving].join("; ");
+  return { isHealthy: problem === undefined && titles.length === 0, text };
 }
 
 function rowsOf(

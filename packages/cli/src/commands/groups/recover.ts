@@ -6,7 +6,6 @@ import {
   type GroupMembership,
   GroupsSection,
   RecoverAction,
-  type SnapshotHead,
   uploadSnapshot,
   verifySnapshot,
 } from "@mosaik/groups";
@@ -22,6 +21,7 @@ import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
+import { type ByteRange, joinSnapshots } from "../data/backup-file.ts";
 import { saveFile } from "./snapshot.ts";
 import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.ts";
 
@@ -34,43 +34,53 @@ export async function recoverGroup(
   nameOrId: string,
   options: ActFlags,
 ): Promise<void> {
+  await withNode(environment, options, (session) =>
+    recoverIn(environment, nameOrId, options, session),
+  );
+}
+
+/** Does the work of {@link recoverGroup} with a node that has joined. */
+export async function recoverIn(
+  environment: Environment,
+  nameOrId: string,
+  options: ActFlags,
+  session: NodeSession<CliNode>,
+): Promise<void> {
   const printer = new Printer(environment, options);
-  await withNode(environment, options, async (session) => {
-    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const halted = haltedAtEnd([...group.reports.values()]);
-    if (halted) return discardUnapplied(environment, options, session, group, halted);
-    const view = longestLogOf(group);
-    const { peer } = view;
-    const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
-    // A node that has lost its data is still connected, but under a new member id. Its old member
-    // never votes again.
-    const isEmptied = (id: string, node: string): boolean =>
-      [...group.reports].some(([reporter, { me }]) => reporter === node && me !== id);
-    const lost = voters
-      .filter(([id, one]) => one.peer !== peer && (!one.bonded || isEmptied(id, one.peer)))
-      .map(([, one]) => one);
-    if (view.online || lost.length * 2 < voters.length) {
-      const there = voters.length - lost.length;
-      const message = `${group.name} has a majority: ${there} of ${voters.length} voters are present`;
-      throw new CliError("USAGE", message, { hint: "mosaik groups status" });
-    }
-    const names = lost.map((one) => peerLabel(one.peer)).join(", ");
-    const question =
-      `are the disks of ${names} permanently lost? ${group.name} will continue with the log of ` +
-      `${peerLabel(peer)} up to position ${view.lastIndex}; commands that were only on those disks will be lost`;
-    await confirm(environment, options, question);
-    await using client = await inspectToWrite(environment, options, session, peer);
-    const request = { group: group.id };
-    const { instance, position } = await client.act(RecoverAction, request, {
-      signal: session.deadline,
-    });
-    await awaitService(session, client, group, instance);
-    const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
-    printer.one(facts, () => [
-      [{ text: `${peerLabel(peer)} continues ${group.name} from position ${position}` }],
-      [{ text: "start new members, so that the group can survive another failure" }],
-    ]);
+  const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+  const halted = haltedAtEnd([...group.reports.values()]);
+  if (halted) return discardUnapplied(environment, options, session, group, halted);
+  const view = longestLogOf(group);
+  const { peer } = view;
+  const voters = Object.entries(view.members).filter(([, { voting }]) => voting);
+  // A node that has lost its data is still connected, but under a new member id. Its old member
+  // never votes again.
+  const isEmptied = (id: string, node: string): boolean =>
+    [...group.reports].some(([reporter, { me }]) => reporter === node && me !== id);
+  const lost = voters
+    .filter(([id, one]) => one.peer !== peer && (!one.bonded || isEmptied(id, one.peer)))
+    .map(([, one]) => one);
+  if (view.online || lost.length * 2 < voters.length) {
+    const there = voters.length - lost.length;
+    const message = `${group.name} has a majority: ${there} of ${voters.length} voters are present`;
+    throw new CliError("USAGE", message, { hint: "mosaik groups status" });
+  }
+  const names = lost.map((one) => peerLabel(one.peer)).join(", ");
+  const question =
+    `are the disks of ${names} permanently lost? ${group.name} will continue with the log of ` +
+    `${peerLabel(peer)} up to position ${view.lastIndex}; commands that were only on those disks will be lost`;
+  await confirm(environment, options, question);
+  await using client = await inspectToWrite(environment, options, session, peer);
+  const request = { group: group.id };
+  const { instance, position } = await client.act(RecoverAction, request, {
+    signal: session.deadline,
   });
+  await awaitService(session, client, group, instance);
+  const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
+  printer.one(facts, () => [
+    [{ text: `${peerLabel(peer)} continues ${group.name} from position ${position}` }],
+    [{ text: "start new members, so that the group can survive another failure" }],
+  ]);
 }
 
 /**
@@ -188,10 +198,12 @@ function longestLogOf(group: GroupView): GroupView["best"] {
 /** The options of a restore. `save` is the file for the present state. */
 export type RestoreFlags = ActFlags & { readonly save?: string | undefined };
 
-/** A snapshot file that was found to be complete. */
-export interface VerifiedFile {
-  readonly path: string;
-  readonly head: SnapshotHead;
+/** A snapshot in a file, and the group whose state it is to replace. */
+export interface Replacement {
+  readonly group: GroupView;
+  /** What messages call the state of the group. */
+  readonly title: string;
+  readonly range: ByteRange;
 }
 
 /** The result of a restore. */
@@ -199,8 +211,6 @@ export interface Restored {
   /** The member that restored the state, and the new instance of the group. */
   readonly peer: PeerId;
   readonly instance: string;
-  /** The file with the former state; absent if the group had none. */
-  readonly saved?: { readonly file: string; readonly bytes: number };
   /**
    * The running members and observers that did not have the restored state when `--timeout`
    * expired.
@@ -219,79 +229,119 @@ export async function restoreGroup(
   options: RestoreFlags,
 ): Promise<void> {
   const printer = new Printer(environment, options);
-  const verified = await verifyFile(environment, file);
+  const path = resolve(environment.cwd, file);
+  const head = await verifyFile(path, () => verifySnapshot(createReadStream(path)));
   await withNode(environment, options, async (session) => {
-    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const restored = await restoreSnapshot(environment, options, session, group, verified);
-    const { peer, instance, saved, behind } = restored;
-    const facts = { group: group.id, peer, instance, ...(saved && { saved: saved.file }), behind };
+    const groups = await readGroupViews(environment, options, session);
+    const group = findGroup(groups, nameOrId);
+    if (head.machine !== group.name) {
+      const message = `${path} is a snapshot of '${head.machine}', not '${group.name}'`;
+      throw new CliError("USAGE", message, { hint: "mosaik groups ls" });
+    }
+    const isSpace = ({ name }: GroupView): boolean => spaceOfMachine(name) !== undefined;
+    if (isSpace(group) && groups.filter(isSpace).length > 1) {
+      const message = `${group.name} is one of several spaces, and its snapshot may not fit the others`;
+      throw new CliError("USAGE", message, { hint: `mosaik data restore ${file}` });
+    }
+    const replacement = { group, title: `the state of ${group.name}`, range: {} };
+    const { restored, saved } = await restoreSnapshots(environment, options, session, path, [
+      replacement,
+    ]);
+    const facts = { group: group.id, ...restored[0], ...(saved && { saved: saved.file }) };
     printer.one(facts, () => [
       ...(saved ? [[{ text: `${formatBytes(saved.bytes)} saved to ${saved.file}` }]] : []),
-      [{ text: `${group.name} continues with the state of ${verified.path}` }],
+      [{ text: `${group.name} continues with the state of ${path}` }],
     ]);
   });
 }
 
 /**
- * Reads a snapshot file to its end, to check that it is complete and undamaged.
+ * Runs `verify`, which reads a file to its end, and names the file in its errors.
  *
  * @throws `FILE_ERROR` or `CORRUPT_DATA`.
  */
-export async function verifyFile(environment: Environment, file: string): Promise<VerifiedFile> {
-  const path = resolve(environment.cwd, file);
+export async function verifyFile<Result>(
+  path: string,
+  verify: () => Promise<Result>,
+): Promise<Result> {
   if (!existsSync(path)) throw new CliError("FILE_ERROR", `${path} does not exist`);
   try {
-    return { path, head: await verifySnapshot(createReadStream(path)) };
+    return await verify();
   } catch (cause) {
+    if (cause instanceof CliError) throw cause;
     const message = `${path} cannot be restored: ${cause instanceof Error ? cause.message : cause}`;
     throw new CliError(isMosaikError(cause) ? cause.code : "FILE_ERROR", message, { cause });
   }
 }
 
 /**
- * Asks for confirmation, saves a group's current state, restores a file, and waits for the other
- * members to catch up. After any error except `UNKNOWN_OUTCOME`, the group is unchanged and no file
- * is left behind.
+ * Asks for confirmation, saves the current states of groups to one file, restores them one after another, and waits
+ * for the other members to catch up. After any error except `UNKNOWN_OUTCOME`, all groups are unchanged and no file is
+ * left behind. `saved` is absent if no group had a state.
  */
-export async function restoreSnapshot(
+export async function restoreSnapshots(
   environment: Environment,
   options: RestoreFlags,
   session: NodeSession<CliNode>,
-  group: GroupView,
-  { path, head }: VerifiedFile,
-): Promise<Restored> {
-  if (head.machine !== group.name) {
-    throw new CliError("USAGE", `${path} is a snapshot of '${head.machine}', not '${group.name}'`, {
-      hint: "mosaik groups ls",
-    });
+  path: string,
+  replacements: readonly Replacement[],
+): Promise<{
+  readonly restored: readonly Restored[];
+  readonly saved: { readonly file: string; readonly bytes: number } | undefined;
+}> {
+  const targets: (Replacement & { readonly peer: PeerId })[] = [];
+  for (const one of replacements) {
+    checkOneInstance(one.group);
+    await using keeper = await openKeeper(environment, options, session, one.group);
+    targets.push({ ...one, peer: keeper.peer });
   }
-  checkOneInstance(group);
-  await using client = await openKeeper(environment, options, session, group);
-  const { peer } = client;
-  const isBlank = group.reports.get(peer)?.instance === "";
+  const titlesOf = (some: readonly Replacement[]) => some.map(({ title }) => title).join(" and ");
+  const begun = targets.filter(({ group, peer }) => group.reports.get(peer)?.instance !== "");
   const file = options.save ? resolve(environment.cwd, options.save) : freeName(`${path}.before`);
-  const saving = isBlank ? "" : `, and save the current state to ${file}`;
-  await confirm(environment, options, `replace the state of ${group.name} with ${path}${saving}?`);
+  const saving = begun.length === 0 ? "" : `, and save the current state to ${file}`;
+  await confirm(environment, options, `replace ${titlesOf(targets)} with ${path}${saving}?`);
 
-  const id = group.id as GroupId;
   const { signal } = session;
-  const download = isBlank ? undefined : downloadSnapshot(client, id, { signal });
-  const saved = download && { file, bytes: (await saveFile(file, download, session)).size };
-  let instance: string;
-  try {
-    instance = await uploadSnapshot(client, id, createReadStream(path), { signal });
-  } catch (cause) {
-    if (!isMosaikError(cause, "UNKNOWN_OUTCOME")) {
-      if (saved) await rm(file, { force: true });
-      throw cause;
+  const downloads = begun.map(async function* ({ group, peer }) {
+    await using client = await inspectToWrite(environment, options, session, peer);
+    return yield* downloadSnapshot(client, group.id as GroupId, { signal });
+  });
+  const saved =
+    begun.length === 0
+      ? undefined
+      : { file, bytes: (await saveFile(file, joinSnapshots(downloads), session)).size };
+
+  const done: ((typeof targets)[number] & { readonly instance: string })[] = [];
+  for (const target of targets) {
+    const { group, peer, range, title } = target;
+    try {
+      await using client = await inspectToWrite(environment, options, session, peer);
+      const bytes = createReadStream(path, range);
+      const instance = await uploadSnapshot(client, group.id as GroupId, bytes, { signal });
+      done.push({ ...target, instance });
+    } catch (cause) {
+      const isUnknown = isMosaikError(cause, "UNKNOWN_OUTCOME");
+      if (!isUnknown && done.length === 0) {
+        if (saved) await rm(file, { force: true });
+        throw cause;
+      }
+      const message = [
+        ...(done.length > 0 ? [`only ${titlesOf(done)} was replaced for certain`] : []),
+        `${title} ${isUnknown ? "may have been" : "was not"} replaced: ${cause instanceof Error ? cause.message : cause}`,
+        ...(saved ? [`the previous state was saved to ${file}`] : []),
+      ].join("; ");
+      // An interrupted command prints no error, but this one must be heard.
+      if (signal.aborted) environment.stderr.write(`warning: ${message}\n`);
+      throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint: "run this command again" });
     }
-    const former = saved ? `; the previous state was saved to ${file}` : "";
-    const message = `the state of ${group.name} may have been replaced: ${cause.message}${former}`;
-    throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint: "run this command again" });
   }
 
-  const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
-  return { peer, instance, ...(saved && { saved }), behind };
+  const restored: Restored[] = [];
+  for (const { group, peer, instance } of done) {
+    const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
+    restored.push({ peer, instance, behind });
+  }
+  return { restored, saved };
 }
 
 function checkOneInstance(group: GroupView): void {

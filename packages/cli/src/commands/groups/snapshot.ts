@@ -148,6 +148,7 @@ export async function saveFile<Result>(
   }
 }
 
-function unwritable(file: string, reason: string, cause?: unknown): CliError {
+/** The error for a file that cannot be created. */
+export function unwritable(file: string, reason: string, cause?: unknown): CliError {
   return new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
 }

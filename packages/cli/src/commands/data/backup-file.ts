@@ -1,0 +1,67 @@
+/**
+ * The file of a backup. With one space, it is the snapshot of that space's group. With several, it is a mark, their
+ * snapshots one after another, a JSON list of the snapshots' sizes, and the length of that list in four bytes. A file
+ * that was cut between two snapshots thus lacks the list, and is not mistaken for a smaller backup.
+ *
+ * @module
+ */
+
+import { open } from "node:fs/promises";
+import { MosaikError } from "@mosaik/primitives";
+
+const mark = Buffer.from("mosaik/backup/1\n");
+/** A longer list of sizes is damage. This is enough for thousands of spaces. */
+const listBytesMax = 64 * 1_024;
+
+/** Where a snapshot lies in a file, as `createReadStream` takes it: `end` is its last byte. */
+export interface ByteRange {
+  readonly start?: number;
+  readonly end?: number;
+}
+
+/** Yields the bytes of a backup with these snapshots, and returns their results. */
+export async function* joinSnapshots<Result>(
+  snapshots: readonly AsyncGenerator<Uint8Array, Result>[],
+): AsyncGenerator<Uint8Array, Result[]> {
+  const results: Result[] = [];
+  const sizes: number[] = [];
+  if (snapshots.length > 1) yield mark;
+  for (const snapshot of snapshots) {
+    let size = 0;
+    let next = await snapshot.next();
+    for (; !next.done; next = await snapshot.next()) {
+      size += next.value.byteLength;
+      yield next.value;
+    }
+    results.push(next.value);
+    sizes.push(size);
+  }
+  if (snapshots.length === 1) return results;
+  const list = Buffer.from(JSON.stringify(sizes));
+  const length = Buffer.alloc(4);
+  length.writeUInt32BE(list.length);
+  yield Buffer.concat([list, length]);
+  return results;
+}
+
+/** Finds the snapshots in a backup, without checking them. @throws `CORRUPT_DATA`. */
+export async function findSnapshots(path: string): Promise<ByteRange[]> {
+  await using file = await open(path);
+  const read = async (position: number, length: number): Promise<Buffer> =>
+    (await file.read(Buffer.alloc(length), 0, length, position)).buffer;
+  if (!(await read(0, mark.length)).equals(mark)) return [{}];
+  const damaged = new MosaikError("CORRUPT_DATA", "the file is incomplete or damaged");
+  const { size } = await file.stat();
+  const listBytes = (await read(size - 4, 4)).readUInt32BE();
+  const listAt = size - 4 - listBytes;
+  if (listBytes > listBytesMax || listAt < mark.length) throw damaged;
+  const list = (await read(listAt, listBytes)).toString();
+  if (!/^\[[1-9]\d*(,[1-9]\d*)+]$/.test(list)) throw damaged;
+  let end = mark.length;
+  const ranges = JSON.parse(list).map((bytes: number): ByteRange => {
+    end += bytes;
+    return { start: end - bytes, end: end - 1 };
+  });
+  if (end !== listAt) throw damaged;
+  return ranges;
+}

@@ -1,0 +1,124 @@
+import { createReadStream } from "node:fs";
+import { resolve } from "node:path";
+import { defaultSpace, keyspaceMachineName } from "@mosaik/store";
+import { readBackedUpSpace } from "@mosaik/store/machine";
+import type { ActFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError, failIfTerminated } from "../../errors.ts";
+import { withNode } from "../../network/join.ts";
+import { notice, Printer } from "../../output/printer.ts";
+import { type RestoreFlags, recoverIn, restoreSnapshots, verifyFile } from "../groups/recover.ts";
+import { findGroup, readGroupViews } from "../groups/views.ts";
+import { findSnapshots } from "./backup-file.ts";
+import { chooseSpaces, quoted, readSpaces, type SpacesFlag } from "./data-nodes.ts";
+import { findSplitMoves } from "./split-moves.ts";
+
+/**
+ * Replaces each space that a backup has with its state there. After any error except `UNKNOWN_OUTCOME`, nothing has
+ * changed.
+ */
+export async function restore(
+  environment: Environment,
+  file: string,
+  options: RestoreFlags & SpacesFlag & { readonly force?: boolean | undefined },
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  const path = resolve(environment.cwd, file);
+  const inFile = await verifyFile(path, () => readBackup(path));
+  const chosen = chooseSpaces(inFile, options, path);
+  await withNode(environment, options, async (session) => {
+    const [live, groups] = await Promise.all([
+      readSpaces(environment, options, session),
+      readGroupViews(environment, options, session),
+    ]);
+    const isNamed = live.length > 1 || inFile.length > 1;
+    const replacements = chosen.map(({ name, range }) => {
+      const report = live.find((space) => space.name === name)?.dataNodes[0];
+      if (report === undefined) {
+        const serving = live
+          .filter(({ dataNodes }) => dataNodes.length > 0)
+          .map(({ name }) => name);
+        const message = `${path} has the space '${name}', but only data nodes of ${quoted(serving)} answer, so nothing was restored`;
+        const hint = `start data nodes with --space ${name}${chosen.length > 1 ? ", or choose the other spaces with --space" : ""}`;
+        throw new CliError("UNAVAILABLE", message, { hint });
+      }
+      const group = findGroup(groups, report.group);
+      return {
+        group,
+        range,
+        title: isNamed ? `the space '${name}'` : `the state of ${group.name}`,
+      };
+    });
+
+    const reports = live.flatMap(({ dataNodes }) => dataNodes.slice(0, 1));
+    const splits = findSplitMoves(chosen, reports);
+    const harm = "what has moved would be in both spaces, or in neither";
+    if (splits.length > 0 && !options.force) {
+      throw new CliError(
+        "REJECTED",
+        `nothing was restored, because ${harm}: ${splits.join("; ")}`,
+        {
+          hint: "restore both spaces from one backup, or add --force and then check mosaik collections ls",
+        },
+      );
+    }
+    for (const split of splits) notice(environment, options, `${split}; ${harm}`);
+    const spaces = chosen.map(({ name }) => name);
+    const untouched = live.map(({ name }) => name).filter((name) => !spaces.includes(name));
+    if (untouched.length > 0)
+      notice(environment, options, `these spaces stay as they are: ${quoted(untouched)}`);
+
+    const { restored, saved } = await restoreSnapshots(
+      environment,
+      options,
+      session,
+      path,
+      replacements,
+    );
+    const results = restored.map(({ peer, behind }, at) => ({ space: spaces[at], peer, behind }));
+    const former = saved && { saved: saved.file };
+    const facts = isNamed
+      ? { file: path, ...former, spaces: results }
+      : { file: path, peer: results[0]?.peer, ...former, behind: results[0]?.behind };
+    printer.one(facts, () => [
+      ...(saved ? [[{ text: `the previous data was saved to ${saved.file}` }]] : []),
+      [{ text: isNamed ? `restored ${quoted(spaces)} from ${path}` : `restored ${path}` }],
+    ]);
+  }).catch(failIfTerminated);
+}
+
+/** Reads a backup to its end, and describes the spaces in it. */
+async function readBackup(path: string) {
+  const spaces = [];
+  for (const range of await findSnapshots(path)) {
+    const found = await readBackedUpSpace(createReadStream(path, range));
+    if (found.space === undefined) {
+      const message = `${path} is a snapshot of the group '${found.machine}', not a backup of the shared data`;
+      throw new CliError("USAGE", message, { hint: "mosaik groups restore GROUP FILE" });
+    }
+    spaces.push({ ...found, name: found.space, range });
+  }
+  return spaces;
+}
+
+/** Recovers a space after a majority was permanently lost, or has halted before an entry. */
+export async function recover(
+  environment: Environment,
+  options: ActFlags & SpacesFlag,
+): Promise<void> {
+  await withNode(environment, options, async (session) => {
+    const spaces = chooseSpaces(await readSpaces(environment, options, session), options);
+    const stuck = spaces.filter(({ dataNodes, problem }) => dataNodes.length > 0 && problem);
+    const candidates = (spaces.length === 1 ? spaces : stuck).map(({ name }) => name);
+    if (candidates.length !== 1) {
+      const message =
+        stuck.length === 0
+          ? "every space whose data nodes answer has a majority, so there is nothing to recover"
+          : `the spaces ${quoted(candidates)} serve no requests, and each is recovered by itself`;
+      const hint = stuck.length === 0 ? "mosaik data status" : "choose one with --space";
+      throw new CliError("USAGE", message, { hint });
+    }
+    const [space = defaultSpace] = candidates;
+    await recoverIn(environment, keyspaceMachineName(space), options, session);
+  });
+}
