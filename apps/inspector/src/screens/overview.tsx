@@ -19,6 +19,7 @@ import { useRead } from "../parts/use-read.ts";
 import { clock, view } from "../shell/app.ts";
 import { mayActOn } from "../shell/nodes.ts";
 import { figuresOf, trends } from "../shell/trends.ts";
+import { SpaceNotices } from "./data/spaces.tsx";
 import { DataStatus } from "./data/states.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./queues/activity.tsx";
 import { QueueLink } from "./queues/links.tsx";
@@ -45,6 +46,7 @@ export function Overview() {
       </p>
       <Problems problems={problems} />
       {hasData && <DataStatus of={listing} />}
+      <SpaceNotices of={listing.value} />
       {queues.length > 0 && <ActivityCharts queues={queues} />}
       {queues.length + consumerGroups.length > 0 && <CommonFailures />}
       {queues.length > 0 && <BusiestQueues queues={queues} />}

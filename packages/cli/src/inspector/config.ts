@@ -12,10 +12,12 @@ export const inspectorLimits = {
   bodyBytesMax: 1_024 * 1_024,
   /** The time limit of a request other than the feed, in milliseconds. */
   callTimeoutMs: 30_000,
-  /** The records of the catalog, or the schedules, that one call looks at. There may be millions, and pages keep calling. */
+  /** The records of the catalog, or the schedules, that one call looks at in each space. There may be millions, and pages keep calling. */
   scannedMax: 10_000,
-  /** The most collections, queues, event logs or schedules in one answer. */
+  /** The most collections, queues, event logs or schedules of each space in one answer. */
   listedMax: 1_000,
+  /** With several spaces, a list leaves out one that has not answered for this long, in milliseconds. */
+  spaceAnswerMs: 3_000,
   /** How much of the input of a change is logged, in characters. */
   loggedInputMax: 1_000,
   /** How long the data nodes' answer about the rights of this node is reused, in milliseconds. */

@@ -13,6 +13,7 @@ import { go, route } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { timeColumn, ValueLine } from "./columns.tsx";
 import { type Collection, EntryEditor, hasKeys } from "./entry-editor.tsx";
+import { SpaceBadge } from "./spaces.tsx";
 import { DataStatus } from "./states.tsx";
 
 /** The entries of a collection, with a form to edit them. */
@@ -20,7 +21,11 @@ export function CollectionScreen({ name }: { readonly name: string }) {
   const described = useRead("collection.describe", { name });
   const collection = described.value?.collection;
   return (
-    <ScreenFrame title={sanitize(name, 60)} tools={<Link screen="data">All collections</Link>}>
+    <ScreenFrame
+      title={sanitize(name, 60)}
+      badge={<SpaceBadge of={collection} />}
+      tools={<Link screen="data">All collections</Link>}
+    >
       <DataStatus of={described} />
       {described.value !== undefined && collection === undefined && (
         <Empty title="No such collection">It was dropped, or it has not been created yet.</Empty>

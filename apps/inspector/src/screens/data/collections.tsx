@@ -6,6 +6,7 @@ import { route } from "../../shell/route.ts";
 import type { OutputOf } from "../../shell/server.ts";
 import { CollectionScreen } from "./collection.tsx";
 import { nameColumn } from "./columns.tsx";
+import { SpaceNotices, withSpace } from "./spaces.tsx";
 import { DataStatus, MoreRows } from "./states.tsx";
 
 type Collection = OutputOf<"collection.list">["collections"][number];
@@ -34,6 +35,7 @@ function CollectionList() {
   return (
     <ScreenFrame title="Collections">
       <DataStatus of={list} />
+      <SpaceNotices of={list.value} />
       {collections?.length === 0 && !list.value?.hasMore && (
         <Empty title="No collections">
           {search === ""
@@ -45,9 +47,9 @@ function CollectionList() {
         <DataTable
           name="collections"
           caption="Table of collections"
-          columns={columns}
+          columns={withSpace(columns)}
           rows={collections}
-          keyOf={({ name }) => name}
+          keyOf={({ space, name }) => `${space} ${name}`}
         />
       )}
       {list.value?.hasMore && <MoreRows command="mosaik collections ls" />}

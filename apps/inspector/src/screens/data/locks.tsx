@@ -11,6 +11,7 @@ import { view } from "../../shell/app.ts";
 import { route } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { nameColumn, timeColumn } from "./columns.tsx";
+import { hasSpaces, SpaceNotices, withSpace } from "./spaces.tsx";
 import { DataStatus } from "./states.tsx";
 
 type Lock = OutputOf<"lock.list">["locks"][number];
@@ -64,6 +65,7 @@ export function Locks() {
       tools={selected !== "" && <Link screen="locks">All locks</Link>}
     >
       <DataStatus of={list} />
+      <SpaceNotices of={list.value} />
       {list.value && rows.length === 0 && total === locks.length && (
         <Empty title={selected === "" && query === "" ? "No lock is held" : "No such lock is held"}>
           A lock is listed only while a node holds it or waits for it.
@@ -74,9 +76,9 @@ export function Locks() {
           <DataTable
             name="locks"
             caption="Table of locks"
-            columns={columns}
+            columns={withSpace(columns)}
             rows={rows}
-            keyOf={({ kind, name }) => `${kind} ${name}`}
+            keyOf={({ space, kind, name }) => `${space} ${kind} ${name}`}
           />
         </div>
       )}
@@ -88,7 +90,7 @@ export function Locks() {
       {selected !== "" && rows.length > 0 && (
         <DangerZone>
           {rows.map((lock) => (
-            <EndLease key={lock.kind} lock={lock} />
+            <EndLease key={`${lock.space} ${lock.kind}`} lock={lock} />
           ))}
         </DangerZone>
       )}
@@ -96,18 +98,18 @@ export function Locks() {
   );
 }
 
-function EndLease({ lock: { kind, name, holder } }: { readonly lock: Lock }) {
+function EndLease({ lock: { space, kind, name, holder } }: { readonly lock: Lock }) {
   if (holder === undefined) return null;
   const { peer, token, leaseMs } = holder;
   const who = nameIn(view.value.snapshot, peer);
   return (
     <ActionButton
-      label={`End the lease on this ${kind}`}
+      label={`End the lease on this ${kind}${hasSpaces() ? ` in ${sanitize(space, 40)}` : ""}`}
       discards={`the lease of ${who}, whose unfinished work under it is aborted`}
       question={`The ${kind} passes on when ${who} has been told, or after ${formatSpan(leaseMs)} at the latest.`}
       disabledBecause={whyReadOnly.value}
       run={async () => {
-        const { isEnded } = await change("lock.endLease", { kind, name, token });
+        const { isEnded } = await change("lock.endLease", { space, kind, name, token });
         return isEnded ? `The lease of ${who} was ended.` : `${who} no longer held it.`;
       }}
     />

@@ -11,6 +11,7 @@ import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { nameColumn } from "./columns.tsx";
 import { ConsumerGroups, type Group, GroupScreen } from "./consumer-groups.tsx";
 import { LogEvents } from "./log-events.tsx";
+import { SpaceBadge, SpaceNotices, withSpace } from "./spaces.tsx";
 import { DataStatus, MoreRows } from "./states.tsx";
 
 type Log = OutputOf<"log.list">["logs"][number];
@@ -47,6 +48,7 @@ function LogList() {
   return (
     <ScreenFrame title="Event logs">
       <DataStatus of={list} />
+      <SpaceNotices of={list.value} />
       {list.value?.logs.length === 0 && (
         <Empty title="No event logs">
           An event log appears here once the application has opened it.
@@ -56,9 +58,9 @@ function LogList() {
         <DataTable
           name="logs"
           caption="Table of event logs"
-          columns={columns}
+          columns={withSpace(columns)}
           rows={logs.filter(({ name }) => matches(name))}
-          keyOf={({ name }) => name}
+          keyOf={({ space, name }) => `${space} ${name}`}
         />
       )}
       <ConsumerGroups
@@ -74,9 +76,14 @@ function LogScreen({ name }: { readonly name: string }) {
   const list = useRead("log.list", { log: name });
   const { logs: [log] = [], groups = [] } = list.value ?? {};
   return (
-    <ScreenFrame title={sanitize(name, 60)} tools={<Link screen="logs">All event logs</Link>}>
+    <ScreenFrame
+      title={sanitize(name, 60)}
+      badge={<SpaceBadge of={log} />}
+      tools={<Link screen="logs">All event logs</Link>}
+    >
       <DataStatus of={list} />
-      {list.value && !log && (
+      {!log && <SpaceNotices of={list.value} />}
+      {list.value?.silentSpaces.length === 0 && !log && (
         <Empty title="No such event log">It was dropped, or it has not been created yet.</Empty>
       )}
       {log && (

@@ -7,6 +7,7 @@ import { useRead } from "../../parts/use-read.ts";
 import { route } from "../../shell/route.ts";
 import type { OutputOf } from "../../shell/server.ts";
 import { timeColumn } from "./columns.tsx";
+import { SpaceNotices, withSpace } from "./spaces.tsx";
 import { DataStatus, MoreRows } from "./states.tsx";
 
 type Schedule = OutputOf<"schedule.list">["schedules"][number];
@@ -43,6 +44,7 @@ export function Schedules() {
   return (
     <ScreenFrame title="Schedules">
       <DataStatus of={list} />
+      <SpaceNotices of={list.value} />
       {list.value && schedules.length === 0 && !hasMore && (
         <Empty title="No schedules">
           {search === ""
@@ -54,9 +56,9 @@ export function Schedules() {
         <DataTable
           name="schedules"
           caption="Table of schedules"
-          columns={columns}
+          columns={withSpace(columns)}
           rows={schedules}
-          keyOf={({ queue, name }) => JSON.stringify([queue, name])}
+          keyOf={({ space, queue, name }) => JSON.stringify([space, queue, name])}
         />
       )}
       {hasMore && <MoreRows command="mosaik data schedules" />}

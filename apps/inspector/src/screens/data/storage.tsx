@@ -1,4 +1,5 @@
-import { type DataNode, dataNodesIn } from "../../model/data.ts";
+import { type DataNode, type Space, spacesIn } from "../../model/data.ts";
+import { sanitize } from "../../model/sanitize.ts";
 import { CatchUpBar } from "../../parts/catch-up.tsx";
 import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
 import { formatBytes } from "../../parts/format.ts";
@@ -9,28 +10,69 @@ import { useRead } from "../../parts/use-read.ts";
 import { view } from "../../shell/app.ts";
 import type { OutputOf } from "../../shell/server.ts";
 import { nameColumn } from "./columns.tsx";
+import { Moves, withSpace } from "./spaces.tsx";
 import { DataStatus, NoDataNodes } from "./states.tsx";
 
 /** The data nodes as they describe themselves, which also works while they serve no requests. */
 export function Storage() {
-  const dataNodes = dataNodesIn(view.value.snapshot);
-  const [best] = dataNodes;
-  if (best === undefined) {
+  const spaces = spacesIn(view.value);
+  const [first] = spaces;
+  if (first === undefined || spaces.every(({ dataNodes }) => dataNodes.length === 0)) {
     return (
       <ScreenFrame title="Storage">
         <NoDataNodes />
       </ScreenFrame>
     );
   }
+  const isServed = spaces.some(({ dataNodes: [best] }) => best && best.problem === undefined);
+  if (spaces.length === 1) {
+    return (
+      <ScreenFrame title="Storage" tools={<GroupLink of={first} />}>
+        <DataNodes of={first} caption="Data nodes" />
+        {isServed && <Largest />}
+      </ScreenFrame>
+    );
+  }
   return (
-    <ScreenFrame
-      title="Storage"
-      tools={
-        <Link screen="groups" to={{ selected: best.group }}>
-          Group of the data nodes
-        </Link>
-      }
-    >
+    <ScreenFrame title="Storage">
+      <Moves />
+      {spaces.map((space) => (
+        <section key={space.name} class="stack" aria-labelledby={`space-${space.name}`}>
+          <header class="space-title">
+            <h2 id={`space-${space.name}`}>
+              Space <SafeText text={space.name} max={40} />
+            </h2>
+            <GroupLink of={space} />
+          </header>
+          <DataNodes of={space} caption={`Data nodes of ${sanitize(space.name, 40)}`} />
+        </section>
+      ))}
+      {isServed && <Largest />}
+    </ScreenFrame>
+  );
+}
+
+function GroupLink({ of: { dataNodes } }: { readonly of: Space }) {
+  const [best] = dataNodes;
+  if (best === undefined) return null;
+  return (
+    <Link screen="groups" to={{ selected: best.group }}>
+      Group of the data nodes
+    </Link>
+  );
+}
+
+function DataNodes({
+  of: { dataNodes },
+  caption,
+}: {
+  readonly of: Space;
+  readonly caption: string;
+}) {
+  const [best] = dataNodes;
+  if (best === undefined) return <p class="notice error">None of its data nodes answers.</p>;
+  return (
+    <>
       {best.problem !== undefined && (
         <p class="notice error">
           No data node serves requests: <SafeText text={best.problem} max={400} />
@@ -38,13 +80,12 @@ export function Storage() {
       )}
       <DataTable
         name="data-nodes"
-        caption="Data nodes"
+        caption={caption}
         columns={dataNodeColumns}
         rows={dataNodes}
         keyOf={(row) => row.peer}
       />
-      {best.problem === undefined && <Largest />}
-    </ScreenFrame>
+    </>
   );
 }
 
@@ -103,9 +144,9 @@ function Largest() {
         <DataTable
           name="largest"
           caption="Table of the largest collections, queues and event logs"
-          columns={largestColumns}
+          columns={withSpace(largestColumns)}
           rows={largest}
-          keyOf={({ name }) => name}
+          keyOf={({ space, name }) => `${space} ${name}`}
         />
       )}
       {isCut && (

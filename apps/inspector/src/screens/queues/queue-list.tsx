@@ -5,6 +5,7 @@ import { Link } from "../../parts/peer.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import type { OutputOf } from "../../shell/server.ts";
+import { withSpace } from "../data/spaces.tsx";
 import { pathOfBars } from "./activity.tsx";
 import { FailureRow } from "./failure-row.tsx";
 import { JobLink, QueueLink, State } from "./links.tsx";
@@ -107,9 +108,9 @@ export function QueueTable({ queues }: { readonly queues: readonly QueueRow[] })
       <DataTable
         name="queues"
         caption="Table of queues"
-        columns={columns}
+        columns={withSpace(columns)}
         rows={queues.toSorted((a, b) => (a.name < b.name ? -1 : 1))}
-        keyOf={({ name }) => name}
+        keyOf={({ space, name }) => `${space} ${name}`}
       />
     </div>
   );

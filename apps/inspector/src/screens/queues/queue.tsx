@@ -18,6 +18,7 @@ import { Time } from "../../parts/time.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { go, route, updateRoute } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { SpaceBadge } from "../data/spaces.tsx";
 import { DataStatus } from "../data/states.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./activity.tsx";
 import { BulkProgress, FailureGroups, RemoveAll, RetryAll } from "./dead-letters.tsx";
@@ -60,7 +61,12 @@ export function QueueScreen({ queue }: { readonly queue: string }) {
     <ScreenFrame
       title={sanitize(queue, 100)}
       path={[<ListLink key="list" queue={queue} />]}
-      badge={status !== undefined && status.mode !== "running" && <State of={status.mode} />}
+      badge={
+        <>
+          {status !== undefined && status.mode !== "running" && <State of={status.mode} />}
+          <SpaceBadge of={read.value} />
+        </>
+      }
       tools={
         <>
           <PeriodSelect />

@@ -2,6 +2,7 @@ import { useEffect } from "preact/hooks";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { route } from "../../shell/route.ts";
+import { SpaceNotices } from "../data/spaces.tsx";
 import { DataStatus } from "../data/states.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./activity.tsx";
 import { JobScreen } from "./job.tsx";
@@ -30,6 +31,7 @@ function AllQueues() {
   return (
     <ScreenFrame title="Queues" tools={<PeriodSelect />}>
       <DataStatus of={listing} />
+      <SpaceNotices of={listing.value} />
       {all?.length === 0 && (
         <Empty title="No queues">
           Create a queue with <code>node.open(defineQueue(…))</code>.

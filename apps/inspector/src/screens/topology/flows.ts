@@ -1,5 +1,11 @@
 import { givenName } from "@mosaik/primitives";
-import { type ClientFlow, ClientSection, parseGroupName, spaceOfMachine } from "@mosaik/store";
+import {
+  type ClientFlow,
+  ClientSection,
+  defaultSpace,
+  parseGroupName,
+  spaceOfMachine,
+} from "@mosaik/store";
 import { TopicsSection } from "@mosaik/streams/topics";
 import { ConnectionsSection } from "@mosaik/transport/advanced";
 import { type ObservedGroup, type ObservedMember, perSecond, sumOf } from "mosaik/internal";
@@ -247,15 +253,26 @@ function offeredFlows(snapshot: Snapshot, peer: Peer, known: ReadonlyMap<string,
 
 /** The requests of clients to their data nodes, and the replication between the data nodes. */
 export function storageFlows({ snapshot, groups }: View): Flow[] {
-  const group = groups.find(({ name }) => spaceOfMachine(name) !== undefined);
+  const spaces = groups.filter(({ name }) => spaceOfMachine(name) !== undefined);
+  if (spaces.length <= 1) return spaceFlows(snapshot, spaces[0], undefined);
+  return spaces.flatMap((group) => spaceFlows(snapshot, group, spaceOfMachine(group.name)));
+}
+
+/** The flows of one space, which has a name only if there are several. */
+function spaceFlows(
+  snapshot: Snapshot,
+  group: ObservedGroup | undefined,
+  space: string | undefined,
+): Flow[] {
+  const part = space === undefined ? "data node" : `data node of ${space}`;
   const members = new Map(group?.members.map((member) => [member.peer, member]));
   const dataNode = (id: string): NodeEnd => {
     const member = members.get(id);
     if (group === undefined || member === undefined)
-      return { ...nodeEnd(snapshot, id), part: "data node", box: id };
+      return { ...nodeEnd(snapshot, id), part, box: id };
     const end = memberEnd(snapshot, group, member);
     // There are few voters, and each of them matters. A fleet that keeps its data in memory has many spares.
-    return { ...end, part: `data node, ${end.part}`, box: member.voting ? id : end.box };
+    return { ...end, part: `${part}, ${end.part}`, box: member.voting ? id : end.box };
   };
   // A client that cannot be inspected still shows in the connections of its data node.
   const linkedTo = (client: string): string | undefined =>
@@ -269,11 +286,16 @@ export function storageFlows({ snapshot, groups }: View): Flow[] {
   const requests = peersOf(snapshot).flatMap((peer): Flow[] => {
     const now = sectionOf(peer, ClientSection);
     const isUncertain = peer.access?.state === "failed" && !members.has(peer.id);
-    const used = isUncertain ? linkedTo(peer.id) : now?.dataNode;
+    const links = now?.spaces ?? [{ space: defaultSpace, dataNode: now?.dataNode }];
+    const link = space === undefined ? now : links.find((one) => one.space === space);
+    const used = isUncertain ? linkedTo(peer.id) : link?.dataNode;
     if (used === undefined) return [];
     const { value: before, elapsedMs } = earlierOf(peer, ClientSection) ?? {};
+    // A client counts its requests to all spaces together.
     const rate =
-      now && perSecond(now.reads + now.writes, before && before.reads + before.writes, elapsedMs);
+      now && links.length === 1
+        ? perSecond(now.reads + now.writes, before && before.reads + before.writes, elapsedMs)
+        : undefined;
     const [client, to] = [nodeEnd(snapshot, peer.id), dataNode(used)];
     const from = { ...client, part: "client", box: `${client.program} using ${to.box}` };
     return [{ from, to, verb: "requests", perSecond: rate, isUncertain }];

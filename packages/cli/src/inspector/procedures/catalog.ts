@@ -2,20 +2,39 @@ import type { CollectionInfo } from "@mosaik/store";
 import { catalogPages, describeListed } from "@mosaik/store/tools";
 import { inspectorLimits } from "../config.ts";
 import type { ProcedureContext } from "../procedure.ts";
+import { reachSpaces } from "./spaces.ts";
 
 /** Queues and event logs have an index of their own, so no number of other collections can hide them. */
 type Part = "all" | "queues-and-logs";
 
-/** Reads the catalog by name, until it has `max` records that match or has looked at `scannedMax`. */
+/** Reads the catalog of each space that answers, until it has `max` records that match or has looked at `scannedMax`. */
 export async function scanCatalog(
-  { node, signal }: ProcedureContext,
+  context: ProcedureContext,
   part: Part,
   matches: (record: CollectionInfo) => boolean = () => true,
   max = Number.POSITIVE_INFINITY,
+) {
+  const { spaces, silentSpaces } = await reachSpaces(context);
+  const scans = await Promise.all(
+    spaces.map((space) => scanSpace(context, space, part, matches, max)),
+  );
+  return {
+    records: scans.flatMap(({ records }) => records),
+    isCut: scans.some(({ isCut }) => isCut),
+    silentSpaces,
+  };
+}
+
+async function scanSpace(
+  { node, signal }: ProcedureContext,
+  space: string,
+  part: Part,
+  matches: (record: CollectionInfo) => boolean,
+  max: number,
 ): Promise<{ records: CollectionInfo[]; isCut: boolean }> {
   const records: CollectionInfo[] = [];
   let scanned = 0;
-  const options = { onlyQueuesAndLogs: part === "queues-and-logs", signal };
+  const options = { onlyQueuesAndLogs: part === "queues-and-logs", space, signal };
   for await (const page of catalogPages(node.data.client, options)) {
     for (const record of page) {
       if (scanned++ === inspectorLimits.scannedMax) return { records, isCut: true };
@@ -34,9 +53,9 @@ export async function listMatching(
   matches: (record: CollectionInfo) => boolean,
 ) {
   const { node, signal } = context;
-  const { records, isCut } = await scanCatalog(context, part, matches, inspectorLimits.listedMax);
+  const { records, ...scan } = await scanCatalog(context, part, matches, inspectorLimits.listedMax);
   const reports = await Promise.all(
     records.map((record) => describeListed(node.data.client, record, { signal })),
   );
-  return { reports: reports.filter((report) => report !== null), isCut };
+  return { reports: reports.filter((report) => report !== null), ...scan };
 }

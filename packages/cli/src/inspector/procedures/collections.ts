@@ -1,5 +1,6 @@
 import {
   describeCollection,
+  dropByName,
   openByName,
   readEntries,
   removeEntry,
@@ -31,12 +32,12 @@ export const collectionProcedures = {
     v.object({ search: v.string() }),
     async ({ search }, context) => {
       const text = search.toLowerCase();
-      const { reports, isCut } = await listMatching(
+      const { reports, isCut, silentSpaces } = await listMatching(
         context,
         "all",
         (record) => hasEntries(record) && record.name.toLowerCase().includes(text),
       );
-      return { collections: reports, hasMore: isCut };
+      return { collections: reports, hasMore: isCut, silentSpaces };
     },
     "list",
   ),
@@ -94,6 +95,6 @@ export const collectionProcedures = {
   ),
   /** It also drops a queue or an event log. */
   "collection.drop": defineMutation(v.object({ name }), async ({ name }, { node, signal }) => ({
-    isChanged: await node.data.drop(name, { signal }),
+    isChanged: await dropByName(node.data, name, { signal }),
   })),
 };

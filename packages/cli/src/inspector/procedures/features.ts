@@ -1,9 +1,10 @@
-import { listSchedules } from "@mosaik/store";
-import { listLocks } from "@mosaik/store/tools";
+import { listSchedulesIn } from "@mosaik/store/tools";
 import * as v from "valibot";
 import { defineQuery } from "../procedure.ts";
 import { scanCatalog } from "./catalog.ts";
 import { hasEntries } from "./collections.ts";
+import { listAllLocks } from "./coordination.ts";
+import { reachSpaces } from "./spaces.ts";
 
 /** How many of the largest collections, queues and event logs are listed. */
 const largestMax = 20;
@@ -30,11 +31,14 @@ export const featureProcedures = {
     v.object({}),
     async (_, context) => {
       const { node, signal } = context;
-      const [collections, { records, isCut }, { locks }, firstSchedule] = await Promise.all([
+      const { spaces } = await reachSpaces(context);
+      const [collections, { records, isCut }, { locks }, firstSchedules] = await Promise.all([
         scanCatalog(context, "all", hasEntries, 1),
         scanCatalog(context, "queues-and-logs"),
-        listLocks(node.data, { signal }),
-        listSchedules(node.data.client, undefined, { signal }).next(),
+        listAllLocks(context),
+        Promise.all(
+          spaces.map((space) => listSchedulesIn(node.data.client, space, { signal }).next()),
+        ),
       ]);
       // A kind may lie in the part that was not read, and an empty screen does less harm than a missing one.
       return {
@@ -42,7 +46,7 @@ export const featureProcedures = {
         queues: isCut || records.some(({ kind, name }) => kind === "queue" && !name.includes("#")),
         logs: isCut || records.some(({ kind }) => kind === "event-log"),
         locks: locks.length > 0,
-        schedules: firstSchedule.done !== true,
+        schedules: firstSchedules.some(({ done }) => done !== true),
       };
     },
     "list",

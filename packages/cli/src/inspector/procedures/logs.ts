@@ -15,7 +15,8 @@ const group = v.string();
 const offset = v.pipe(v.number("an offset must be a number"), v.safeInteger(), v.minValue(0));
 
 /** An event log with its size. */
-type LogRow = Pick<CollectionReport, "name" | "bytes"> & NonNullable<CollectionReport["log"]>;
+type LogRow = Pick<CollectionReport, "name" | "space" | "bytes"> &
+  NonNullable<CollectionReport["log"]>;
 
 /** Event logs, their events and their consumer groups. Dead letters are the failed jobs of the queue `LOG#GROUP`. */
 export const logProcedures = {
@@ -23,7 +24,7 @@ export const logProcedures = {
   "log.list": defineQuery(
     v.object({ log: v.optional(log) }),
     async (only, context) => {
-      const { reports, isCut } = await listMatching(
+      const { reports, isCut, silentSpaces } = await listMatching(
         context,
         "queues-and-logs",
         ({ kind, name }) => {
@@ -33,11 +34,11 @@ export const logProcedures = {
       );
       const logs: LogRow[] = [];
       const groups: ConsumerGroupReport[] = [];
-      for (const { name, bytes, log, group } of reports) {
-        if (log !== undefined) logs.push({ name, bytes, ...log });
+      for (const { name, space, bytes, log, group } of reports) {
+        if (log !== undefined) logs.push({ name, space, bytes, ...log });
         if (group !== undefined) groups.push(group);
       }
-      return { logs, groups, hasMore: isCut };
+      return { logs, groups, hasMore: isCut, silentSpaces };
     },
     "list",
   ),

@@ -47,7 +47,7 @@ test("a list reads only the beginning of a large catalog, says so, and still fin
   await (await node.open(defineQueue("tasks", { schema: v.number() }))).add(1);
   const search = (search: string) => procedures["collection.list"].run({ search }, context);
   expect(await search("cart-1999")).toMatchObject({ collections: [{ name: "cart-1999" }] });
-  expect(await search("cart-2000")).toEqual({ collections: [], hasMore: true });
+  expect(await search("cart-2000")).toEqual({ collections: [], hasMore: true, silentSpaces: [] });
   const { largest, isCut } = await procedures["data.largest"].run({}, context);
   expect([isCut, largest.some(({ name }) => name === "tasks")]).toEqual([true, true]);
   expect(await procedures["data.features"].run({}, context)).toMatchObject({

@@ -1,5 +1,11 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { type NamedQueue, openQueueByName, parseErrorChain } from "@mosaik/store/tools";
+import { defaultSpace } from "@mosaik/store";
+import {
+  describeCollection,
+  type NamedQueue,
+  openQueueByName,
+  parseErrorChain,
+} from "@mosaik/store/tools";
 import type { JobState, QueueMinute } from "mosaik/advanced";
 import * as v from "valibot";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
@@ -45,7 +51,7 @@ export const queueProcedures = {
   "queues.list": defineQuery(
     v.object({ minutes }),
     async ({ minutes }, context) => {
-      const { queues, consumerGroups, isCut } = await listQueues(context);
+      const { queues, consumerGroups, isCut, silentSpaces } = await listQueues(context);
       const largest = queues.toSorted((a, b) => b.size - a.size);
       const activities = await readEach(context, largest, (queue) =>
         readActivity(queue, minutes, context.signal),
@@ -54,6 +60,7 @@ export const queueProcedures = {
         queues: queues.map((queue) => ({ ...queue, activity: activities.get(queue.name) })),
         consumerGroups,
         isCut,
+        silentSpaces,
       };
     },
     "list",
@@ -77,13 +84,14 @@ export const queueProcedures = {
     async (input, context) => {
       const { signal } = context;
       const queue = await openQueue(context, input.queue);
-      const [status, activity, workers, schedules] = await Promise.all([
+      const [report, status, activity, workers, schedules] = await Promise.all([
+        describeCollection(context.node.data, input.queue, { signal }),
         queue.status({ signal }),
         readActivity(queue, input.minutes, signal),
         queue.workers({ signal }),
         readSchedules(queue, signal),
       ]);
-      return { status, activity, workers, schedules };
+      return { space: report?.space, status, activity, workers, schedules };
     },
     "list",
   ),
@@ -167,31 +175,36 @@ export const queueProcedures = {
 };
 
 async function listQueues(context: ProcedureContext) {
-  const { reports, isCut } = await listMatching(
+  const { reports, isCut, silentSpaces } = await listMatching(
     context,
     "queues-and-logs",
     ({ kind }) => kind === "queue",
   );
-  const all = reports.flatMap(({ name, size, queue, group }) =>
-    queue ? [{ name, size, group, ...queue }] : [],
+  const all = reports.flatMap(({ name, space, size, queue, group }) =>
+    queue ? [{ name, space, size, group, ...queue }] : [],
   );
   return {
     all,
     queues: all.filter(({ group }) => group === undefined),
     consumerGroups: all.flatMap(({ name, group }) => (group ? [{ ...group, queue: name }] : [])),
     isCut,
+    silentSpaces,
   };
 }
 
 /** Reads something of each of the first queues, and returns it by the name of the queue. */
 async function readEach<Found>(
   context: ProcedureContext,
-  queues: readonly { readonly name: string }[],
+  queues: readonly { readonly name: string; readonly space: string | undefined }[],
   read: (queue: NamedQueue) => Promise<Found>,
 ): Promise<Map<string, Found>> {
-  const entries = queues.slice(0, detailedMax).map(async ({ name }) => {
+  const entries = queues.slice(0, detailedMax).map(async ({ name, space = defaultSpace }) => {
     try {
-      return [[name, await read(await openQueue(context, name))] as const];
+      const queue = await openQueueByName(context.node.data, name, {
+        space,
+        signal: context.signal,
+      });
+      return [[name, await read(queue)] as const];
     } catch (error) {
       // A ticket may allow only some queues, and a queue may just have been dropped.
       if (isMosaikError(error) && ["NOT_ALLOWED", "NOT_FOUND"].includes(error.code)) return [];
