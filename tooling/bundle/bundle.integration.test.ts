@@ -23,7 +23,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/streams/topics", 48],
     ["@mosaik/functions", 43],
     ["mosaik/zones", 27],
-    ["@mosaik/groups", 108],
+    ["@mosaik/groups", 109],
     ["@mosaik/groups/memory", 16],
     ["mosaik/operations", 46],
     ["@mosaik/primitives/storage", 2],

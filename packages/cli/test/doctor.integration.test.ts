@@ -5,6 +5,7 @@ import { systemClock } from "@mosaik/primitives/system";
 import {
   createGroupKey,
   createNode,
+  defineMap,
   defineStream,
   type Logger,
   lanTimings,
@@ -13,6 +14,7 @@ import {
 } from "mosaik";
 import { memoryStorage, type NodeHandle, noMachine } from "mosaik/advanced";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { z } from "zod";
 import { invoke } from "./invoke.ts";
 import { startMember } from "./start-member.ts";
 
@@ -205,4 +207,32 @@ describe("problems are reported", () => {
     const words = /cannot commit: 1 of 2 voters are present/;
     await names(ward(first), { check: "network", level: "fail" }, words);
   });
+});
+
+test("the doctor finds names that are in two spaces", async () => {
+  const Orders = (space: string) => defineMap("orders", { schema: z.number(), space });
+  const home = await node({ data: "memory", founders: 1, space: "default" });
+  await (await home.open(Orders("default"))).set("a", 1);
+  await (await home.open(defineMap("prices", { schema: z.number() }))).set("a", 1);
+  void home.schedule("cleanup", "0 3 * * *", () => {});
+  // The two spaces are started apart, so neither can know of the other's names.
+  const space = "events";
+  const events = await node({ data: "memory", founders: 1, space });
+  await (await events.open(Orders(space))).set("a", 2);
+  void events.schedule("cleanup", "0 3 * * *", () => {}, { space });
+  await home.lock("import");
+  await events.lock("import", { space });
+  await home.lock("export");
+  for (const one of [home, events])
+    await vi.waitUntil(async () => !(await one.schedule.list().next()).done, 30_000);
+  await events.connect(at(home));
+  await vi.waitUntil(() => home.data.client.spaces().length === 2, 30_000);
+  const { exitCode, findings } = await doctor(ward(home));
+  const texts = findings.flatMap(({ check, text }) => (check === "spaces" ? [text] : []));
+  expect(texts.sort()).toEqual([
+    expect.stringContaining("the collection orders exists in the spaces default and events"),
+    expect.stringContaining("the lock import is held in the spaces default and events"),
+    expect.stringContaining("the schedule cleanup exists in the spaces default and events"),
+  ]);
+  expect(exitCode).toBe(7);
 });

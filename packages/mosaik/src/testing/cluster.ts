@@ -221,6 +221,7 @@ export class SimulatedCluster implements TestCluster {
   /** The machines whose node has started at least once. */
   readonly #machines: Machine[] = [];
   #lastNumber = 0;
+  #dataNodeCount = 0;
   #closing: Promise<void> | undefined;
 
   static async start(
@@ -243,12 +244,12 @@ export class SimulatedCluster implements TestCluster {
   }
 
   constructor(settings: ClusterSettings) {
-    const leadMs = skipping.leadMs[settings.dataNodes === 1 ? "soleDataNode" : "cluster"];
+    const leadMs = () => skipping.leadMs[this.#dataNodeCount === 1 ? "soleDataNode" : "cluster"];
     const driver = new Driver({
       seed: settings.seed,
       startMs: settings.startMs - startUpMs,
       patienceMs: settings.patienceMs,
-      leadMs: settings.skipsIdleTime ? leadMs : Number.POSITIVE_INFINITY,
+      leadMs: settings.skipsIdleTime ? leadMs : () => Number.POSITIVE_INFINITY,
       outlooks: () =>
         this.#running().flatMap(({ node }) => (node.dataNode ? outlooksOf(node.dataNode) : [])),
     });
@@ -402,6 +403,7 @@ export class SimulatedCluster implements TestCluster {
     const machine = new Machine(this.surroundings, { ...init, number: ++this.#lastNumber });
     await this.#finish(`the start of ${init.name}`, machine.start());
     this.#machines.push(machine);
+    if (machine.isDataNode) this.#dataNodeCount++;
     return machine;
   }
 

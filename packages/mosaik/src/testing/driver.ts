@@ -50,7 +50,7 @@ export interface TimeDriverInit {
   readonly startMs: number;
   readonly patienceMs: number;
   /** How long before anything is due a skip ends. */
-  readonly leadMs: number;
+  readonly leadMs: () => number;
   /** What the data nodes that lead see ahead. */
   readonly outlooks: () => readonly Outlook[];
 }
@@ -325,7 +325,7 @@ export class Driver {
   #skip(leftMs: number): number {
     const { timeline } = this;
     const { unitMs, afterFaultMs } = skipping;
-    const { leadMs } = this.#init;
+    const leadMs = this.#init.leadMs();
     const worldMs = timeline.world.elapsedMs;
     if (worldMs < this.#noSkipBeforeMs || timeline.isAfterAction) return 0;
     let idleMs = Math.min(leftMs, timeline.nextAlarmMs - timeline.elapsedMs);

@@ -2,7 +2,7 @@ import { groups } from "@mosaik/groups";
 import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import { type Clock, type Logger, type Random, sleep } from "@mosaik/primitives";
 import { dataNode, keyspaceClient } from "@mosaik/store";
-import type { ServiceFactories } from "@mosaik/transport";
+import { diagnostics, type ServiceFactories } from "@mosaik/transport";
 import type { MemoryNetwork } from "@mosaik/transport/memory";
 import type { Node } from "../node.ts";
 import type { Driver, Life } from "./driver.ts";
@@ -143,6 +143,8 @@ export class Machine {
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
       ...standard,
+      // The real key of this machine is in a file, and virtual time would run on while that is read.
+      diagnostics: diagnostics({ localKey: async () => "the key of a simulated machine" }),
       ...(this.init.hasDisk && {
         groups: groups({ storage: memoryStorage({ disk: this.#disk }) }),
       }),

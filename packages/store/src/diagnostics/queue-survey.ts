@@ -102,7 +102,9 @@ export class QueueSurvey implements Disposable {
       { start, limit: limit + 1, onlyQueuesAndLogs: true },
       new Budget(),
     );
-    const collections = page.slice(0, limit).map((collection) => {
+    // During a move two spaces have the same queue, and only the one that answers for it reports it.
+    const own = page.slice(0, limit).filter(({ name }) => !machine.moves.isHidden(name));
+    const collections = own.map((collection) => {
       try {
         return reportOf(collection, context);
       } catch (error) {

@@ -26,6 +26,7 @@ export {
   listCollections,
   probeSpace,
 } from "./collections.ts";
+export { type DuplicateName, findDuplicates } from "./duplicates.ts";
 export {
   type EntryEdit,
   type EntryQuery,

@@ -18,6 +18,7 @@ import {
   runtimeCheck,
   webrtcCheck,
 } from "./local-checks.ts";
+import { spaceChecks } from "./space-checks.ts";
 
 /** Options of `doctor`. */
 export type DoctorOptions = InspectFlags & { readonly dir?: string | undefined };
@@ -70,6 +71,7 @@ async function lookAround(environment: Environment, options: DoctorOptions): Pro
         const finding = severity === "error" ? failed : warning;
         findings.push(finding("network", `${title}: ${evidence}`, formatRemedy(problem)));
       }
+      findings.push(...(await spaceChecks(session.node, session.deadline)));
     });
   } catch (error) {
     return [...findings, failure(error)];

@@ -65,6 +65,11 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
   const counted = nodes.filter((node) => !isTool(node.tags));
   const groups = groupsOf(counted);
   const spaces = spacesOf(counted);
+  const mentioned = [
+    ...spaces.map(({ name }) => name),
+    ...gone.flatMap(spacesOffered),
+    ...counted.flatMap(({ dataClient }) => dataClient?.spaces ?? []).map(({ space }) => space),
+  ];
   const members = new Map(groups.flatMap(({ members }) => members.map((one) => [one.peer, one])));
   const nameOf = (peer: string): string => {
     const known = tags.get(peer);
@@ -79,9 +84,7 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
     groups,
     streams: streamsOf(counted),
     spaces,
-    namesSpaces: [...spaces.map(({ name }) => name), ...gone.flatMap(spacesOffered)].some(
-      (space) => space !== defaultSpace,
-    ),
+    namesSpaces: mentioned.some((space) => space !== defaultSpace),
     producers,
     gone,
     departures,

@@ -1,5 +1,6 @@
 import type { DataNodeReport } from "@mosaik/store";
 import { expect, test } from "vitest";
+import { spaceOffer } from "../../../../../store/src/spaces/offers.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { assessNetwork } from "../verdict.ts";
 
@@ -18,6 +19,7 @@ function dataNode(name: string, of: Partial<DataNodeReport> = {}): ObservedNode 
 }
 
 const assess = (...nodes: ObservedNode[]) => assessNetwork({ at: 1_000_000, nodes });
+const offers = { keyspace: ["id"], space: [spaceOffer("default").id] };
 const idle = { reads: 0, writes: 0, flows: [] };
 const waiting = node("web-1", { dataClient: { ...idle, state: "waiting" } });
 
@@ -34,12 +36,12 @@ test("a network without data nodes has a problem only if a client waits for one"
 });
 
 test("a data node that cannot be inspected still counts", () => {
-  const closed = node("db-1", { access: "opening", offers: { keyspace: ["id"] } });
+  const closed = node("db-1", { access: "opening", offers });
   expect(assess(waiting, closed).problems).toEqual([]);
 });
 
 test("the only data node's disappearance and its waiting clients are one problem", () => {
-  const gone = { "db-1": { tags: ["name=db-1"], offers: { keyspace: ["id"] }, at: 900_000 } };
+  const gone = { "db-1": { tags: ["name=db-1"], offers, at: 900_000 } };
   expect(assess({ ...waiting, disappeared: gone }).problems).toMatchObject([
     { title: "The network has no data node", remedy: "start db-1 again" },
   ]);
@@ -92,4 +94,66 @@ test("dead letters, stuck handlers, declined jobs and jobs without a worker are 
     "warning: The queue mails has stuck handlers",
     "warning: The queue reports has jobs but no worker",
   ]);
+});
+
+test("each space is judged by itself, and named", () => {
+  const quota = { limitBytes: 1e9, setBy: "db-2", capacityBytes: 1e9, areJobsHeld: false };
+  const troubledQueues = [{ name: "mails", deadLetters: 2, stuck: 0, unserved: 0, declined: 0 }];
+  const full = { ...quota, usedBytes: 1e9, level: "full" } as const;
+  const { problems, summary } = assess(
+    dataNode("db-1", { version: 9 }),
+    dataNode("db-2", { space: "events", durable: false, quota: full, troubledQueues }),
+  );
+  expect(problems).toMatchObject([
+    { title: "The space events is full", subject: { kind: "data", id: "events" } },
+    { title: "The queue mails has dead letters" },
+  ]);
+  expect(summary).toBe("2 nodes, 2 spaces, the space events in memory only, 2 problems");
+});
+
+test("a client's trouble in one space is not blamed on another", () => {
+  const spaces = [
+    { space: "default", state: "served" },
+    { space: "events", state: "data-lost" },
+    { space: "evnts", state: "waiting" },
+  ] as const;
+  const client = node("web-1", { dataClient: { ...idle, state: "data-lost", spaces } });
+  const { problems } = assess(dataNode("db-1"), dataNode("db-2", { space: "events" }), client);
+  expect(problems).toMatchObject([
+    {
+      title: "The space evnts has no data node",
+      evidence: expect.stringContaining("data nodes serve only default and events"),
+    },
+    { title: "The data nodes have lost the shared data in the space events" },
+  ]);
+});
+
+test.each([
+  ["finishing-jobs", false, "error", "none of their jobs starts"],
+  ["frozen", true, "error", "they cannot be written"],
+  ["moved", true, "error", "neither read nor written"],
+  ["moved", false, "warning", "left a copy in default"],
+  [undefined, true, "warning", "left a copy in events"],
+] as const)(
+  "an old move (source: %s, arriving: %s) is one %s",
+  (phase, isArriving, severity, effect) => {
+    const set = { collections: ["mails"], locks: [], elections: [], schedules: [] };
+    const move = { id: 7, from: "default", to: "events", startedAt: 0, frozenAt: 0, set };
+    const at = (now: number) =>
+      assess(
+        dataNode("db-1", { now, ...(phase && { move: { ...move, phase } }) }),
+        dataNode("db-2", {
+          now,
+          space: "events",
+          ...(isArriving && { move: { ...move, phase: "arriving" } }),
+        }),
+      ).problems;
+    expect(at(59_000)).toEqual([]);
+    expect(at(60_000)).toMatchObject([{ severity, evidence: expect.stringContaining(effect) }]);
+  },
+);
+
+test("offers that are not the names of spaces are ignored", () => {
+  const odd = node("db-1", { offers: { keyspace: ["id"], space: ["zz", "ff".repeat(32)] } });
+  expect(assess(odd).summary).toBe("1 node, no problems");
 });

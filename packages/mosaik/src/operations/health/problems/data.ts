@@ -1,8 +1,8 @@
 import { formatBytes } from "@mosaik/primitives";
-import { dataNodeOffer, defaultSpace } from "@mosaik/store";
+import { defaultSpace } from "@mosaik/store";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
-import type { ObservedSpace } from "../../snapshot/spaces.ts";
+import { type ObservedSpace, spacesOffered } from "../../snapshot/spaces.ts";
 import { countOf, formatSpan, listOf } from "../format.ts";
 import { type FoundProblem, found } from "../problem.ts";
 
@@ -39,7 +39,8 @@ function inSpace({ namesSpaces }: NetworkSnapshot, space: string): string {
   return namesSpaces ? ` in the space ${space}` : "";
 }
 
-function dataOf(space: string): FoundProblem["subject"] {
+/** The subject of a problem with a whole space. */
+export function dataOf(space: string): FoundProblem["subject"] {
   return { kind: "data", id: space === defaultSpace ? "" : space };
 }
 
@@ -48,10 +49,6 @@ const network = { kind: "node", id: "" } as const;
 /** What differs between the problems of one queue or consumer group. */
 type Details = Pick<FoundProblem, "subject" | "evidence" | "remedy" | "command">;
 
-function isDataNode({ offers, dataNode }: ObservedNode): boolean {
-  return dataNode !== undefined || offers[dataNodeOffer.kind] !== undefined;
-}
-
 function namesOf(
   { nameOf }: NetworkSnapshot,
   nodes: readonly Pick<ObservedNode, "peer">[],
@@ -59,27 +56,43 @@ function namesOf(
   return listOf(nodes.map(({ peer }) => nameOf(peer)).sort());
 }
 
+/** The clients that are in a state, by the space in which they are. */
+function clientsIn(
+  { nodes }: NetworkSnapshot,
+  wanted: "waiting" | "data-lost",
+): [space: string, clients: ObservedNode[]][] {
+  const clients = new Map<string, ObservedNode[]>();
+  for (const node of nodes) {
+    const { spaces, state: only } = node.dataClient ?? {};
+    for (const { space, state } of spaces ?? [{ space: defaultSpace, state: only }])
+      if (state === wanted) clients.set(space, [...(clients.get(space) ?? []), node]);
+  }
+  return [...clients];
+}
+
 function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
-  const waiting = snapshot.nodes.filter(({ dataClient }) => dataClient?.state === "waiting");
-  if (waiting.length === 0 || snapshot.nodes.some(isDataNode)) return [];
-  const gone = snapshot.gone.filter(({ offers }) => offers[dataNodeOffer.kind] !== undefined);
-  return [
-    found({
-      id: "no data node",
+  const served = snapshot.spaces.map(({ name }) => name);
+  return clientsIn(snapshot, "waiting").flatMap(([space, waiting]) => {
+    if (served.includes(space)) return [];
+    const gone = snapshot.gone.filter((node) => spacesOffered(node).includes(space));
+    const isNamed = snapshot.namesSpaces;
+    const start = isNamed
+      ? `run \`mosaik node --dir FOLDER --space ${space}\`, or correct \`space\` in the application`
+      : 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process';
+    const others = served.length > 0 ? `; data nodes serve only ${listOf(served)}` : "";
+    return found({
+      id: `no data node ${space}`,
       severity: "error",
       subject: network,
-      title: "The network has no data node",
+      title: isNamed ? `The space ${space} has no data node` : "The network has no data node",
       evidence:
-        `${namesOf(snapshot, waiting)} cannot use collections, queues, locks or schedules` +
-        (gone.length > 0 ? `; ${namesOf(snapshot, gone)} disappeared` : ""),
-      remedy:
-        gone.length > 0
-          ? `start ${namesOf(snapshot, gone)} again`
-          : 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process',
+        `${namesOf(snapshot, waiting)} cannot use ${isNamed ? "its " : ""}collections, queues, locks or schedules` +
+        (gone.length > 0 ? `; ${namesOf(snapshot, gone)} disappeared` : others),
+      remedy: gone.length > 0 ? `start ${namesOf(snapshot, gone)} again` : start,
       causedBy: gone.map(({ peer }) => peer),
       graceMs: startMs,
-    }),
-  ];
+    });
+  });
 }
 
 function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): FoundProblem[] {
@@ -99,19 +112,17 @@ function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): F
 }
 
 function lost(snapshot: NetworkSnapshot): FoundProblem[] {
-  const clients = snapshot.nodes.filter(({ dataClient }) => dataClient?.state === "data-lost");
-  if (clients.length === 0) return [];
-  return [
+  return clientsIn(snapshot, "data-lost").map(([space, clients]) =>
     found({
-      id: "data lost",
+      id: `data lost ${space}`,
       severity: "error",
       subject: network,
-      title: "The data nodes have lost the shared data",
+      title: `The data nodes have lost the shared data${inSpace(snapshot, space)}`,
       evidence: `they hold a new key space instead of the key space that ${namesOf(snapshot, clients)} used`,
       remedy:
         "bring the previous data nodes back, or run mosaik data restore FILE; to continue without the data, restart these clients",
     }),
-  ];
+  );
 }
 
 function full(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): FoundProblem[] {

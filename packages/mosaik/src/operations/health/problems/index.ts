@@ -6,6 +6,7 @@ import type { FoundProblem } from "../problem.ts";
 import { dataProblems } from "./data.ts";
 import { diskProblems } from "./disks.ts";
 import { groupProblems } from "./groups.ts";
+import { moveProblems } from "./moves.ts";
 import { lostReader, nodeFaults, nodesAway } from "./nodes.ts";
 import { streamProblems } from "./streams.ts";
 
@@ -17,6 +18,7 @@ const checks: readonly Check[] = [
   nodeFaults,
   groupProblems,
   dataProblems,
+  moveProblems,
   diskProblems,
   streamProblems,
   nodesAway,

@@ -1,0 +1,56 @@
+import { isMosaikError } from "@mosaik/primitives";
+import type { KeyspaceServices } from "@mosaik/store";
+import { type DuplicateName, findDuplicates } from "@mosaik/store/tools";
+import { hintFor } from "../../error-pages.ts";
+import { type Finding, failed, passed, warning } from "./finding.ts";
+
+/** The most duplicates that get a finding of their own. */
+const shownMax = 20;
+
+/** Checks that no name is in two spaces. A network with one space gets no finding. */
+export async function spaceChecks(
+  { data: { client } }: Pick<KeyspaceServices, "data">,
+  signal: AbortSignal,
+): Promise<Finding[]> {
+  if (client.spaces().length < 2) return [];
+  const { duplicates, failures } = await findDuplicates(client, { signal });
+  const findings = duplicates.slice(0, shownMax).map(findingOf);
+  if (duplicates.length > shownMax) {
+    const text = `${duplicates.length - shownMax} more names are in several spaces`;
+    findings.push(warning("spaces", text, "mend those above, and run this command again"));
+  }
+  for (const [space, error] of failures) {
+    const reason = error instanceof Error ? error.message : String(error);
+    const remedy = isMosaikError(error) ? hintFor(error) : "mosaik data status";
+    findings.push(
+      warning("spaces", `the names in the space ${space} were not checked: ${reason}`, remedy),
+    );
+  }
+  return findings.length > 0 ? findings : [passed("spaces", "no name is in two spaces")];
+}
+
+function findingOf({ sort, name, spaces }: DuplicateName): Finding {
+  const where = `in the spaces ${spaces.join(" and ")}`;
+  const agree = "give it the same `space` in every program";
+  switch (sort) {
+    case "collection":
+      return failed(
+        "spaces",
+        `the collection ${name} exists ${where}, and each client sees only one of them`,
+        `${agree}; then copy what you need from the other one, and drop that`,
+      );
+    case "schedule":
+      return warning(
+        "spaces",
+        `the schedule ${name} exists ${where}, so it may run in each of them`,
+        `${agree}, or give the two different names`,
+      );
+    case "lock":
+    case "election":
+      return warning(
+        "spaces",
+        `the ${sort} ${name} is held ${where}, and its holders do not exclude each other`,
+        `${agree}, or give the two different names`,
+      );
+  }
+}
