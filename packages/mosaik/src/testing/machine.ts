@@ -44,6 +44,9 @@ interface Run {
 const networkServices: readonly string[] = ["discovery", "groups", "diagnostics"];
 const leaseServices: readonly string[] = ["dataNode", ...Object.keys(keyspaceClient())];
 
+/** The key that the programs of a simulated machine share. It protects nothing. */
+const localKey = "c3f1a86d04be957213d8e0ab6f49c572";
+
 /** A simulated machine. Its identity, address and disk outlive the runs of its node. */
 export class Machine {
   readonly init: MachineInit;
@@ -144,7 +147,7 @@ export class Machine {
     const services: ServiceFactories = {
       ...standard,
       // The real key of this machine is in a file, and virtual time would run on while that is read.
-      diagnostics: diagnostics({ localKey: async () => "the key of a simulated machine" }),
+      diagnostics: diagnostics({ localKey: async () => localKey }),
       ...(this.init.hasDisk && {
         groups: groups({ storage: memoryStorage({ disk: this.#disk }) }),
       }),
