@@ -146,6 +146,7 @@ describe("a move", () => {
     await mails.add("after");
     await cluster.advanceUntil(() => runs.length === 4);
     expect(runs).toEqual(["slow 1", "after 1", "delayed 1", "scheduled 1"]);
+    expect(spaces.warnings).toEqual([]);
     const names = [];
     for await (const { name } of node.schedule.list()) names.push(name);
     expect(names).toEqual(["digest"]);

@@ -26,6 +26,8 @@ export class Registration {
   /** The number of the worker in the queue. */
   readonly number: number;
   readonly lease: WorkerLease;
+  /** Whether it ends because its queue is being moved to another space. */
+  isMoving = false;
   readonly #client: KeyspaceClient;
   readonly #queue: CollectionRef;
   readonly #listener: RegistrationListener;
@@ -114,6 +116,9 @@ export class Registration {
     const mail = decodeMail(value);
     switch (mail.kind) {
       case "registered":
+        return;
+      case "moving":
+        this.isMoving = true;
         return;
       case "revoked": {
         const message = "the job was cancelled, replaced or removed";

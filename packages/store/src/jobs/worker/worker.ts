@@ -444,10 +444,12 @@ export class Worker<Value> implements JobWorker {
   }
 
   #leaseEnded(reason: unknown): void {
+    const isMoving = this.#registration?.isMoving;
     this.#registration = undefined;
     const abortedRuns = this.#abortAll(reason);
     // A lease is released only when the worker or its node closes.
     if (isMosaikError(reason, "CLOSED")) return this.#end();
+    if (isMoving && abortedRuns === 0) return this.#changed();
     this.#emit({ kind: "lease-lost", reason });
     this.#init.client.context.log.warn("a worker has lost its lease, and will register again", {
       queue: this.#init.queue.name,

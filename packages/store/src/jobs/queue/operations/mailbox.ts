@@ -69,12 +69,14 @@ type RunNotice = "revoked" | "overdue" | "dismissed" | "touched";
 
 /** An entry of a mailbox. */
 type Mail =
-  | { readonly kind: "registered" }
+  /** `moving` takes the place of `registered` just before a move of the queue ends the registration. */
+  | { readonly kind: "registered" | "moving" }
   | ({ readonly kind: "delivery" } & JobDelivery)
   | { readonly kind: RunNotice; readonly token: number };
 
 const mailLayout: Layout<Mail> = layout.variant("kind", {
   registered: {},
+  moving: {},
   delivery: {
     assignedAt: counterLayout,
     startBy: counterLayout,
@@ -181,4 +183,9 @@ function deliveryKey(worker: number, token: number): Key {
 
 function noticeKey(worker: number, token: number): Key {
   return `${mailboxPrefix(worker)}n${counterKey(token)}`;
+}
+
+/** Tells a worker that its registration is about to end only because its queue is being moved. */
+export function postMoving(table: Table, worker: number): void {
+  table.put(mailboxPrefix(worker), layout.encode(mailLayout, { kind: "moving" }));
 }

@@ -12,6 +12,7 @@ import { failAttempt } from "./attempts.ts";
 import { idInIndex, rankOf, ranks, runningPrefix } from "./job-index.ts";
 import { type JobRecord, withoutRun } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
+import { postMoving } from "./mailbox.ts";
 import type { QueueWrite } from "./queue-write.ts";
 import { type WorkerRecord, workerOfLease } from "./workers.ts";
 
@@ -24,6 +25,7 @@ export function rescueJobs(queue: QueueWrite, lease: EndedLease): void {
     const id = idInIndex(key);
     giveBack(queue, id, queue.indexedJob(id), lease);
   }
+  if (queue.table.isLeaving) postMoving(queue.table, number);
   queue.workers.remove(number, lease.id);
 }
 
