@@ -191,7 +191,8 @@ export class Moves {
 function tieTo(unit: string): string {
   if (!unit.startsWith(reservedPrefix)) return unit;
   const { sort, name } = subjectOfUnit(unit);
-  const stem = /^[^:\d]*:?/.exec(name)?.[0] ?? "";
+  // The stem ends after the first colon or slash, or else before a number that is a word or ends the name.
+  const stem = /^[^:/]*[:/]|^.*?[^a-z\d](?=\d)|^\D*(?=\d+$)/is.exec(name)?.[0] ?? name;
   return sort === "lock" && stem !== name ? unitOf({ sort, name: `${stem}*` }) : unit;
 }
 
