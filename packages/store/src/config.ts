@@ -429,6 +429,8 @@ export const inquiryLimits = {
   /** The subjects in one message. */
   subjects: 128,
 } as const;
+/** How long data nodes tell their clients of a space that has no data nodes any more, in milliseconds: a day. */
+export const missingSpaceMs = 86_400_000;
 /** How often those who wait for a move look whether it is over, in milliseconds. */
 export const movePollMs = 25;
 /** The pauses between the repetitions of a request that a move has held up. */

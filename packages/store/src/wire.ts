@@ -73,6 +73,8 @@ export interface DataNodeStatus {
   /** The id that the key space got when it was first started. Backups keep it. */
   readonly origin: string;
   readonly isDurable: boolean;
+  /** The spaces that this data node has seen lately, and that have no data node in its catalog now. */
+  readonly missingSpaces: readonly string[];
   readonly epoch: number;
   readonly version: number;
   /** Whether every watch that has started on this link has received all its changes up to `version`. */
@@ -171,6 +173,7 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
       leader: layout.optional(layout.text()),
       origin: layout.text(),
       isDurable: layout.flag,
+      missingSpaces: layout.list(layout.text()),
       epoch: version,
       version,
       areWatchesCurrent: layout.flag,

@@ -110,6 +110,25 @@ describe("a changed space", () => {
     expect(await placesIn(home)).toEqual(["orders in default"]);
   });
 
+  test("creates nothing while the former space is silent, and warns once it has left", async () => {
+    const { cluster, node, events, warnings } = await twoSpaces();
+    await node.open(Clicks);
+    const Former = defineMap("clicks", { schema });
+    const deployed = await cluster.addNode();
+    await cluster.advance(1_000);
+    cluster.pause(events);
+    await expect(deployed.open(Former)).rejects.toThrow(
+      'no data node of "events" says whether it exists there',
+    );
+    cluster.resume(events);
+    await events.close();
+    await cluster.advance(1_000);
+    await (await cluster.addNode()).open(Former);
+    expect(warnings).toContainEqual(
+      expect.stringContaining('no data node of "events" could be asked'),
+    );
+  });
+
   test("elects one node, although two releases disagree about the space", async () => {
     const { cluster, node } = await twoSpaces();
     const leaders: string[] = [];
@@ -160,13 +179,15 @@ describe("across spaces", () => {
   });
 });
 
-test("a space that is down delays nothing in another, not even what is new there", async () => {
+test("a space that is down delays nothing in another", async () => {
   const { cluster, node, home } = await twoSpaces();
   const orders = await node.open(Orders);
+  const Mails = defineQueue("mails", { schema, space });
+  await home.open(Mails);
   cluster.crash(home);
   const lost = orders.set("a", "1").catch((error: Error) => error.message);
   const startMs = cluster.now();
-  const mails = await node.open(defineQueue("mails", { schema, space }));
+  const mails = await node.open(Mails);
   mails.work((value) => value);
   expect(await mails.waitFor(await mails.add("hello"))).toBe("hello");
   await (await node.lock("a", { space })).release();

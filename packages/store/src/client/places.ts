@@ -1,7 +1,13 @@
 import type { Discovery } from "@mosaik/discovery";
-import { abortable, Deadline, waitAtMost } from "@mosaik/primitives";
+import { abortable, backoffMs, Deadline, MosaikError, sleep, waitAtMost } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { inquiryLimits, placesMax, requestTimeoutMs, reservedPrefix } from "../config.ts";
+import {
+  inquiryLimits,
+  placesMax,
+  requestTimeoutMs,
+  reservedPrefix,
+  retryBackoff,
+} from "../config.ts";
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
 import type { Placed, Whereabouts } from "../spaces/names.ts";
@@ -106,35 +112,54 @@ export class Places {
 
   /** Asks the other spaces only if the declared one has nothing, so a client that finds its data never meets them. */
   async #find(subject: Subject, declared: string): Promise<string> {
-    const { clock, log } = this.#context;
-    const served = servedSpaces(this.#context, this.#discovery);
-    const others = served.filter((one) => one !== declared);
-    if (others.length === 0 || this.standsIn(declared)) return declared;
+    const { clock, random } = this.#context;
+    if (this.standsIn(declared)) return declared;
+    const client = this.#clientOf(declared);
+    const served = () => servedSpaces(this.#context, this.#discovery);
+    const isAlone = declared === defaultSpace && served().every((one) => one === declared);
+    // Only a data node knows of the spaces that are down.
+    if (isAlone) await client.connected();
+    if (isAlone && client.missingSpaces.length === 0) return declared;
     const askOwn = () =>
-      this.#clientOf(declared)
-        .run(call(catalogCollection, findWhereabouts, subject))
-        .catch(absentIfNotAllowed);
-    const spaceIn = (own: Whereabouts) => ("space" in own ? own.space : declared);
+      client.run(call(catalogCollection, findWhereabouts, subject)).catch(absentIfNotAllowed);
+    const spaceIn = (answer: Whereabouts) => ("space" in answer ? answer.space : declared);
     // What has been moved must be found even if the space that it has left is down, or is no more.
-    const asking = served.includes(declared) ? askOwn() : undefined;
+    let asking = served().includes(declared) ? askOwn() : undefined;
     const patience = asking?.catch(() => {});
     if (patience && (await waitAtMost(clock, inquiryLimits.ownWaitMs, patience))) {
       const own = await asking;
       if (own !== undefined && own.kind !== "absent") return spaceIn(own);
     }
-    const answers = await Promise.all(others.map((space) => this.#inquiryOf(space).ask(subject)));
-    const holder = others.find((_, at) => answers[at]?.kind === "here");
-    if (holder !== undefined) return holder;
-    const own = await (asking ?? askOwn());
-    if (own.kind !== "absent") return spaceIn(own);
-    // Something that was dropped after its move stays where it was moved to.
-    const referral = answers.find((answer) => answer !== undefined && "space" in answer);
-    const silent = others.filter((_, at) => answers[at] === undefined).map((one) => `"${one}"`);
-    if (referral === undefined && silent.length > 0) {
-      const message = `${describeSubject(subject)} is taken to be new in the space "${declared}", but no data node of ${silent.join(", ")} has said whether it exists there; if it does, \`mosaik doctor\` will report both`;
-      log.warn(message, { name: subject.name, space: declared });
+    const endMs = clock.monotonic() + requestTimeoutMs;
+    const others = served().filter((one) => one !== declared);
+    for (let rounds = 1; ; rounds++) {
+      const answers = await Promise.all(others.map((space) => this.#inquiryOf(space).ask(subject)));
+      const holder = others.find((_, at) => answers[at]?.kind === "here");
+      if (holder !== undefined) return holder;
+      asking ??= askOwn();
+      const own = await asking;
+      if (own.kind !== "absent") return spaceIn(own);
+      // Something that was dropped after its move stays where it was moved to.
+      const referral = answers.find((answer) => answer !== undefined && "space" in answer);
+      if (referral !== undefined) return spaceIn(referral);
+      const silent = others.filter((_, at) => answers[at] === undefined);
+      // An election looks new whenever it has no candidate, so it must not depend on the other spaces.
+      if (silent.length === 0 || subject.sort !== "collection") {
+        const missing = [...silent, ...client.missingSpaces].filter((one) => one !== declared);
+        this.#warnIfMissing(subject, declared, missing);
+        return declared;
+      }
+      if (clock.monotonic() >= endMs) throw unknownWhereabouts(subject, declared, silent);
+      await sleep(clock, backoffMs(retryBackoff, rounds, random), this.#context.signal);
     }
-    return spaceIn(referral ?? own);
+  }
+
+  #warnIfMissing(subject: Subject, declared: string, missing: readonly string[]): void {
+    if (missing.length === 0) return;
+    const message =
+      `${describeSubject(subject)} is taken to be new in the space "${declared}", but no data node of ` +
+      `${quoted(missing)} could be asked whether it exists there; if it does, \`mosaik doctor\` will report both`;
+    this.#context.log.warn(message, { name: subject.name, space: declared });
   }
 
   #inquiryOf(space: string): Inquiry {
@@ -205,4 +230,19 @@ export class Places {
 
 function keyOf(ref: Placed): string {
   return unitOf(subjectOf(ref));
+}
+
+function quoted(spaces: readonly string[]): string {
+  return spaces.map((space) => `"${space}"`).join(", ");
+}
+
+function unknownWhereabouts(
+  subject: Subject,
+  declared: string,
+  silent: readonly string[],
+): MosaikError {
+  const message =
+    `${describeSubject(subject)} is not in the space "${declared}", and was not created, because no data node of ` +
+    `${quoted(silent)} says whether it exists there; check that they run, and that this node can reach them`;
+  return new MosaikError("UNAVAILABLE", message, { data: { name: subject.name, spaces: silent } });
 }

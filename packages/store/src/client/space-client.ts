@@ -89,6 +89,8 @@ export class SpaceClient {
   readonly context: ServiceContext;
   readonly leases: Leases;
   readonly reserver: Reserver;
+  /** The spaces that the data node in use has seen lately, and misses now. */
+  missingSpaces: readonly string[] = [];
   readonly #host: SpaceHost;
   readonly #connection: DataNodeConnection;
   readonly #writes: WriteSession;
@@ -173,8 +175,7 @@ export class SpaceClient {
     this.leases = new Leases(context, {
       firstVersion: async () => {
         if (this.#closing !== undefined) throw closedError();
-        if (this.#connection.link === undefined)
-          await this.read(call(catalogCollection, probe, null));
+        if (this.#connection.link === undefined) await this.#probe();
         return this.#firstVersion ?? 0;
       },
       write: (calls) => this.#write(this.#leaseWrites, calls, undefined),
@@ -220,6 +221,15 @@ export class SpaceClient {
   report(): SpaceClientReport {
     const dataNode = this.#connection.attachedLink?.peer;
     return { space: this.space, ...this.#state(), ...(dataNode && { dataNode }) };
+  }
+
+  /** Resolves once a data node has sent its status. @throws as a read does. */
+  async connected(): Promise<void> {
+    if (this.#known === undefined) await this.#probe();
+  }
+
+  #probe(): Promise<unknown> {
+    return this.read(call(catalogCollection, probe, null));
   }
 
   /** The error for a request that no data node has carried out: the cause, and the remedy. */
@@ -479,6 +489,7 @@ export class SpaceClient {
     const monotonicMs = this.context.clock.monotonic();
     const latest = isSameEpoch ? Math.max(version, before.version) : version;
     this.#known = { origin, isDurable, epoch, version: latest, now, wallMs, monotonicMs };
+    this.missingSpaces = status.missingSpaces;
     this.#firstVersion ??= version;
     this.#nextOrigin = undefined;
     // The former data nodes are back, or a backup of their key space was restored.

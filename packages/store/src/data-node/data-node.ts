@@ -47,6 +47,7 @@ import { LeaderDuties } from "./leader-duties.ts";
 import { LeaseAudits } from "./lease-audits.ts";
 import { LeaseTimers } from "./lease-timers.ts";
 import type { KeyspaceGroup, KeyspaceMember } from "./member.ts";
+import { MissingSpaces } from "./missing-spaces.ts";
 import { OtherKeyspaces } from "./other-keyspaces.ts";
 import { whyFailed, whyOffline } from "./outages.ts";
 import { PeerLoads } from "./peer-loads.ts";
@@ -195,6 +196,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   readonly #name: string;
   readonly #discovery: Discovery;
   readonly #others: OtherKeyspaces;
+  readonly #missing: MissingSpaces;
   readonly #duties: LeaderDuties;
   readonly #crashes: CrashedHolders;
   readonly #quota: QuotaKeeper;
@@ -255,7 +257,9 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     });
     const reporter = new Reporter(context, this);
     reporters.add(reporter);
+    this.#missing = new MissingSpaces(context, discovery);
     this.#resources = [
+      this.#missing,
       { [Symbol.dispose]: () => void readers.delete(space) },
       { [Symbol.dispose]: () => void reporters.delete(reporter) },
       this.#crashes,
@@ -315,6 +319,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
       hasFailed: whyFailed(this.group.overview.value, this.#name) !== undefined,
       leader: leader === undefined ? undefined : peerOf(leader),
       isDurable: this.isDurable,
+      missingSpaces: this.#missing.list(),
       origin,
       epoch,
       version,
