@@ -128,7 +128,10 @@ export class Simulation {
     const known = this.conditions.dataNodes > 0 ? this.dataNodes : this.machines;
     const seeds = this.conditions.seedsPointOneWay ? known.slice(0, 1) : known;
     const others = seeds.filter((other) => other !== machine && other.isListening);
-    return others.slice(0, 3).map(({ address }) => address);
+    // The seeds are spread over the spaces, or a node could not join while the first space is down.
+    const rankOf = (one: Machine) => others.filter(({ space }) => space === one.space).indexOf(one);
+    const spread = others.toSorted((a, b) => rankOf(a) - rankOf(b));
+    return spread.slice(0, 3).map(({ address }) => address);
   }
 
   /** Makes the whole network worse until the result is disposed of. Several such changes may overlap. */
