@@ -42,7 +42,7 @@ const stormMs = 15_000;
  * repeat the move or call it off. In seeds that divide by four, nothing interrupts them. List this workload first, so that
  * no move is left when the others settle.
  */
-export function movers(spaceCount = 3): Workload<Plan> {
+export function movers({ spaceCount = 3, hasRestores = false } = {}): Workload<Plan> {
   const spaces = Array.from({ length: spaceCount }, (_, at) => (at ? `space-${at}` : "default"));
   return {
     name: "movers",
@@ -57,6 +57,8 @@ export function movers(spaceCount = 3): Workload<Plan> {
           }),
     }),
     conditions: () => ({ spaces, stormMs }),
+    // Restoring one space alone takes back its half of a move.
+    excludedFaults: hasRestores ? [] : ["restore", "recover"],
     plantedBugs: [],
     create: (sim, plan, dice) => new Moves(sim, plan, dice),
   };
@@ -112,8 +114,7 @@ class Moves implements WorkloadRun {
   async settle(): Promise<void> {
     const sim = this.#sim;
     if (!(await this.#endMoves())) sim.violation("a move has begun although no mover was at work");
-    // Restoring one space alone takes back its half of a move.
-    if (sim.restores.length > 0) return;
+    if (!sim.areSetsIntact) return;
     const places: { name: string; space: string }[] = [];
     for (const space of sim.conditions.spaces) {
       for await (const page of catalogPages(this.#lastProcess.node.data.client, { space }))
@@ -182,7 +183,7 @@ class Moves implements WorkloadRun {
       rival !== undefined && dice.chance(0.5) ? rival.to : dice.pick(sim.conditions.spaces);
     const { from, objections } = await planMove(node.data.client, { ...set, to });
     if (from === to) return;
-    if (objections.length > 0 && sim.restores.length === 0)
+    if (objections.length > 0 && sim.areSetsIntact)
       sim.violation(`the move of a whole set meets objections: ${objections.join(" ")}`);
     const period = sim.nemesis.noteMove();
     this.#periods.push(period);

@@ -50,8 +50,8 @@ const solitary: readonly Workload[] = [
 export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ...[...sociable, ...solitary].map((workload) => [workload.name, [workload]] as const),
   ["all", sociable],
-  ["moves", [movers(), moves]],
-  ["many-spaces", [movers(30), moves]],
+  ["moves", [movers({ hasRestores: true }), moves]],
+  ["many-spaces", [movers({ spaceCount: 30 }), moves]],
   ["all-moved", [movers(), ...sociable]],
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
   ...[data, queue, workflows, events, webStores].map(

@@ -120,6 +120,9 @@ export class Places {
     // Only a data node knows of the spaces that are down.
     if (isAlone) await client.connected();
     if (isAlone && client.missingSpaces.length === 0) return declared;
+    PLANTED: if (globalThis.plantedBug === "trusts-definition") return declared;
+    PLANTED: if (globalThis.plantedBug === "asks-every-space")
+      await Promise.all(served().map((space) => this.#inquiryOf(space).ask(subject)));
     const askOwn = () =>
       client.run(call(catalogCollection, findWhereabouts, subject)).catch(absentIfNotAllowed);
     const spaceIn = (answer: Whereabouts) => ("space" in answer ? answer.space : declared);

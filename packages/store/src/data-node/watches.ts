@@ -177,6 +177,8 @@ export class Watches {
     // A watch that has seen all changes before the freeze goes on at the target without a gap.
     if (refusal === undefined && watch.cursor >= frozenAt)
       watch.cursor = Math.max(watch.cursor, movedAt);
+    PLANTED: if (globalThis.plantedBug === "gap-of-move-hidden" && refusal === undefined)
+      watch.cursor = Math.max(watch.cursor, movedAt);
     const { cursor } = watch;
     const { log } = this.#machine.store;
     let { prefix } = watch;

@@ -486,6 +486,14 @@ export class KeyspaceMachine
       return { outcomes: this.#applyOwnWrites(splitParts(frame.writes)) };
     if (verdict === "gap") return "refused";
     if (verdict === "stale") return "forgotten";
+    PLANTED: if (globalThis.plantedBug === "repeated-write-referred" && verdict === "duplicate") {
+      // Nothing is applied, unless the writes are outside the set or the move has been called off.
+      const context = () => this.#context(peer, true, { limits, placedAfter: frame.placedAfter });
+      const runAgain = (writer: ByteWriter): void => {
+        for (const write of splitParts(frame.writes)) this.#applyWrite(write, context(), writer);
+      };
+      if (this.moves.past.changedAt > sentAfterPosition) return { outcomes: writeBytes(runAgain) };
+    }
     if (verdict === "duplicate") return { outcomes: this.#answerAgain(session, frame) };
     const writes = new ByteReader(frame.writes);
     const origin = { limits, placedAfter: frame.placedAfter };

@@ -29,8 +29,12 @@ let recording: FinalLog | undefined;
 const { apply } = KeyspaceMachine.prototype;
 KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entry) {
   const { version, epoch } = this.head;
+  // The changes to a copy that is arriving in a space, or that is left there, are not the application's.
+  const isCopy = this.moves.isHidden(Book.name);
   const result = apply.call(this, command, entry);
-  recording?.add(this, version, epoch !== this.head.epoch);
+  if (isCopy) return result;
+  // Every space begins empty, with an epoch of its own.
+  recording?.add(this, version, epoch !== 0 && epoch !== this.head.epoch);
   if ("wallMs" in command) recording?.addScheduledJobs(this, version, command.wallMs);
   recording?.checkSyncs(this, version);
   return result;
@@ -74,7 +78,7 @@ const structures: readonly Format[] = [
  */
 export class FinalLog implements Disposable {
   readonly violations: string[] = [];
-  /** For each version, when a data node first reached it. */
+  /** For each version, when a data node first reached it while it could add the jobs of a schedule. */
   readonly reachedAt: Map<number, number> = new Map();
   /** When a data node last added a job to {@link Syncs}. */
   syncedAt = 0;
@@ -107,7 +111,9 @@ export class FinalLog implements Disposable {
   add(machine: KeyspaceMachine, after: number, isNewEpoch: boolean): void {
     const at = this.#now();
     const { version } = machine.head;
-    if (!this.reachedAt.has(version)) this.reachedAt.set(version, at);
+    const servesTicks =
+      machine.store.catalog.peek(Ticks.name) !== undefined && !machine.moves.isStill(Ticks.name);
+    if (servesTicks && !this.reachedAt.has(version)) this.reachedAt.set(version, at);
     for (const [formats, steps] of [
       [maps, this.#mapSteps],
       [structures, this.#structureSteps],

@@ -259,6 +259,8 @@ class Mover {
     for (;;) {
       const { point } = await this.#source.read(check, this.#wait);
       const leases = await this.#leases(move);
+      PLANTED: if (globalThis.plantedBug === "holders-ignored")
+        leases.splice(0, leases.length, ...leases.filter(({ subject }) => subject.sort !== "lock"));
       this.#report({ step: "finishing-locks", waitingFor: leases.length });
       if (
         leases.length === 0 &&
@@ -350,6 +352,7 @@ class Mover {
           owner,
           after,
         });
+        PLANTED: if (globalThis.plantedBug === "schedules-left-behind") break;
         for (const schedule of page.schedules)
           await write(call(movesCollection, writeScheduleCopy, { id, schedule }));
         after = page.last;

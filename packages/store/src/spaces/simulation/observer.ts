@@ -125,6 +125,6 @@ export class Observer {
   }
 
   #violation(text: string): void {
-    if (this.#sim.restores.length === 0) this.#sim.violation(`in ${this.#tenant.name}, ${text}`);
+    if (this.#sim.areSetsIntact) this.#sim.violation(`in ${this.#tenant.name}, ${text}`);
   }
 }

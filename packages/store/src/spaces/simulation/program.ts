@@ -1,4 +1,4 @@
-import { isMosaikError, sleep } from "@mosaik/primitives";
+import { isMosaikError, type LogFacts, sleep } from "@mosaik/primitives";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import type { RegisterInput } from "@mosaik/testing";
 import type { Journal } from "../../simulation/journal.ts";
@@ -47,6 +47,13 @@ export class Application implements Program {
     };
     for (const role of played) void this.#repeat(steps[role]);
     void this.#work();
+  }
+
+  /** A definition with the wrong space may open an empty collection, but never in silence. */
+  logged(message: string, facts: LogFacts | undefined): void {
+    const name = String(facts?.["name"]);
+    if (message.includes("is taken to be new") && this.#tenant.set.collections.includes(name))
+      this.#stage.sim.doubles.push(name);
   }
 
   ended(isCrash: boolean): void {
@@ -242,8 +249,7 @@ export class Application implements Program {
 
   #violation(text: string): void {
     const { sim } = this.#stage;
-    // A restore of one space takes back its half of a move, after which nothing is promised of the set.
-    if (sim.restores.length === 0) sim.violation(`${this.#process.machine.name} ${text}`);
+    if (sim.areSetsIntact) sim.violation(`${this.#process.machine.name} ${text}`);
   }
 
   get #name(): string {

@@ -115,7 +115,7 @@ class Story implements WorkloadRun {
   async settle(): Promise<void> {
     const { sim, pending } = this.#stage;
     await sim.expect("all calls have returned", () => pending.size === 0);
-    if (sim.restores.length > 0) return;
+    if (!sim.areSetsIntact) return;
     const calmAt = sim.now;
     for (const [tenant, observer] of this.#tenants) {
       await sim.expect(`the schedule of ${tenant.name} goes on`, () =>
@@ -132,8 +132,8 @@ class Story implements WorkloadRun {
   *check(): Generator<string> {
     const { sim, journal, errors } = this.#stage;
     for (const code of errors) sim.count(code);
-    // A restore of one space takes acknowledged writes back, and its half of a move too.
-    if (sim.restores.length > 0) return;
+    sim.count("doubles", sim.doubles.length);
+    if (!sim.areSetsIntact) return;
     for (const { processes, number } of this.#applications) {
       for (const pause of processes.flatMap(({ pauses }) => pauses))
         journal.pauses.push({ ...pause, process: number });
@@ -202,7 +202,7 @@ class Story implements WorkloadRun {
     const dice = this.#dice;
     if (!sim.isStormy || step === "switching" || !dice.chance(0.2)) return;
     const ms = dice.pick([300, 1_500, 4_000, 11_000]);
-    const victim = dice.pick(this.#applications);
+    const victim = dice.pick([...this.#applications, this.#observer]);
     void sim.inflict(dice.pick(["deafen", "deafen", "mute"]), { victim, ms });
     if (dice.chance(0.4)) {
       void sim.sleep(dice.between(100, ms)).then(async () => {
