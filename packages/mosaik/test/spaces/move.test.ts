@@ -306,6 +306,24 @@ describe("a move refuses", () => {
     expect(await parents.waitFor(id)).toBe("sent");
   });
 
+  test("nothing because one process works on two queues, even after a job was lost", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const doomed = await cluster.addNode();
+    (await doomed.open(Mails)).work(() => new Promise(() => {}));
+    const mails = await node.open(Mails);
+    const job = await mails.add("a");
+    (await node.open(defineQueue("reports", { schema }))).work(() => {});
+    await cluster.advance(1_000);
+    cluster.crash(doomed);
+    await cluster.advance(60_000);
+    // The queue looks at the other workers of this process before it gives it the lost job.
+    mails.work(() => "sent");
+    expect(await mails.waitFor(job)).toBe("sent");
+    const plan = await planMove(node.data.client, { to, collections: ["mails"] });
+    expect(plan.objections).toEqual([]);
+  });
+
   test("a name that nothing has", async () => {
     await expect(move(await twoSpaces(), { to, collections: ["ordres"] })).rejects.toMatchObject({
       code: "NOT_FOUND",

@@ -44,7 +44,7 @@ export class Detour {
 
   /** Whether a write must not overtake those that wait here. */
   holdsUp(write: RoutedWrite): boolean {
-PLANTED: if (globalThis.plantedBug === "overtakes-detour") return false;
+    PLANTED: if (globalThis.plantedBug === "overtakes-detour") return false;
     return (
       this.#subjects.size > 0 && subjectsOf(write).some((one) => this.#subjects.has(unitOf(one)))
     );

@@ -132,8 +132,12 @@ export interface WriteContext extends ReadContext {
   isBudgetLow(): boolean;
   /** Returns a number that is higher than every version and token so far. */
   nextToken(): number;
-  /** The table of another collection. */
-  table(collection: CollectionRef): Table;
+  /**
+   * The table of another collection.
+   *
+   * @param use - `glance` if the write only reads it, and would also work without it. A move may then part the two.
+   */
+  table(collection: CollectionRef, use?: "glance"): Table;
   /** Adds a collection to the catalog, if it is not there yet. Storing an entry does that too. */
   create(collection: CollectionRef): void;
   /** Removes a collection with its entries, so that its name is free again. */

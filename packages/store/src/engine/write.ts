@@ -140,11 +140,11 @@ export class Write implements WriteContext, WithMoves {
     return ++this.#target.head.version;
   }
 
-  table(ref: CollectionRef): Table {
+  table(ref: CollectionRef, use?: "glance"): Table {
     const { store, registry, moves } = this.#target;
     const { name } = ref;
     // This also refuses a collection that cannot exist.
-    if (registry.kindOf(ref).ownCollections === undefined)
+    if (registry.kindOf(ref).ownCollections === undefined && use !== "glance")
       this.checkPlace({ sort: "collection", name });
     return new WritableTable(store, ref, this.version, this.now, moves.phaseOf(name) !== undefined);
   }

@@ -206,7 +206,9 @@ export function* checkScheduledJobs(
     const previous = jobs[place - 1];
     const scheduledMs = epochMs + (journal.scheduledAt ?? job.at) + timeToleranceMs;
     let due: number;
-    if (previous?.epoch === job.epoch) due = timeOf(previous) + tickEveryMs;
+    // Without a restore, another epoch is that of another space, to which the schedule has been moved.
+    const goesOn = previous?.epoch === job.epoch || journal.restores.length === 0;
+    if (previous !== undefined && goesOn) due = timeOf(previous) + tickEveryMs;
     // A restore takes the schedule back to its state in the backup, so a time may be added again.
     else if (journal.restores.some(({ from }) => from <= job.at)) continue;
     // The first time is at the latest the one after the first acknowledged call.

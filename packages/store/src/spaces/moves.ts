@@ -124,7 +124,13 @@ export class Moves {
       phase === "arriving" ||
       (phase === "frozen" && use !== "read") ||
       (phase === "finishing-locks" && use === "lease");
-PLANTED: if (globalThis.plantedBug === "whole-space-frozen" && move?.phase === "frozen" && use === "write" && !subject.name.startsWith(reservedPrefix)) return movingError(subject);
+    PLANTED: if (
+      globalThis.plantedBug === "whole-space-frozen" &&
+      move?.phase === "frozen" &&
+      use === "write" &&
+      !subject.name.startsWith(reservedPrefix)
+    )
+      return movingError(subject);
     if (isHeldUp) return movingError(subject);
     const { movedTo, thawedAt } = this.placeOf(subject);
     if (movedTo !== undefined) return movingError(subject, movedTo);

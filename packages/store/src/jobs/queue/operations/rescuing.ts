@@ -128,7 +128,7 @@ function workersOnNodeOf(queue: QueueWrite, number: number): WorkerRecord[] {
   )) {
     const { collection } = readLease(entry);
     if (collection.kind !== "queue" || !context.has(collection)) continue;
-    const table = context.table(collection);
+    const table = context.table(collection, "glance");
     const other = workerOfLease(table, lease);
     if (other === undefined) continue;
     const worker = queue.workers.find(other, table);

@@ -1,0 +1,25 @@
+import { movers, simulate } from "@mosaik/simulator";
+import { expect, inject, test } from "vitest";
+import { isolation } from "./isolation.ts";
+import { moves } from "./workload.ts";
+
+// More seeds: pnpm sim moves --seeds 200. Seed 4 has no faults.
+test.each([22, 4, 25, 26, 27, 29].slice(0, inject("casesMax")))(
+  "moves keep their promises in seed %i",
+  async (seed) => {
+    const outcome = await simulate([movers({ hasRestores: true }), moves], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    expect(outcome.counts["moves"]).toBeGreaterThan(0);
+    expect(outcome.counts["writes"]).toBeGreaterThan(0);
+  },
+);
+
+// These seeds have one kind of trouble each.
+test.each([1, 4, 2, 3, 5, 6].slice(0, inject("casesMax")))(
+  "a space in trouble does not delay another in seed %i",
+  async (seed) => {
+    const outcome = await simulate([isolation], seed);
+    expect(outcome).toMatchObject({ violations: [], errors: [] });
+    expect(outcome.counts["healthyCalls"]).toBeGreaterThan(100);
+  },
+);
