@@ -209,10 +209,10 @@ export function parseTypedValue(text: string): unknown {
 }
 
 function collectionOf(opened: Opened) {
-  const { name, kind, codec, client } = opened;
+  const { name, kind, codec, space, client } = opened;
   if (opened.kind === "queue" || opened.kind === "event-log" || opened.kind === "consumer-group")
     throw wrongKind(opened, "a collection with entries");
-  return { ...opened, table: new RemoteTable(client, { name, kind, codec }) };
+  return { ...opened, table: new RemoteTable(client, { name, kind, codec, space }) };
 }
 
 function isSingle({ kind }: Opened): boolean {
