@@ -14,6 +14,7 @@ import { compareKeys } from "../engine/table.ts";
 import { about, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import { version } from "../version.ts";
 import { KeyspaceClient, type WaitOptions } from "./client.ts";
+import { searchSpaces } from "./search-spaces.ts";
 
 /**
  * The type of `node.data`, which manages the shared data of a network as a whole. To use a
@@ -99,11 +100,12 @@ export function keyspace(): ServiceFactory<Keyspace, { discovery: Discovery }> {
               `"${name}" belongs to mosaik itself, and cannot be dropped`,
             );
           }
-          await client.locate({ name }, options);
-          const catalog = about(catalogCollection, { name });
+          const space = await searchSpaces(client, name, options);
+          if (space === undefined) return false;
+          const catalog = about(catalogCollection, { name, space });
           const collection = await client.run(call(catalog, lookUpCollection, name), options);
           if (collection !== undefined)
-            await client.run(call(collection, dropCollection, null), options);
+            await client.run(call({ ...collection, space }, dropCollection, null), options);
           return collection !== undefined;
         },
         acceptDataLoss: () => client.acceptDataLoss(),
