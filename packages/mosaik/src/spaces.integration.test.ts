@@ -133,3 +133,20 @@ test("space is refused on a node that keeps no data", async () => {
     '"space" has no effect on a node that keeps no data',
   );
 });
+
+test("a node with a partial catalog does not create what another space has", async () => {
+  const home = await start("a", { founders: 1 });
+  const seeds = [home.invite()];
+  // A node with the full catalog would be known to all others as a spare source.
+  await write(await start("b", { space: "events", founders: 1, seeds, catalog: "partial" }));
+  const partial = await createNode({
+    network: "shop",
+    seeds,
+    catalog: "partial",
+    log: silentLogger,
+  });
+  started.push(partial);
+  await expect.poll(() => partial.discovery.joined.value, patiently).toBe(true);
+  const Changed = defineMap("clicks", { schema: z.number() });
+  expect(await (await partial.open(Changed)).get("home")).toBe(7);
+});

@@ -423,7 +423,7 @@ export const placesMax = 10_000;
 export const inquiryLimits = {
   /** How long the space that the definition names may be silent before the others are asked too, in milliseconds. */
   ownWaitMs: 1_000,
-  /** How long each of the others may take, and how long if it did not answer the last time. */
+  /** How long each of the others may take, and how long soon after it has not answered. */
   waitMs: 3_000,
   silentWaitMs: 250,
   /** The subjects in one message. */

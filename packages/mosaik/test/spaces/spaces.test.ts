@@ -1,3 +1,4 @@
+import { openByName, readEntries } from "@mosaik/store/tools";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import {
@@ -10,7 +11,7 @@ import {
   defineQueue,
   defineSet,
 } from "../../src/index.ts";
-import { createTestNode } from "../../src/testing.ts";
+import { createTestCluster, createTestNode } from "../../src/testing.ts";
 import { placesIn, twoSpaces } from "./cluster.ts";
 
 const schema = z.string();
@@ -71,6 +72,33 @@ describe("the option space", () => {
     await expect(crossing).rejects.toMatchObject({ code: "REJECTED", detail: "across-spaces" });
     expect(await (await node.open(Clicks)).get("a")).toBe("1");
   });
+
+  test("works if it is first used while the data node that stands in is away", async () => {
+    const cluster = await createTestCluster({ dataNodes: 1 });
+    onTestFinished(() => cluster.close());
+    const [home, node] = [await cluster.leader(), await cluster.addNode()];
+    await node.open(Orders);
+    await home.close();
+    await cluster.advance(1_000);
+    const opening = node.open(Clicks);
+    await cluster.restart(home);
+    expect(await (await opening).size()).toBe(0);
+  });
+
+  test("can change after a drop", async () => {
+    const { cluster, node } = await twoSpaces();
+    await (await cluster.addNode()).open(Clicks);
+    await node.data.drop("clicks");
+    await node.open(defineMap("clicks", { schema }));
+    expect(await placesIn(node)).toEqual(["clicks in default"]);
+  });
+
+  test("is known to the tools that read entries", async () => {
+    const { node } = await twoSpaces();
+    await (await node.open(Clicks)).set("a", "1");
+    const { entries } = await readEntries(await openByName(node.data, "clicks"));
+    expect(entries).toHaveLength(1);
+  });
 });
 
 describe("a changed space", () => {
@@ -84,6 +112,33 @@ describe("a changed space", () => {
     await (await cluster.addNode()).transaction((tx) => tx.open(Changed).set("b", "2"));
     expect(await (await node.open(Orders)).get("b")).toBe("2");
     expect(await placesIn(node)).toEqual(["orders in default"]);
+  });
+
+  test("is not misled by a data node that is behind, and answers first", async () => {
+    const { cluster, node, home } = await twoSpaces();
+    const second = await cluster.addNode({ space: "default" });
+    await cluster.addNode({ space: "default" });
+    await cluster.advance(30_000);
+    const deployed = await cluster.addNode();
+    await node.data.client.locate(Orders);
+    cluster.partition([home, second, node]);
+    await (await node.open(Orders)).set("a", "1");
+    const opening = deployed.open(Changed);
+    await cluster.advance(500);
+    cluster.heal();
+    expect(await (await opening).get("a")).toBe("1");
+  });
+
+  test("finds the data from a data node that is still joining", async () => {
+    const { cluster, node, events } = await twoSpaces();
+    await (await node.open(Orders)).set("a", "1");
+    cluster.crash(events);
+    cluster.partition([events]);
+    await cluster.restart(events);
+    const opening = events.open(Changed);
+    await cluster.advance(1_500);
+    cluster.heal();
+    expect(await (await opening).get("a")).toBe("1");
   });
 
   test("finds each of a thousand collections that are opened at once", async () => {

@@ -17,9 +17,10 @@ interface Question {
 }
 
 /**
- * Asks a space that the client may never use whether it has a subject. Any of its data nodes answers from its own state,
- * so a space without a majority delays nobody. An answer that is a little old does no harm, because a space that no
- * longer has the subject refers every request for it.
+ * Asks a space that the client may never use whether it has a subject. Each of its data nodes answers from its own state,
+ * so a space without a majority can still answer. An old "here" does no harm, because a space that no longer has the
+ * subject refers every request for it. An old "absent" would create a second collection, so it counts only once most of
+ * the data nodes have answered, or the others cannot be reached.
  */
 export class Inquiry {
   readonly #context: ServiceContext;
@@ -27,7 +28,8 @@ export class Inquiry {
   readonly #space: string;
   readonly #waiting: Question[] = [];
   #isAsking = false;
-  #wasSilent = false;
+  /** After a silence, questions wait only briefly. That has an end, or a distant space would never be heard again. */
+  #hurriesUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ServiceContext, discovery: Discovery, space: string) {
     this.#context = context;
@@ -47,25 +49,34 @@ export class Inquiry {
     this.#isAsking = true;
     while (this.#waiting.length > 0) {
       const questions = this.#waiting.splice(0, inquiryLimits.subjects);
-      const answers = await this.#askAnyone(questions.map(({ subject }) => subject));
-      this.#wasSilent = answers === undefined;
-      for (const [at, { resolve }] of questions.entries()) resolve(answers?.[at]);
+      const answers = await this.#askPeers(questions.map(({ subject }) => subject));
+      for (const [at, { resolve }] of questions.entries()) resolve(answers[at]);
     }
     this.#isAsking = false;
   }
 
-  async #askAnyone(subjects: readonly Subject[]): Promise<Whereabouts[] | undefined> {
+  /** Returns no answers if no data node has answered in time. */
+  async #askPeers(subjects: readonly Subject[]): Promise<readonly Whereabouts[]> {
     const { clock, signal: closed } = this.#context;
     const peers = dataNodesOffering(this.#context, this.#discovery, spaceOffer(this.#space));
     const done = new AbortController();
     using _closing = onAbort(closed, (reason) => done.abort(reason));
-    const asking = Promise.any(
-      peers.map((peer) => this.#askOne(peer, subjects, done.signal)),
-    ).catch(() => undefined);
+    const enough = Promise.withResolvers<void>();
+    let known: readonly Whereabouts[] = [];
+    let answered = 0;
+    const asking = peers.map(async (peer) => {
+      const answers = await this.#askOne(peer, subjects, done.signal);
+      known = answers.map((answer, at) => (isAbsent(answer) ? (known[at] ?? answer) : answer));
+      if (++answered > peers.length / 2 || !known.some(isAbsent)) enough.resolve();
+    });
+    void Promise.allSettled(asking).then(() => enough.resolve());
     const { waitMs, silentWaitMs } = inquiryLimits;
-    const hasEnded = await waitAtMost(clock, this.#wasSilent ? silentWaitMs : waitMs, asking);
+    const isHurried = clock.monotonic() < this.#hurriesUntilMs;
+    const hasEnded = await waitAtMost(clock, isHurried ? silentWaitMs : waitMs, enough.promise);
+    if (hasEnded) this.#hurriesUntilMs = Number.NEGATIVE_INFINITY;
+    else if (!isHurried) this.#hurriesUntilMs = clock.monotonic() + waitMs;
     done.abort();
-    return hasEnded ? asking : undefined;
+    return known;
   }
 
   async #askOne(
@@ -92,6 +103,10 @@ export class Inquiry {
       }
     });
   }
+}
+
+function isAbsent({ kind }: Whereabouts): boolean {
+  return kind === "absent";
 }
 
 /** A node that has no grant for a name could not create it either, and its next request will say so. */

@@ -185,8 +185,15 @@ export class Places {
   #knowsNetwork(): boolean {
     this.#hasSeenNetwork ||=
       this.#isOffered(everySpaceOffer) ||
-      (this.#discovery.joined.value && this.#isOffered(dataNodeOffer));
+      (!this.#isAsking(dataNodeOffer) &&
+        this.#discovery.joined.value &&
+        this.#isOffered(dataNodeOffer));
     return this.#hasSeenNetwork;
+  }
+
+  /** Whether a partial catalog may still lack some of the nodes that make an offer. */
+  #isAsking({ kind, id }: Offer): boolean {
+    return this.#discovery.isAsking(kind, id);
   }
 
   /** Waits until the catalog shows whether a space has data nodes of its own. @throws `UNAVAILABLE` */
@@ -194,27 +201,31 @@ export class Places {
     const { clock, signal } = this.#context;
     const reason = () => this.#clientOf(defaultSpace).explain();
     using deadline = new Deadline(clock, requestTimeoutMs, { signal, reason });
-    const isAsking = ({ kind, id }: Offer) => this.#discovery.isAsking(kind, id);
     const offers = [spaceOffer(space), everySpaceOffer];
+    // While there is no data node at all, the one that comes back may be one that stands in.
+    const isUnserved = () =>
+      this.#knowsNetwork() &&
+      this.#isOffered(dataNodeOffer) &&
+      !offers.some((one) => this.#isAsking(one));
     await this.#until(
-      () =>
-        offers.some((one) => this.#isOffered(one)) ||
-        (this.#knowsNetwork() && !offers.some(isAsking)),
+      () => offers.some((one) => this.#isOffered(one)) || isUnserved(),
       deadline.signal,
     );
     this.#reached.add(space);
   }
 
-  /** Waits for the catalog, or else for the space itself: a network of one node has nobody to join. */
+  /** Waits for the catalog, or else for the space itself: a data node whose seeds are down can still serve. */
   async meetNetwork(space: string): Promise<void> {
     if (this.#knowsNetwork()) return;
     const done = new AbortController();
     const { signal } = done;
     try {
-      await Promise.race([
-        this.#until(() => this.#knowsNetwork(), signal),
-        this.#clientOf(space).read(call(catalogCollection, probe, null), { signal }),
-      ]);
+      const knowing = this.#until(() => this.#knowsNetwork(), signal);
+      const probing = this.#clientOf(space).read(call(catalogCollection, probe, null), { signal });
+      await Promise.race([knowing, probing]);
+      // A space in this very process answers before the catalog has arrived.
+      if (this.#discovery.isJoining || this.#isAsking(dataNodeOffer))
+        await waitAtMost(this.#context.clock, inquiryLimits.waitMs, knowing);
       this.#hasSeenNetwork = true;
     } finally {
       done.abort();
