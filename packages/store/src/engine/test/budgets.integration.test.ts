@@ -200,6 +200,10 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
       return page.map((key) =>
         call({ ...of("queue"), name: `subject${nameOf(key)}` }, createCollection, null),
       );
+    case "move":
+      return page.map((key) =>
+        call({ ...of("queue"), name: `subject#${nameOf(key)}` }, createCollection, null),
+      );
     case "tools":
       return fill(locksCollection, page); // It has no entries of its own, and its longest read lists the locks.
     case "schedule":
