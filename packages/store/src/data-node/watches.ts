@@ -172,24 +172,24 @@ export class Watches {
     const { link, id } = watch;
     const { moves } = this.#machine;
     const subject = subjectOf(watch.collection);
-    const { movedTo, frozenAt, movedAt } = moves.placeOf(subject);
+    const { arrival, departure } = moves.placeOf(subject);
     const refusal = moves.refusal(subject, "read");
     // A watch that has seen all changes before the freeze goes on at the target without a gap.
-    if (refusal === undefined && watch.cursor >= frozenAt)
-      watch.cursor = Math.max(watch.cursor, movedAt);
+    if (watch.cursor >= arrival.frozenAt) watch.cursor = Math.max(watch.cursor, arrival.movedAt);
     PLANTED: if (globalThis.plantedBug === "gap-of-move-hidden" && refusal === undefined)
       watch.cursor = Math.max(watch.cursor, movedAt);
     const { cursor } = watch;
     const { log } = this.#machine.store;
     let { prefix } = watch;
     PLANTED: if (globalThis.plantedBug === "catch-up-unfiltered") prefix = "";
-    const isCovered = log.covers(cursor) && cursor <= this.#sentVersion;
+    const isCovered =
+      cursor >= arrival.movedAt && log.covers(cursor) && cursor <= this.#sentVersion;
     if (refusal !== undefined) {
-      if (isCovered && movedTo !== undefined && cursor < movedAt)
-        this.#sendLastChanges(watch, Math.max(cursor, frozenAt));
+      if (isCovered && departure !== undefined && cursor < departure.movedAt)
+        this.#sendLastChanges(watch, Math.max(cursor, departure.frozenAt));
       return watch.refused(watch, refusal);
     }
-    if (!isCovered || cursor < movedAt) this.#resync(watch);
+    if (!isCovered) this.#resync(watch);
     else {
       for (const { isWhole, ...part } of inMessages(
         changesFor(watch, log.after(cursor, watch.collection.name, prefix)),
@@ -221,8 +221,8 @@ export class Watches {
     const { moves } = this.#machine;
     for (const watch of [...this.#watchesInFeeds()]) {
       const { collection } = watch;
-      if (moves.placeOf(subjectOf(collection)).movedAt <= from && !moves.isHidden(collection.name))
-        continue;
+      const { arrival, departure } = moves.placeOf(subjectOf(collection));
+      if ((departure ?? arrival).movedAt <= from && !moves.isHidden(collection.name)) continue;
       this.remove(watch);
       watch.cursor = from;
       watch.fellBehind(watch);

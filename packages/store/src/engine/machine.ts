@@ -271,7 +271,7 @@ export class KeyspaceMachine
       const checkPlace = (subject: Subject): void => {
         const refusal = moves.refusal(subject, "read");
         if (refusal !== undefined) throw refusal;
-        if (point.version < moves.placeOf(subject).movedAt) throw outdated();
+        if (point.version < moves.placeOf(subject).arrival.movedAt) throw outdated();
       };
       const table = (ref: CollectionRef): TableView => {
         if (!ref.name.startsWith(reservedPrefix))
@@ -585,10 +585,10 @@ export class KeyspaceMachine
     } finally {
       budget.isEnforced = false;
     }
+    // A write that has advanced a move cannot be undone, and says nothing about how the application uses its data.
+    const isOfApplication = isOfClient && this.moves.past.changedAt < context.version;
     const inTheWay =
-      this.reservations.isEmpty || !isOfClient || context.isOfMove
-        ? undefined
-        : this.#reservationsInTheWay();
+      this.reservations.isEmpty || !isOfApplication ? undefined : this.#reservationsInTheWay();
     if (inTheWay?.[0] !== undefined) {
       this.store.rollback();
       outcomes.truncate(mark);
@@ -603,7 +603,7 @@ export class KeyspaceMachine
       return inTheWay[0];
     }
     outcomes.endBytes(mark);
-    if (context.used.length > 1 && isOfClient) this.moves.tie(context.used);
+    if (context.used.size > 1 && isOfApplication) this.moves.tie(context.used);
     this.#host.changed(this, this.store.commit(context.payer?.peer));
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
     return "applied";

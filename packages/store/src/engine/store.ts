@@ -389,11 +389,6 @@ export class Store {
     if (payer !== undefined) this.#account({ collection, change, before }, payer);
   }
 
-  /** Counts the record of a collection that arrives from another space against the quota of a peer. */
-  charge(collection: StoredCollection, payer: string | undefined): void {
-    this.#account({ kind: "created", collection }, payer);
-  }
-
   /** The peer against whose quota an entry counts, or without a key the collection itself. */
   payerOf({ prefix }: StoredCollection, key: Key | undefined): string | undefined {
     return this.accounts.payerOf(key === undefined ? enginePrefixes.names + prefix : prefix + key);

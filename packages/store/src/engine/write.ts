@@ -44,9 +44,7 @@ export class Write implements WriteContext, WithMoves {
   readonly limits: WriteLimits | undefined;
   payer: Payer | undefined;
   /** The units of the collections and locks that it has used so far. */
-  readonly used: string[] = [];
-  /** Whether it is a step of a move. */
-  isOfMove = false;
+  readonly used: Set<string> = new Set();
   readonly #target: WriteTarget;
   readonly #placedAfter: number | undefined;
 
@@ -93,7 +91,6 @@ export class Write implements WriteContext, WithMoves {
   }
 
   get moves(): Moves {
-    this.isOfMove = true;
     return this.#target.moves;
   }
 
@@ -104,8 +101,7 @@ export class Write implements WriteContext, WithMoves {
   checkPlace(subject: Subject, use?: "lease"): void {
     const refusal = this.#target.moves.refusal(subject, use ?? "write", this.#placedAfter);
     if (refusal !== undefined) throw refusal;
-    const unit = unitOf(subject);
-    if (!this.used.includes(unit)) this.used.push(unit);
+    this.used.add(unitOf(subject));
   }
 
   isOverdrawn({ peer, quotaBytes }: Payer): boolean {

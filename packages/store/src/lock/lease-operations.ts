@@ -276,8 +276,8 @@ export const grantLease: WriteOperation<
       throw new MosaikError("INVALID_VALUE", `the id ${id} does not match the terms of its lease`);
     if ((table.get(id) ?? context.table(noticesCollection).get(id)) !== undefined)
       throw new MosaikError("ALREADY_EXISTS", `the lease ${id} exists`);
-    context.checkPlace(subjectOfLease(terms), "lease");
     context.table(terms.collection); // refuses a collection that cannot exist
+    context.checkPlace(subjectOfLease(terms), "lease");
     const holder = findHolder(holderId, context) ?? beginRun(table, seen, context);
     if (!isCurrent(holder, context) || holder.revoked > 0)
       throw new MosaikError(

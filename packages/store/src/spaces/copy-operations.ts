@@ -150,9 +150,9 @@ export const receiveCollection: WriteOperation<
     const { store } = movesOf(context);
     checkMember(context, id, { sort: "collection", name: collection.name }, "arriving");
     if (store.find(collection) !== undefined) return;
-    const created = store.create(collection);
-    created.ties = collection.ties;
-    store.charge(created, collection.payer);
+    const { payer: peer, ties } = collection;
+    context.payer = peer === undefined ? undefined : { peer, quotaBytes: Number.POSITIVE_INFINITY };
+    store.create(collection).ties = ties;
   },
 });
 

@@ -21,25 +21,34 @@ import type { Whereabouts } from "./names.ts";
 import { ownerOf, type Subject, subjectOfUnit, unitOf } from "./names.ts";
 import { movingError } from "./whereabouts.ts";
 
+/** The versions of one move of a collection. */
+interface Passage {
+  /** The version of the source at which it was frozen. It did not change from then until it arrived. */
+  readonly frozenAt: number;
+  /** The version of this space at which it left or arrived. */
+  readonly movedAt: number;
+}
+
 /** What moves have left behind about one collection, election or schedule. It stays even if that is dropped. */
 export interface Place {
   /** The space to which it has gone, unless it is here. */
   readonly movedTo?: string | undefined;
-  /** The version at which it was frozen for its last move. It did not change from then until it arrived. */
-  readonly frozenAt: number;
-  /** The version at which it left or arrived. This space knows nothing of its earlier states. */
-  readonly movedAt: number;
+  /** Its last move to this space, which knows nothing of its earlier states. Both versions are 0 if there was none. */
+  readonly arrival: Passage;
+  /** Its move to `movedTo`. */
+  readonly departure?: Passage | undefined;
   /** The version at which this space last stopped refusing its writes. */
   readonly thawedAt: number;
 }
 
+const passageLayout = layout.struct({ frozenAt: layout.uint64, movedAt: layout.uint64 });
 const placeLayout: Layout<Place> = layout.struct({
   movedTo: layout.optional(layout.text()),
-  frozenAt: layout.uint64,
-  movedAt: layout.uint64,
+  arrival: passageLayout,
+  departure: layout.optional(passageLayout),
   thawedAt: layout.uint64,
 });
-const unmoved: Place = { frozenAt: 0, movedAt: 0, thawedAt: 0 };
+const unmoved: Place = { arrival: { frozenAt: 0, movedAt: 0 }, thawedAt: 0 };
 
 /** The part of the state machine that knows what is leaving, has left, or is arriving. `move.ts` has the protocol. */
 export class Moves {
@@ -176,24 +185,28 @@ export class Moves {
   /** Makes sure that neither versions nor the time fall for what arrives from a space with these. */
   catchUpWith({ version, now }: Pick<Head, "version" | "now">): void {
     PLANTED: if (globalThis.plantedBug === "target-keeps-version") return;
-    this.#head.version = Math.max(this.#head.version, version);
-    this.#head.now = Math.max(this.#head.now, now);
+    const head = this.#head;
+    head.version = Math.max(head.version, version);
+    // The holders from before a restore do not stop any sooner because the time jumps.
+    if (head.graceUntil > head.now) head.graceUntil += Math.max(0, now - head.now);
+    head.now = Math.max(head.now, now);
   }
 
   /**
-   * Notes that a write has used these units together. Each collection among them remembers one of the others, which is
-   * enough to notice a move that would part any two.
+   * Notes that a write has used these units together. Each collection among them remembers the first few of the others,
+   * which is enough to notice a move that would part any two. It forgets its oldest ties to make room.
    */
-  tie(units: readonly string[]): void {
+  tie(units: ReadonlySet<string>): void {
+    const ties = [...units].slice(0, moveLimits.ties).map(tieTo);
     for (const unit of units) {
       const collection = unit.startsWith(reservedPrefix)
         ? undefined
         : this.store.catalog.open(unit);
-      const other = units.find((one) => one !== unit);
-      if (collection === undefined || other === undefined) continue;
-      const tie = tieTo(other);
-      if (collection.ties.length < moveLimits.ties && !collection.ties.includes(tie))
-        collection.ties = [...collection.ties, tie];
+      if (collection === undefined) continue;
+      for (const tie of ties) {
+        if (tie !== unit && !collection.ties.includes(tie))
+          collection.ties = [...collection.ties, tie].slice(-moveLimits.ties);
+      }
     }
   }
 }

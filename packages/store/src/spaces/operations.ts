@@ -55,6 +55,7 @@ export function needsOfMove(): Requirement[] {
 export interface MoveState {
   readonly move: Move | null;
   readonly arrivals: readonly MoveEnd[];
+  readonly epoch: number;
   readonly version: number;
   readonly now: number;
 }
@@ -67,7 +68,7 @@ export const getMoveState: ReadOperation<null, MoveState> = defineRead({
   output: layout.cbor(),
   run: (_table, _input, context) => {
     const { current: move, past, version } = movesOf(context);
-    return { move, arrivals: past.arrivals, version, now: context.now };
+    return { move, arrivals: past.arrivals, epoch: context.epoch, version, now: context.now };
   },
 });
 
@@ -132,7 +133,7 @@ export function obstaclesIn(
     const { movedTo } = moves.placeOf(member);
     if (role === "source" && movedTo !== undefined)
       obstacles.push(`${describeSubject(member)} is in the space "${movedTo}"`);
-    if (role === "target" && moves.has(member, context))
+    if (role === "target" && hasAnyOf(member, context))
       obstacles.push(`${describeSubject(member)} exists in both spaces; remove one of the two`);
   }
   if (role === "target") return obstacles;
@@ -146,6 +147,13 @@ export function obstaclesIn(
     }
   }
   return obstacles;
+}
+
+/** Whether a space has a member of a set, or a companion of it, which can exist without its owner. */
+function hasAnyOf(member: Subject, context: ReadContext): boolean {
+  return member.sort === "collection"
+    ? collectionsIn(context, { collections: [member.name] }).length > 0
+    : movesOf(context).has(member, context);
 }
 
 function refuseObstacles(context: WriteContext, set: MoveSet, role: "source" | "target"): void {
@@ -258,9 +266,9 @@ export const commitMove: WriteOperation<number, void> = defineWrite({
     const moves = movesOf(context);
     const { version } = context;
     const move = moveIn(context, id, "frozen");
-    const place = { movedTo: move.to, frozenAt: move.frozenAt, movedAt: version, thawedAt: 0 };
+    const left = { movedTo: move.to, departure: { frozenAt: move.frozenAt, movedAt: version } };
     for (const member of membersOf(move.set))
-      if (member.sort !== "lock") moves.setPlace(member, place);
+      if (member.sort !== "lock") moves.setPlace(member, { ...moves.placeOf(member), ...left });
     const rules = move.set.locks.map((pattern) => ({ pattern, space: move.to }));
     moves.set(
       { ...move, phase: "moved" },
@@ -289,7 +297,7 @@ export const activateSet: WriteOperation<
       throw new MosaikError("CONFLICT", "the target was restored after the copy");
     moves.catchUpWith(source);
     const movedAt = context.nextToken();
-    const place = { frozenAt: move.frozenAt, movedAt, thawedAt: movedAt };
+    const place = { arrival: { frozenAt: move.frozenAt, movedAt }, thawedAt: movedAt };
     for (const member of membersOf(move.set))
       if (member.sort !== "lock") moves.setPlace(member, place);
     const locks = moves.past.locks.filter(({ pattern }) => !move.set.locks.includes(pattern));
