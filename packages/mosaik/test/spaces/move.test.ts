@@ -8,6 +8,8 @@ import {
 } from "@mosaik/store/tools";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { call } from "../../../store/src/engine/operation.ts";
+import { discardSet, movesCollection } from "../../../store/src/spaces/operations.ts";
 import { defineEventLog, defineMap, defineQueue } from "../../src/index.ts";
 import { placesIn, type TwoSpaces, twoSpaces } from "./cluster.ts";
 
@@ -110,6 +112,41 @@ describe("a move", () => {
       ]);
     },
   );
+
+  test("tells a watch that has slept through several moves that it has missed something", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const orders = await node.open(Orders);
+    const sleeper = await cluster.addNode();
+    const watch = (await sleeper.open(Orders)).watch();
+    const seen: string[] = [];
+    void (async () => {
+      for await (const { kind } of watch) seen.push(kind);
+    })().catch(() => {});
+    await cluster.advance(100);
+    cluster.partition([sleeper]);
+    await cluster.advance(60_000);
+    for (const space of [to, "default", to]) {
+      await orders.set(`before ${space}`, "x");
+      await move(spaces, { to: space, collections: ["orders"] });
+    }
+    cluster.heal();
+    await cluster.advance(60_000);
+    expect(seen).toEqual(["resync"]);
+  });
+
+  test("fails, and thaws the set, if a restore has set its source back behind its target", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const orders = await node.open(Orders);
+    const request = { to, collections: ["orders"] };
+    await interrupt(spaces, request, "copying");
+    const { client } = node.data;
+    const frozen = (await cluster.advanceUntil(readMove(client, to))) ?? expect.unreachable();
+    await client.inSpace(to).run(call(movesCollection, discardSet, frozen));
+    await expect(move(spaces, request)).rejects.toThrow("was restored");
+    await orders.set("a", "1");
+  });
 
   test("fails a write that it holds up for ten seconds, and does not apply it", async () => {
     const spaces = await twoSpaces();

@@ -164,14 +164,14 @@ class Mover {
     let frozenMs: number | undefined;
     let pausedMs = 0;
     for (;;) {
-      const { move, version, now } = await this.#state(this.#source);
+      const { move, epoch, version, now } = await this.#state(this.#source);
       if (move?.id !== id) break;
       if (move.frozenAt > 0) frozenMs ??= clock.monotonic();
       await this.#attempt(async () => {
         if (move.phase === "finishing-jobs") return this.#finishJobs(move);
         if (move.phase === "finishing-locks") return this.#finishLocks(move);
         if (move.phase === "frozen") {
-          await this.#copy(move);
+          if (!(await this.#hasLostCommit(move, epoch))) await this.#copy(move);
           return this.#run(this.#source, commitMove, id);
         }
         if (!(await this.#hasArrived(id))) {
@@ -193,9 +193,9 @@ class Mover {
   /** Calls a move off, and returns false if it is too late for that. */
   async callOff(id: number): Promise<boolean> {
     for (;;) {
-      const { move } = await this.#state(this.#source);
+      const { move, epoch } = await this.#state(this.#source);
       if (move?.id !== id) break;
-      if (move.phase === "moved") return false;
+      if (move.phase === "moved" || (await this.#hasLostCommit(move, epoch))) return false;
       await this.#attempt(() => this.#run(this.#source, callOffMove, id));
     }
     await this.#run(this.#target, discardSet, { id, from: this.#source.space });
@@ -219,6 +219,25 @@ class Mover {
     return arrivals.some(
       (end) => end.from === this.#source.space && end.id === id && end.hasArrived,
     );
+  }
+
+  /** Whether the source was restored to a frozen state of a set that the target serves. Thawing it would double the set. */
+  async #hasLostCommit({ id, phase, frozenAt }: Move, epoch: number): Promise<boolean> {
+    return phase === "frozen" && frozenAt < epoch && (await this.#hasArrived(id));
+  }
+
+  /** Makes the target expect the set. @throws `REJECTED` if it never will, so that nobody tries for ever. */
+  async #expect(move: Move): Promise<void> {
+    try {
+      await this.#run(this.#target, expectSet, move);
+    } catch (error) {
+      if (!isMosaikError(error, "CONFLICT")) throw error;
+      // The target has ended the move, which it does only after the source has committed it or called it off.
+      const current = (await this.#state(this.#source)).move;
+      if (current?.id !== move.id || current.phase !== "frozen") throw error;
+      const message = `the space "${move.from}" was restored to the middle of a move that had ended; \`mosaik doctor\` shows whether the set exists twice`;
+      throw new MosaikError("REJECTED", message);
+    }
   }
 
   async #finishJobs(move: Move): Promise<void> {
@@ -304,7 +323,7 @@ class Mover {
   /** Copies what the target lacks, and returns a version of the target from before the copy. */
   async #copy(move: Move): Promise<number> {
     const { id, set } = move;
-    await this.#run(this.#target, expectSet, move);
+    await this.#expect(move);
     const { version } = await this.#state(this.#target);
     const { collections } = await this.#run(this.#source, surveySet, { set });
     const lacking = async (): Promise<MovedCollection[]> => {
