@@ -19,6 +19,7 @@ import { z } from "zod";
 import { Interrupted } from "../src/errors.ts";
 import { authorities } from "./authority.ts";
 import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
+import { golden } from "./transcript.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });
 const Stock = defineMap("stock", { schema: z.number() });
@@ -302,6 +303,27 @@ test("a move whose command was killed is shown, keeps backups away, and is calle
   }
   expect(await json(line)).toMatchObject({ outcome: "moved" });
   expect(await places()).toContain("emails in jobs");
+});
+
+test("the transcript of a move", async () => {
+  await (await client.open(defineMap("flags", { schema: z.boolean() }))).set("dark", true);
+  const moving = (...args: string[]) => ["data", "move", ...args, "--quiet"];
+  await golden(
+    { nodes: [], join: operating() },
+    "data-move",
+    moving("flags", "flgas", "--to", "jobs", "--dry-run", "--json"),
+    moving("flags", "--lock", "flag:*", "--to", "jobs", "--yes"),
+    moving("flags", "--to", "default", "--yes"),
+    moving("nothing", "--to", "jobs"),
+    moving("flags"),
+  );
+  await client.data.drop("flags");
+});
+
+test("recovery is for one space, and is refused while that has a majority", async () => {
+  expect((await mosaik("data recover --yes")).err).toContain("there is nothing to recover");
+  for (const line of ["data recover --space jobs", "groups recover mosaik/keyspace/jobs"])
+    expect((await mosaik(`${line} --yes`)).err).toContain("mosaik/keyspace/jobs has a majority");
 });
 
 test("while a space is down, the others are listed and used, and no backup leaves it out in silence", async () => {

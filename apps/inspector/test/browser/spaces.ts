@@ -2,6 +2,7 @@
 // Then it reads commands, and answers each with a line when it is done.
 
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { moveData } from "@mosaik/store/tools";
 import {
   createLogger,
@@ -46,11 +47,12 @@ const commands: Record<string, () => Promise<unknown>> = {
     const space = "events";
     for (const name of ["events-1", "events-2", "events-3"])
       events.push(await start(name, { data: "memory", founders: 3, space }));
+    while (!events.every(({ dataNode }) => dataNode?.settled)) await sleep(100);
     await (await web.open(defineQueue("reports", { schema, space }))).add(1);
     await (await web.open(defineMap("visits", { schema, space }))).set("home", 7);
     await (await web.open(defineEventLog("clicks", { schema, space }))).append(1);
     await web.lock("deploy", { space });
-    await web.schedule("nightly", "0 3 * * *", () => {}, { space });
+    void web.schedule("nightly", "0 3 * * *", () => {}, { space });
   },
   async "begin a move"() {
     const started = Promise.withResolvers<void>();

@@ -129,7 +129,7 @@ export async function connectToData(
   session: NodeSession<ClientNode>,
   intent: Intent,
 ): Promise<Keyspace> {
-  for (const space of await connectToSpaces(environment, options, session, intent))
+  for (const space of await connectToSpaces(environment, options, session, intent, "any"))
     if (space.problem !== undefined) notice(environment, options, describeSilent(space));
   return session.node.data;
 }
@@ -137,12 +137,17 @@ export async function connectToData(
 /** What a command means to do with the data. */
 export type Intent = "list" | "read" | "act";
 
-/** Like {@link connectToData}, but returns the spaces, of which at least one serves requests. */
+/**
+ * Like {@link connectToData}, but returns the spaces, of which at least one serves requests.
+ *
+ * @param waitsFor - Which spaces get a moment to elect a leader. A command that leaves out the others waits for all.
+ */
 export async function connectToSpaces(
   environment: Environment,
   options: InspectFlags & Pick<ActFlags, "authorityKey">,
   session: NodeSession<ClientNode>,
   intent: Intent,
+  waitsFor: "all" | "any" = "all",
 ): Promise<InspectedSpace[]> {
   const { node } = session;
   const endMs = performance.now() + electionWait.forMs;
@@ -151,6 +156,7 @@ export async function connectToSpaces(
   const isElecting = ({ dataNodes, problem }: InspectedSpace): boolean =>
     dataNodes.length > 0 && problem !== undefined;
   while (spaces.some(isElecting) && performance.now() < endMs) {
+    if (waitsFor === "any" && spaces.some(({ problem }) => problem === undefined)) break;
     await pause(electionWait.everyMs, session.signal);
     spaces = await readSpaces(environment, options, session);
   }
