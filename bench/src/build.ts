@@ -36,6 +36,16 @@ export async function compileProgram(
   return pathToFileURL(join(folder, `${basename(source, ".ts")}.js`));
 }
 
+/**
+ * Bundles a program with our packages, because users run built packages too. From the sources, its process would also
+ * hold the compiler that strips types and the texts of 700 modules.
+ */
+export function bundleProgram(source: string, folder: string): URL {
+  const script = join(root, "tooling/scripts/processes/bundle.ts");
+  execFileSync(process.execPath, [script, folder, source]);
+  return pathToFileURL(join(folder, `${basename(source, ".ts")}.mjs`));
+}
+
 /** The short hash of the commit of a checkout. */
 export function commitOf(cwd: string): string {
   return execFileSync("git", ["rev-parse", "--short", "HEAD"], { cwd, encoding: "utf8" }).trim();

@@ -1,3 +1,4 @@
+import { rounded } from "./rounded.ts";
 import type { Figures } from "./run-cases.ts";
 import { median, medianRatio } from "./statistics.ts";
 
@@ -22,6 +23,24 @@ export function compareSides<Name extends string>(
     const firstOf = (run: Readonly<Record<Name, number>>): number => run[first];
     const ratio = medianRatio(ours.map(firstOf), runs.map(firstOf));
     figures[`${side}Ratio`] = Math.round(ratio * 1_000) / 1_000;
+  }
+  return figures;
+}
+
+/** The median of each figure, and for the other sides the median of the ratios within the rounds. */
+export function compareSamples(
+  sides: readonly string[],
+  found: readonly Readonly<Record<string, readonly number[]>>[],
+): Figures {
+  const figures: Record<string, number> = {};
+  const ours = found[sides.indexOf("ours")];
+  for (const [index, name] of sides.entries()) {
+    for (const [figure, values] of Object.entries(found[index] ?? {})) {
+      if (values.length === 0) continue;
+      figures[prefixed(name, figure)] = rounded(median(values));
+      if (name === "ours" || ours?.[figure] === undefined) continue;
+      figures[prefixed(name, `${figure}Ratio`)] = rounded(medianRatio(ours[figure], values));
+    }
   }
   return figures;
 }

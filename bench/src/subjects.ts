@@ -10,6 +10,7 @@ import { benchCases as outboxCases } from "./outbox/bench.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
 import { benchCases as sharingCases } from "./sharing/bench.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
+import { benchCases as spaceCases } from "./spaces/bench.ts";
 import { logCases, benchCases as speedCases, sideTitles as speedSides } from "./speed/bench.ts";
 import { benchStreams } from "./streams/bench.ts";
 import { benchCases as streamCases } from "./streams/cases.ts";
@@ -118,6 +119,20 @@ export const subjects: Readonly<Record<string, Subject>> = {
       expiry: "Many entries that expire at once",
     },
     sides: { redis: "Redis" },
+    packages: [],
+  },
+  spaces: {
+    summary: "Two key spaces compared with one, and moves compared with backups (Linux only)",
+    ...eachOf(spaceCases),
+    quick: spaceCases.map(({ name }) => name),
+    titles: {
+      "queues-paced": "Two queues in two spaces, at a fixed rate",
+      "queues-unpaced": "Two queues in two spaces, as fast as they can",
+      "move-entries": "Moving a map with entries of 100 bytes",
+      "move-values": "Moving a map with values of 300 kB",
+      "move-jobs": "Moving a queue with a backlog",
+    },
+    sides: { oneSpace: "mosaik with one space", backup: "Backup and restore" },
     packages: [],
   },
   greedy: {

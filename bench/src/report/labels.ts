@@ -68,6 +68,16 @@ export const labels: Readonly<Record<string, string>> = {
   afterMegabytes: "Memory afterwards (MB)",
   afterDiskMegabytes: "Disk space afterwards (MB)",
 
+  // spaces
+  busiestCpuMs: "CPU time of the busiest data node (ms)",
+  busiestWrittenMegabytes: "Most that a data node wrote to files and sockets (MB)",
+  largestFolderMegabytes: "Largest folder of a data node (MB)",
+  allCpuMs: "CPU time of all data nodes (ms)",
+  copyMs: "Time for the copy (ms)",
+  estimateMs: "Pause that the plan estimated (ms)",
+  sourceWaitMs: "Longest write to another map in the source (ms)",
+  targetWaitMs: "Longest write to another map in the target (ms)",
+
   // greedy
   writeAloneP50us: "Median write alone (µs)",
   writeBesideP50us: "Median write beside the flood (µs)",

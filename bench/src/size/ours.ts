@@ -1,9 +1,8 @@
-import { execFileSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { createNode, defineMap } from "mosaik";
 import { z } from "zod";
+import { bundleProgram } from "../build.ts";
 import type { Child } from "../processes/child.ts";
 import type { Seats } from "../run-cases.ts";
 import type { DataNodeCalls, Side } from "./side.ts";
@@ -14,7 +13,7 @@ const openTimeoutMs = 300_000;
 
 /** Starts a data node in a process of its own, and a client. Both use the public API with default options. */
 export async function startOurs(seats: Seats, root: string, heapMegabytes?: number): Promise<Side> {
-  const program = bundleDataNode(join(root, "bundled"));
+  const program = bundleProgram(join(import.meta.dirname, "data-node.ts"), join(root, "bundled"));
   const secret = randomBytes(32).toString("hex");
   const folder = join(root, "ours");
   const flags = heapMegabytes === undefined ? [] : [`--max-old-space-size=${heapMegabytes}`];
@@ -67,14 +66,4 @@ export async function startOurs(seats: Seats, root: string, heapMegabytes?: numb
       await Promise.all([...running].map((child) => child.stop()));
     },
   };
-}
-
-/**
- * Builds the program of the data node, because users run built packages too. From the sources, the process would also
- * hold the compiler that strips types and the texts of 700 modules.
- */
-function bundleDataNode(folder: string): URL {
-  const script = join(import.meta.dirname, "../../../tooling/scripts/processes/bundle.ts");
-  execFileSync(process.execPath, [script, folder, join(import.meta.dirname, "data-node.ts")]);
-  return pathToFileURL(join(folder, "data-node.mjs"));
 }

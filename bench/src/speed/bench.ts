@@ -1,16 +1,14 @@
 import { buildPackages, commitOf, root } from "../build.ts";
-import { prefixed } from "../compare-sides.ts";
+import { compareSamples } from "../compare-sides.ts";
 import { hasEtcd } from "../etcd/members.ts";
 import { hasRedis } from "../jobs/redis.ts";
 import type { BenchOptions } from "../options.ts";
-import { rounded } from "../rounded.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
-import { median, medianRatio } from "../statistics.ts";
 import { hasNats, jetStream } from "./jetstream-servers.ts";
 import { firstWrites, idle, inRounds, largeLog, type Measure, type Side } from "./measure.ts";
 import { etcd, mosaik, redis, Site, type StartSystem } from "./systems.ts";
-import { calls, counter, drain, jobs, type Samples } from "./workloads.ts";
+import { calls, counter, drain, jobs } from "./workloads.ts";
 
 /** The column headings of the sides other than ours. */
 export const sideTitles = {
@@ -128,22 +126,8 @@ function compare(
       met(`mosaik at commit ${commitOf(baseline)} as the baseline`);
       add({ name: "baseline", start }, baseline);
     }
-    return figuresOf(sides, await measure(sides, quick));
+    const names = sides.map((side) => side.name);
+    return compareSamples(names, await measure(sides, quick));
   };
   return { name, run };
-}
-
-/** The median of each figure, and for the other sides the median of the ratios within the rounds. */
-function figuresOf(sides: readonly NamedSide[], found: readonly Samples[]): Figures {
-  const figures: Record<string, number> = {};
-  const ours = found[sides.findIndex(({ name }) => name === "ours")];
-  for (const [index, { name }] of sides.entries()) {
-    for (const [figure, values] of Object.entries(found[index] ?? {})) {
-      if (values.length === 0) continue;
-      figures[prefixed(name, figure)] = rounded(median(values));
-      if (name === "ours" || ours?.[figure] === undefined) continue;
-      figures[prefixed(name, `${figure}Ratio`)] = rounded(medianRatio(ours[figure], values));
-    }
-  }
-  return figures;
 }
