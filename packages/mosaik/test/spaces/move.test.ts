@@ -1,3 +1,4 @@
+import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
 import {
   cancelMove,
   type MoveProgress,
@@ -8,8 +9,6 @@ import {
 } from "@mosaik/store/tools";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { call } from "../../../store/src/engine/operation.ts";
-import { discardSet, movesCollection } from "../../../store/src/spaces/operations.ts";
 import { defineEventLog, defineMap, defineQueue } from "../../src/index.ts";
 import { placesIn, type TwoSpaces, twoSpaces } from "./cluster.ts";
 
@@ -135,17 +134,45 @@ describe("a move", () => {
     expect(seen).toEqual(["resync"]);
   });
 
-  test("fails, and thaws the set, if a restore has set its source back behind its target", async () => {
-    const spaces = await twoSpaces();
-    const { cluster, node } = spaces;
-    const orders = await node.open(Orders);
+  describe("whose source is restored to its frozen state", () => {
     const request = { to, collections: ["orders"] };
-    await interrupt(spaces, request, "copying");
-    const { client } = node.data;
-    const frozen = (await cluster.advanceUntil(readMove(client, to))) ?? expect.unreachable();
-    await client.inSpace(to).run(call(movesCollection, discardSet, frozen));
-    await expect(move(spaces, request)).rejects.toThrow("was restored");
-    await orders.set("a", "1");
+
+    /** Freezes the set, lets `end` end the move, and takes the source back to the freeze. */
+    async function setBack(spaces: TwoSpaces, end: () => Promise<unknown>): Promise<void> {
+      const { cluster, node, home } = spaces;
+      await (await node.open(Orders)).set("a", "1");
+      await interrupt(spaces, request, "copying");
+      const { id } = home.dataNode?.group ?? expect.unreachable();
+      const restoring = async () => {
+        await using inspection = await home.diagnostics.inspect(home.peer);
+        const backup: Uint8Array[] = [];
+        for await (const part of downloadSnapshot(inspection, id)) backup.push(part);
+        await end();
+        await uploadSnapshot(inspection, id, backup);
+      };
+      await cluster.advanceUntil(restoring());
+      await cluster.advance(1_000);
+    }
+
+    test.each(["repeated", "called off"])(
+      "is finished if the target serves, when it is %s",
+      async (end) => {
+        const spaces = await twoSpaces();
+        const { client } = spaces.node.data;
+        await setBack(spaces, () => moveData(client, request));
+        await spaces.cluster.advanceUntil<unknown>(
+          end === "repeated" ? moveData(client, request) : cancelMove(client, "default"),
+        );
+        expect(await placesIn(spaces.node)).toEqual(["orders in events"]);
+      },
+    );
+
+    test("fails and thaws the set if it had been called off", async () => {
+      const spaces = await twoSpaces();
+      await setBack(spaces, () => cancelMove(spaces.node.data.client, "default"));
+      await expect(move(spaces, request)).rejects.toThrow("was restored");
+      await (await spaces.node.open(Orders)).set("a", "2");
+    });
   });
 
   test("fails a write that it holds up for ten seconds, and does not apply it", async () => {

@@ -15,15 +15,17 @@ import {
 } from "../engine/operation.ts";
 import { Registry } from "../engine/registry.ts";
 import { decodeFailure, encodeWrite } from "../engine/requests.ts";
+import { needsOfCall, needToOperate } from "../engine/rights.ts";
 import { storeSchedule } from "../jobs/schedule/operations.ts";
 import { schedulesCollection } from "../jobs/schedule/record-operations.ts";
-import { receiveCollection } from "./copy-operations.ts";
+import { moveKind, receiveCollection } from "./copy-operations.ts";
 import {
   beginMove,
   commitMove,
   expectSet,
   forgetSet,
   freezeSet,
+  getMoveState,
   movesCollection,
   stopLeases,
 } from "./operations.ts";
@@ -99,6 +101,14 @@ class Space {
     return this.machine.store.catalog.peek(name)?.ties;
   }
 }
+
+test("only an operator may use the operations of moves, except the one that shows the move", () => {
+  const registry = new Registry(builtInKinds);
+  for (const operation of moveKind.operations.filter((one) => one !== getMoveState)) {
+    const one = { collection: movesCollection, operation, input: null };
+    expect(needsOfCall(one, registry), operation.name).toEqual([needToOperate]);
+  }
+});
 
 describe("ties", () => {
   test("join all collections of a write, even if the first does not exist", () => {
