@@ -60,6 +60,9 @@ export const webStores: Workload<{ readonly faults: readonly FaultName[] }> = {
         for (const name of ["a", "b", "c"]) {
           await sim.addMachine({ name: `web server ${name}`, program }).start();
         }
+        // These reads create the maps, which can then be moved.
+        await serve((server) => server.begin("unknown"));
+        for (const cache of caches) await cache.read(dice.pick(keys));
       },
       async act() {
         const user = async (): Promise<void> => {

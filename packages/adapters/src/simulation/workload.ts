@@ -43,8 +43,10 @@ export const webClients: Workload<{ readonly faults: readonly FaultName[] }> = {
     const clients = [...sockets, ...sources];
     const ordering = new OrderingClient(stage);
     // The sessions of Socket.IO can be parted from its messages.
-    for (const name of [Ticks.name, Orders.name, "socket.io.messages", "socket.io.sessions"])
-      sim.sets.push({ collections: [name] });
+    sim.sets.push(
+      { collections: [Ticks.name, "socket.io.sessions"] },
+      { collections: [Orders.name, "socket.io.messages"] },
+    );
     return {
       async start() {
         await sim.untilSettled();
@@ -52,6 +54,9 @@ export const webClients: Workload<{ readonly faults: readonly FaultName[] }> = {
           const program = (process: Process) => serve(sim, process, servers);
           await sim.addMachine({ name: `web server ${name}`, program }).start();
         }
+        // A set can be moved once a part of it exists.
+        const { node } = (await chooseServer(stage)).process;
+        for (const log of [Ticks, Orders]) await node.open(log);
       },
       async act() {
         const visit = async (client: Pick<SocketClient, "visit">): Promise<void> => {

@@ -114,6 +114,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[] }> = {
         await sim.untilSettled();
         await application.start();
         const { node, clock } = running();
+        await node.open(Events);
         (await node.open(Jobs)).work(
           async (value) => {
             arrived.job.push(value);
