@@ -6,7 +6,7 @@ import type { Row } from "./rows.ts";
 import { storableText } from "./table.ts";
 
 /** What has become of some rows. A row that is in neither collection waits for an earlier row with its key. */
-export interface Outcome {
+export interface RowsOutcome {
   readonly rows: readonly Row[];
   readonly delivered: Set<string>;
   /** The error of each row that was refused. */
@@ -14,7 +14,7 @@ export interface Outcome {
 }
 
 /** A row that can be sent as soon as its previous row has been delivered. */
-export interface Candidate {
+export interface SendableRow {
   readonly row: Row;
   readonly entry: OutboxEntry;
   /** The id of the first row with its target and key. */
@@ -32,7 +32,7 @@ const refusals: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** The text that a refused row gets for an error. @throws the error if it is not a refusal. */
-export function refusalOf(error: unknown): string {
+export function describeRowRefusal(error: unknown): string {
   if (!isMosaikError(error) || !refusals.has(error.code)) throw error;
   return `${error.code}: ${error.message}`;
 }
@@ -41,10 +41,10 @@ export function refusalOf(error: unknown): string {
  * Parts a page into the rows that can be sent, and those that cannot. One rule keeps the order of a key: a row is sent
  * only if the table has no earlier row with its key, or together with or after that row.
  */
-export function sortOut(page: readonly Row[]): { candidates: Candidate[]; unsent: Outcome } {
+export function sortOut(page: readonly Row[]): { candidates: SendableRow[]; unsent: RowsOutcome } {
   const refused = new Map<string, string>();
   const lines = new Map<string, string>();
-  const candidates: Candidate[] = [];
+  const candidates: SendableRow[] = [];
   for (const row of page) {
     let line = row.previous === null ? row.id : lines.get(row.previous);
     PLANTED: if (globalThis.plantedBug === "overtakes-held-row") line ??= row.id;
@@ -67,7 +67,7 @@ export function sortOut(page: readonly Row[]): { candidates: Candidate[]; unsent
 }
 
 /** The outcome of rows whose target refuses the relay altogether. */
-export function refuseAll(candidates: readonly Candidate[], refusal: string): Outcome {
+export function refuseAll(candidates: readonly SendableRow[], refusal: string): RowsOutcome {
   return {
     rows: candidates.map(({ row }) => row),
     delivered: new Set(),
@@ -77,14 +77,14 @@ export function refuseAll(candidates: readonly Candidate[], refusal: string): Ou
 
 /** Adds the jobs or events of one target, with one write unless they are large or some are refused. */
 export async function deliver(
-  candidates: readonly Candidate[],
+  candidates: readonly SendableRow[],
   receipts: Receipts,
   space: string,
-): Promise<Outcome> {
+): Promise<RowsOutcome> {
   const rows = candidates.map(({ row }) => row);
-  const outcome: Outcome = { rows, delivered: new Set(), refused: new Map() };
+  const outcome: RowsOutcome = { rows, delivered: new Set(), refused: new Map() };
   const blockedLines = new Set<string>();
-  async function send(wanted: readonly Candidate[]): Promise<void> {
+  async function send(wanted: readonly SendableRow[]): Promise<void> {
     const batch = wanted.filter(({ line }) => !blockedLines.has(line));
     const [first] = batch;
     if (first === undefined) return;
@@ -94,7 +94,7 @@ export async function deliver(
       for (const id of ids) outcome.delivered.add(id);
       return;
     } catch (error) {
-      const refusal = refusalOf(error);
+      const refusal = describeRowRefusal(error);
       if (batch.length === 1) {
         outcome.refused.set(first.row.id, refusal);
         blockedLines.add(first.line);
@@ -111,7 +111,7 @@ export async function deliver(
     }
   }
 
-  const bytesOf = ({ row }: Candidate): number => (row.payload?.length ?? 0) / 2;
+  const bytesOf = ({ row }: SendableRow): number => (row.payload?.length ?? 0) / 2;
   for (const batch of inBatches(candidates, { ...batchLimits, bytesOf })) await send(batch);
   return outcome;
 }

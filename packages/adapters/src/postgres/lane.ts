@@ -1,7 +1,13 @@
 import { backoffMs, isMosaikError, sleep } from "@mosaik/primitives";
 import { type CollectionRef, call, countEntries, type KeyspaceClient } from "@mosaik/store";
 import { foreignTarget, relayBackoff } from "./config.ts";
-import { type Candidate, deliver, type Outcome, refusalOf, refuseAll } from "./delivery.ts";
+import {
+  deliver,
+  describeRowRefusal,
+  type RowsOutcome,
+  refuseAll,
+  type SendableRow,
+} from "./delivery.ts";
 import type { SpaceElections } from "./elections.ts";
 import { Receipts, receiptMapOf } from "./receipts.ts";
 import type { RelayReport } from "./report.ts";
@@ -19,13 +25,13 @@ export interface LaneParts {
 
 /** What a step of a lane leaves for the table. Its target's rows must not be read again until the table has it. */
 export interface StepResult {
-  readonly outcome?: Outcome;
+  readonly outcome?: RowsOutcome;
   /** The rows that were added under earlier claims. */
   readonly added?: readonly string[];
 }
 
 /** The work of a relay for one queue or log. It takes one step at a time, and its steps never reject. */
-export class Lane {
+export class TargetLane {
   /** True from a failed step until a step succeeds. */
   isFailing = false;
   readonly #parts: LaneParts;
@@ -39,7 +45,7 @@ export class Lane {
   }
 
   /** Delivers some rows. Without a claim it makes one instead, and the rows must be read again. */
-  send(candidates: readonly Candidate[]): Promise<StepResult> {
+  send(candidates: readonly SendableRow[]): Promise<StepResult> {
     const { client, elections, report } = this.#parts;
     return this.#step(async () => {
       const claim = this.#claim;
@@ -60,9 +66,9 @@ export class Lane {
     return this.#step(() => receipts.remove(spent).then(() => ({})));
   }
 
-  async #makeClaim(candidates: readonly Candidate[]): Promise<StepResult> {
+  async #makeClaim(candidates: readonly SendableRow[]): Promise<StepResult> {
     const { client, outbox, elections, report, signal } = this.#parts;
-    const [{ entry }] = candidates as [Candidate]; // a step has at least one row
+    const [{ entry }] = candidates as [SendableRow]; // a step has at least one row
     const target = { name: entry.name, space: entry.space };
     this.#claim = undefined;
     try {
@@ -81,7 +87,7 @@ export class Lane {
         await client.run(call(map, countEntries, null), { signal });
       }
     } catch (error) {
-      const refusal = error instanceof RangeError ? error.message : refusalOf(error);
+      const refusal = error instanceof RangeError ? error.message : describeRowRefusal(error);
       return { outcome: refuseAll(candidates, refusal) };
     }
   }

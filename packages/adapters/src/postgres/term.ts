@@ -1,7 +1,7 @@
 import { backoffMs, Deadline, onAbort, waitAtMost } from "@mosaik/primitives";
 import { heldCount, lanesMax, laneWaitMs, rowBackoff, spentReceiptsMax } from "./config.ts";
-import { type Outcome, sortOut } from "./delivery.ts";
-import { Lane, type LaneParts, type StepResult } from "./lane.ts";
+import { type RowsOutcome, sortOut } from "./delivery.ts";
+import { type LaneParts, type StepResult, TargetLane } from "./lane.ts";
 import { type OutboxRows, type Row, type Settlement, waitsForKey } from "./rows.ts";
 
 /** What a relay works with while it leads. */
@@ -16,7 +16,7 @@ export interface TermParts extends LaneParts {
  */
 export class Term {
   readonly #parts: TermParts;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #lanes = new Map<string, TargetLane>();
   /** The targets whose lanes have begun a step that is not settled yet. */
   readonly #busy = new Set<string>();
   readonly #finished: (StepResult & { readonly target?: string })[] = [];
@@ -67,7 +67,7 @@ export class Term {
     const byTarget = Map.groupBy(candidates, ({ entry }) => entry.name);
     await this.#await(
       [...byTarget].map(([target, own]) => {
-        const lane = this.#lanes.get(target) ?? new Lane(this.#parts);
+        const lane = this.#lanes.get(target) ?? new TargetLane(this.#parts);
         this.#lanes.set(target, lane);
         return [target, lane.send(own)];
       }),
@@ -128,7 +128,7 @@ export class Term {
     }
   }
 
-  #settlementOf({ rows: page, delivered, refused }: Outcome): Settlement {
+  #settlementOf({ rows: page, delivered, refused }: RowsOutcome): Settlement {
     const { random } = this.#parts.client.context;
     const held = page
       .filter(({ id }) => !delivered.has(id))
