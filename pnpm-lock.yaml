@@ -93,6 +93,9 @@ importers:
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
+      '@mosaik/store':
+        specifier: workspace:*
+        version: link:../../packages/store
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../../packages/testing

@@ -10,6 +10,7 @@ export const roles = [
   "aggregator",
   "recorder",
   "slow-reader",
+  "data-node",
   "dashboard",
 ] as const;
 /** One of {@link roles}. */

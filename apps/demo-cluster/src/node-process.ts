@@ -2,17 +2,18 @@
 import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
 import { stderrLog } from "@mosaik/cli/terminal";
-import { createNode, type Node, parseGroupKey } from "mosaik";
+import { createNode, type Node, type NodeOptions, parseGroupKey } from "mosaik";
 import { libp2pTransport } from "mosaik/advanced";
 import { serveMetrics } from "mosaik/operations";
-import { anyOf, flowOf, nameOf, Online, roles, Statuses } from "./contract.ts";
+import { anyOf, flowOf, nameOf, Online, type Role, roles, Statuses } from "./contract.ts";
 import { Command, keyVariable, type Notice } from "./messages.ts";
 import { Partition } from "./partition.ts";
 import { cutBy } from "./partitioned-transport.ts";
 import { Reporter } from "./reporter.ts";
 import type { Work } from "./roles/role.ts";
 import { work } from "./roles/work.ts";
-import { dataFounders, inBackground } from "./shared-data.ts";
+import { samplesSpace } from "./samples.ts";
+import { dataFounders, inBackground, spaceFounders } from "./shared-data.ts";
 
 /** The deadline for closing the node, in milliseconds. */
 const leaveTimeoutMs = 4_000;
@@ -42,8 +43,7 @@ async function run(): Promise<void> {
     seeds: values.seed,
     tags: values.tag,
     ...(values.data === undefined ? {} : { dir: values.data }),
-    // Aggregators are the data nodes. Recorders have a folder only for their identity.
-    ...(role === "aggregator" ? { founders: dataFounders } : { data: false }),
+    ...dataOptionsOf(role),
     transport: cutBy(partition, libp2pTransport({ listen: [values.listen] })),
     log: stderrLog(values.log),
   });
@@ -65,6 +65,14 @@ async function run(): Promise<void> {
   obey(node, running, reporting);
   tell({ kind: "listening", peer: node.peer, address: node.addresses[0] ?? "" });
   if (role === "seed") flushCompileCache();
+}
+
+/** The options that make a node a data node, or a client. */
+function dataOptionsOf(role: Role): Pick<NodeOptions, "founders" | "space" | "data"> {
+  if (role === "aggregator") return { founders: dataFounders };
+  if (role === "data-node") return { founders: spaceFounders, space: samplesSpace };
+  // Recorders have a folder only for their identity.
+  return { data: false };
 }
 
 /** Executes the supervisor's commands. Leaves the network at its command, or when it is gone. */

@@ -6,6 +6,9 @@ import { type CollectionDefinition, isMosaikError, type Node } from "mosaik";
  */
 export const dataFounders = ["name=aggregator-1", "name=aggregator-2", "name=aggregator-3"];
 
+/** The number of data nodes that start the second key space. */
+export const spaceFounders = 3;
+
 /** Makes a request again until the data nodes carry it out: they start together with all other nodes, and get killed. */
 export async function patiently<Result>(request: () => Promise<Result>): Promise<Result> {
   for (;;) {

@@ -42,8 +42,11 @@ export interface SupervisorInit {
   readonly say: (name: string, text: string) => void;
 }
 
+/** Roles whose processes store shared data. */
+const storing: readonly Role[] = ["aggregator", "data-node"];
+
 /** Roles that restart as the same peer with their disk. The others are new peers after each restart. */
-const remembering: readonly Role[] = ["aggregator", "recorder"];
+const remembering: readonly Role[] = [...storing, "recorder"];
 
 /**
  * A process that has not left after this many milliseconds hangs, and is killed. One that is still
@@ -176,8 +179,8 @@ export class Supervisor {
   async #close(): Promise<void> {
     const leave = (names: string[]) => Promise.all(names.map((name) => this.leave(name)));
     // The data nodes go last. A recorder finishes its job before it leaves, and needs them to store the result.
-    const isClient = (name: string): boolean => this.#members.get(name)?.role !== "aggregator";
-    await leave([...this.#children.keys()].filter(isClient));
+    const clients = [...this.#members.values()].filter(({ role }) => !storing.includes(role));
+    await leave(clients.map(({ name }) => name));
     await leave([...this.#children.keys()]);
     await this.#reaper.close();
   }

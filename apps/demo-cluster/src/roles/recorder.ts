@@ -5,6 +5,7 @@ import { Digests, writeDigest } from "../digests.ts";
 import { followLatest } from "../latest.ts";
 import { joinLedger } from "../ledger.ts";
 import { Reports } from "../reports.ts";
+import { analyseSamples } from "../samples.ts";
 import { inBackground, whenOpen } from "../shared-data.ts";
 import { Totals } from "../totals.ts";
 import type { RoleContext, Work } from "./role.ts";
@@ -17,7 +18,7 @@ const writingMs = 1_500;
 
 /**
  * Stores the newest readings, its share of the summaries, and copies of the aggregators' replicated state. Records the summaries into an
- * event log, archives its share of them, and writes reports and digests.
+ * event log, archives its share of them, writes reports and digests, and analyses samples.
  */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
@@ -51,6 +52,7 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
     }),
   );
   whenOpen(node, Digests, (digests) => digests.work((span, run) => writeDigest(name, span, run)));
+  analyseSamples(node);
   return { close: () => {} };
 }
 

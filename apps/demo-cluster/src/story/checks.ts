@@ -36,6 +36,11 @@ export class Checks {
     return this.#results;
   }
 
+  /** Aborts when the story is interrupted. */
+  get signal(): AbortSignal {
+    return this.#init.signal;
+  }
+
   /** Notes the outcome of a check. */
   note(result: CheckResult): void {
     this.#results.push(result);
