@@ -116,10 +116,11 @@ export class Places {
     if (this.standsIn(declared)) return declared;
     const client = this.#clientOf(declared);
     const served = () => servedSpaces(this.#context, this.#discovery);
-    const isAlone = declared === defaultSpace && served().every((one) => one === declared);
+    const isAlone = () => declared === defaultSpace && served().every((one) => one === declared);
     // Only a data node knows of the spaces that are down.
-    if (isAlone) await client.connected();
-    if (isAlone && client.missingSpaces.length === 0) return declared;
+    if (isAlone()) await client.connected();
+    // The other spaces may have come back during that wait.
+    if (isAlone() && client.missingSpaces.length === 0) return declared;
     PLANTED: if (globalThis.plantedBug === "trusts-definition") return declared;
     PLANTED: if (globalThis.plantedBug === "asks-every-space")
       await Promise.all(served().map((space) => this.#inquiryOf(space).ask(subject)));

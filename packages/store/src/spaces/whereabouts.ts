@@ -54,7 +54,6 @@ export function movingError(subject: Subject, movedTo?: string): MosaikError {
 export interface MoveNotice {
   readonly subject: Subject;
   readonly movedTo: string | undefined;
-  readonly error: MosaikError;
 }
 
 /** Reads a {@link movingError}, and returns `undefined` for anything else. */
@@ -62,5 +61,5 @@ export function moveNoticeOf(error: unknown): MoveNotice | undefined {
   if (!isMosaikError(error, "UNAVAILABLE", "moving")) return undefined;
   const { unit, movedTo } = error.data;
   const subject = subjectOfUnit(String(unit));
-  return { subject, movedTo: typeof movedTo === "string" ? movedTo : undefined, error };
+  return { subject, movedTo: typeof movedTo === "string" ? movedTo : undefined };
 }
