@@ -253,6 +253,15 @@ describe("a move", () => {
     }
   });
 
+  test("makes a lock look taken, so that waitMs holds", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    await interrupt(spaces, { to, locks: ["deploy"] }, "copying");
+    const startMs = cluster.now();
+    await expect(node.lock("deploy", { waitMs: 100 })).rejects.toMatchObject({ code: "TIMEOUT" });
+    expect(cluster.now() - startMs).toBeLessThan(500);
+  });
+
   test("takes an election and a schedule along, which runs no time twice", async () => {
     const spaces = await twoSpaces();
     const { cluster, node, home } = spaces;

@@ -234,10 +234,15 @@ export class KeyspaceClient implements Executor {
     return this.#write(calls, options?.signal);
   }
 
-  /** Obtains a lease in the space that has what the lease is for. See `Leases.grant`. */
+  /**
+   * Obtains a lease in the space that has what the lease is for. See `Leases.grant`.
+   *
+   * @param waitMs - how long it waits for a move, if that is less than the usual ten seconds.
+   */
   async grant<Output>(
     terms: LeaseTerms,
     use: (id: string) => Call<Output>,
+    waitMs?: number,
   ): Promise<{ readonly lease: Lease; readonly output: Output }> {
     const locating = this.together([terms.collection]);
     if (locating !== undefined) await locating;
@@ -247,7 +252,9 @@ export class KeyspaceClient implements Executor {
       return [client, client.leases.grant({ ...terms, collection }, use)] as const;
     };
     const [client, granting] = attempt();
-    return granting.catch((error: unknown) => this.#again(client, error, undefined, attempt));
+    return granting.catch((error: unknown) =>
+      this.#again(client, error, undefined, attempt, waitMs),
+    );
   }
 
   /**
@@ -375,13 +382,16 @@ export class KeyspaceClient implements Executor {
     refusal: unknown,
     signal: AbortSignal | undefined,
     attempt: () => readonly [SpaceClient, Promise<Result>],
+    waitMs: number = requestTimeoutMs,
   ): Promise<Result> {
     const { clock, random } = this.context;
-    const endMs = clock.monotonic() + requestTimeoutMs;
+    const startMs = clock.monotonic();
     let [client, error] = [refusing, refusal];
     for (let refusals = 1; ; refusals++) {
       const { subject, movedTo } = moveNoticeOf(error) ?? {};
-      if (subject === undefined || clock.monotonic() >= endMs) throw error;
+      // Following a referral is no wait.
+      const limitMs = Math.min(requestTimeoutMs, movedTo === undefined ? waitMs : requestTimeoutMs);
+      if (subject === undefined || clock.monotonic() - startMs >= limitMs) throw error;
       if (movedTo !== undefined) {
         const from = client;
         const switching = new Promise<void>((done) => from.redirect(subject, movedTo, done));

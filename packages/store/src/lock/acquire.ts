@@ -41,12 +41,18 @@ export function checkLeaseMs(leaseMs: number = leaseMsDefault): number {
 export async function queueForLock(
   client: KeyspaceClient,
   request: LockRequest,
-  { mayWait, signal }: { readonly mayWait: boolean; readonly signal: AbortSignal },
+  {
+    mayWait,
+    signal,
+    waitMs,
+  }: { readonly mayWait: boolean; readonly signal: AbortSignal; readonly waitMs?: number },
 ): Promise<QueuedClaim> {
   signal.throwIfAborted();
   const { collection, key: name } = request;
-  const granting = client.grant({ ...request, isExclusive: true }, (lease) =>
-    call(collection, claimLock, { name, lease, mayWait }),
+  const granting = client.grant(
+    { ...request, isExclusive: true },
+    (lease) => call(collection, claimLock, { name, lease, mayWait }),
+    waitMs,
   );
   // A write cannot be cancelled, so a lease that arrives after the caller has left is released.
   const giveBack = (): void =>

@@ -179,10 +179,16 @@ async function takeLock(
   do {
     let place: QueuedClaim;
     try {
-      place = await queueForLock(client, request, { mayWait: waitMs > 0, signal });
+      place = await queueForLock(client, request, {
+        mayWait: waitMs > 0,
+        signal,
+        waitMs: leftMs(),
+      });
     } catch (error) {
       signal.throwIfAborted();
       if (isMosaikError(error, "TIMEOUT")) break;
+      // A lock that is being moved is not free.
+      if (isMosaikError(error, "UNAVAILABLE", "moving")) continue;
       // The lease was given back whether or not the write was applied, so the outcome that matters
       // is known: the lock is not held.
       const cause = isMosaikError(error, "UNKNOWN_OUTCOME") ? error.cause : error;
@@ -190,8 +196,7 @@ async function takeLock(
       const isOutage = isMosaikError(cause, "NO_QUORUM") || isMosaikError(cause, "UNAVAILABLE");
       // A first request fails like any other call. A waiter that has lost its place in the queue
       // keeps trying until `waitMs`.
-      const isMoving = isMosaikError(cause, "UNAVAILABLE", "moving");
-      if (isOutage && (hasQueued || isMoving) && leftMs() > 0) continue;
+      if (isOutage && hasQueued && leftMs() > 0) continue;
       throw cause;
     }
     hasQueued = true;
