@@ -528,7 +528,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--save <file>", "file to save the current data to (default: <file>.before)")
         .addOption(spacesOption())
         .addOption(
-          new CommandLineOption("--force", "restore even if that undoes only one half of a move"),
+          new CommandLineOption("--force", "restore even if that undoes a move, or one half of it"),
         )
         .addHelpText("after", examples("mosaik data restore shop-2026-01-31.backup"))
         .action(run(async () => (await import("./data/restore.ts")).restore)),

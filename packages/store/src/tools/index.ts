@@ -5,6 +5,7 @@
  * @module
  */
 export { catalogPages } from "../client/keyspace.ts";
+export { requestTimeoutMs } from "../config.ts";
 export { OpaqueValue } from "../encoding/any-value.ts";
 export type { ConsumerGroupReport } from "../event-log/operations/group-report.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "../jobs/error-chain.ts";

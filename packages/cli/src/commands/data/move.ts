@@ -8,6 +8,7 @@ import {
   moveData,
   planMove,
   readMove,
+  requestTimeoutMs,
 } from "@mosaik/store/tools";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -241,6 +242,14 @@ function planLines(plan: MovePlan): Line[] {
     ...routeFacts(plan),
     ["size", `${formatBytes(bytes)} in ${entries} ${entries === 1 ? "entry" : "entries"}`],
     ["pause", `writes to it wait for about ${formatDuration(pauseMs)}`],
+    ...(pauseMs > requestTimeoutMs
+      ? [
+          [
+            "warning",
+            `writes fail once they have waited for ${formatDuration(requestTimeoutMs)}`,
+          ] as const,
+        ]
+      : []),
     ...absent.map(
       (name) => ["warning", `'${name}' does not exist yet; check its spelling`] as const,
     ),

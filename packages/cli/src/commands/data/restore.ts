@@ -11,7 +11,7 @@ import { type RestoreFlags, recoverIn, restoreSnapshots, verifyFile } from "../g
 import { findGroup, readGroupViews } from "../groups/views.ts";
 import { findSnapshots } from "./backup-file.ts";
 import { chooseSpaces, quoted, readSpaces, type SpacesFlag } from "./data-nodes.ts";
-import { findSplitMoves } from "./split-moves.ts";
+import { findSplitMoves, undoesMove } from "./split-moves.ts";
 
 /**
  * Replaces each space that a backup has with its state there. After any error except `UNKNOWN_OUTCOME`, nothing has
@@ -61,6 +61,12 @@ export async function restore(
           hint: "restore both spaces from one backup, or add --force and then check mosaik collections ls",
         },
       );
+    }
+    if (undoesMove(chosen, reports) && !options.force) {
+      const message =
+        "nothing was restored, because the backup is older than a move, and a program that keeps running would create what has moved anew in its present space";
+      const hint = "stop your programs, and then add --force";
+      throw new CliError("REJECTED", message, { hint });
     }
     for (const split of splits) notice(environment, options, `${split}; ${harm}`);
     const spaces = chosen.map(({ name }) => name);

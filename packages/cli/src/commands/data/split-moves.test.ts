@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { findSplitMoves } from "./split-moves.ts";
+import { findSplitMoves, undoesMove } from "./split-moves.ts";
 
 const after = (space: string, id = 2) => ({ lastMoves: [{ space, id }] });
 const running = (space: string, history = {}) => ({ space, collections: 1, ...history });
@@ -35,4 +35,17 @@ test.each([
   ],
 ])("restoring %s", (_, restored, spaces, splits) => {
   expect(findSplitMoves(restored, spaces)).toHaveLength(splits);
+});
+
+test("a restore undoes a move only if the running spaces have seen one that the backup has not", () => {
+  const [old, recent] = [
+    [{ name: "a" }, { name: "b" }],
+    [
+      { name: "a", ...after("b") },
+      { name: "b", ...after("a") },
+    ],
+  ];
+  expect(undoesMove(old, [a, b])).toBe(true);
+  expect(undoesMove(recent, [a, b])).toBe(false);
+  expect(undoesMove(recent, [blank("a"), blank("b")])).toBe(false);
 });

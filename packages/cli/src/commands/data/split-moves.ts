@@ -45,6 +45,14 @@ export function findSplitMoves(
   return [...new Set(splits)];
 }
 
+/** Whether a restore takes two spaces back to before a move between them, which running programs have followed. */
+export function undoesMove(restored: readonly Restored[], running: readonly Running[]): boolean {
+  return restored.some((backup) => {
+    const { lastMoves = [] } = running.find(({ space }) => space === backup.name) ?? {};
+    return lastMoves.some(({ space, id }) => id !== lastMoveOf(backup, space));
+  });
+}
+
 function lastMoveOf(history: MoveHistory | undefined, other: string): number | undefined {
   return history?.lastMoves?.find(({ space }) => space === other)?.id;
 }
