@@ -1,12 +1,14 @@
 import { PGlite } from "@electric-sql/pglite";
 import { InMemoryMeter, type Span, type Tracer } from "@mosaik/primitives";
 import { call, clearEntries } from "@mosaik/store";
-import { defineQueue, type Grant } from "mosaik";
+import { defineQueue } from "mosaik";
 import { afterAll, beforeEach, expect, it } from "vitest";
 import { z } from "zod";
-import { Scene } from "../../../../mosaik/test/rights/scene.ts";
+import { type Claims, Scene } from "../../../../mosaik/test/rights/scene.ts";
 import { createOutbox, outboxSql } from "../index.ts";
 import { receiptMapOf } from "../receipts.ts";
+
+type Grants = NonNullable<Claims["grants"]>;
 
 const Mails = defineQueue("mails", { schema: z.string() });
 const Bills = defineQueue("bills", { schema: z.string() });
@@ -53,7 +55,7 @@ it("the grant for the receipts opens nothing else, and no grant on a target open
   const scene = new Scene();
   return scene.play(async () => {
     await scene.start({ data: "memory" });
-    async function tryToClear(grants: Grant[], name: string, kind = "map"): Promise<unknown> {
+    async function tryToClear(grants: Grants, name: string, kind = "map"): Promise<unknown> {
       const node = await scene.visit([{ class: "join", grants }]);
       const collection = { ...receiptMapOf(Mails), name, kind };
       return node.data.client.run(call(collection, clearEntries, null)).then(
@@ -61,7 +63,7 @@ it("the grant for the receipts opens nothing else, and no grant on a target open
         ({ code }) => code,
       );
     }
-    const relay: Grant[] = ["write:collection:outbox.receipts", "append:log:orders"];
+    const relay: Grants = ["write:collection:outbox.receipts", "append:log:orders"];
     expect(await tryToClear(relay, "orders##outbox.receipts")).toBe("allowed");
     expect(await tryToClear(relay, "bills##outbox.receipts")).toBe("NOT_ALLOWED");
     expect(await tryToClear(relay, "orders##other")).toBe("NOT_ALLOWED");
@@ -69,7 +71,7 @@ it("the grant for the receipts opens nothing else, and no grant on a target open
       expect(await tryToClear(relay, name)).toBe("INVALID_VALUE");
     // As a queue, it would be a consumer group, which can see all events.
     expect(await tryToClear(relay, "orders##outbox.receipts", "queue")).toBe("INVALID_VALUE");
-    const owner: Grant[] = ["manage:log:orders", "manage:collection:orders*"];
+    const owner: Grants = ["manage:log:orders", "manage:collection:orders*"];
     expect(await tryToClear(owner, "orders##outbox.receipts")).toBe("NOT_ALLOWED");
   });
 });
