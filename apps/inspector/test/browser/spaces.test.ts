@@ -92,7 +92,8 @@ it("a move is shown while it is under way", async () => {
 });
 
 it("a space without a majority is named, and the other stays usable", async () => {
-  await tell("crash two");
+  await tell("add a space");
+  await tell("stop two");
   const page = await open("?s=data");
   await page.getByText("The space events does not answer").waitFor();
   expect(await flawsOf(page, "spaces-down")).toEqual([]);

@@ -32,7 +32,7 @@ async function start(name: string, options: Partial<NodeOptions> = {}): Promise<
   return node;
 }
 
-const db = await start("db-1", { data: "memory", founders: 1, space: "default" });
+const db = await start("db-1", { dir: "spaces-db-1", founders: 1, space: "default" });
 const web = await start("web-1");
 const emails = await web.open(defineQueue("emails", { schema }));
 await (await web.open(defineMap("prices", { schema }))).set("nail", 3);
@@ -44,9 +44,10 @@ let moving: Promise<unknown> | undefined;
 
 const commands: Record<string, () => Promise<unknown>> = {
   async "add a space"() {
+    if (events.length > 0) return;
     const space = "events";
     for (const name of ["events-1", "events-2", "events-3"])
-      events.push(await start(name, { data: "memory", founders: 3, space }));
+      events.push(await start(name, { dir: `spaces-${name}`, founders: 3, space }));
     while (!events.every(({ dataNode }) => dataNode?.settled)) await sleep(100);
     await (await web.open(defineQueue("reports", { schema, space }))).add(1);
     await (await web.open(defineMap("visits", { schema, space }))).set("home", 7);
@@ -72,8 +73,7 @@ const commands: Record<string, () => Promise<unknown>> = {
     job.resolve();
     await moving;
   },
-  // A node that closes hands its vote over, so only their data nodes are stopped.
-  "crash two": () => Promise.all(events.slice(1).map(({ dataNode }) => dataNode?.close())),
+  "stop two": () => Promise.all(events.slice(1).map((node) => node.close())),
 };
 
 process.stdout.write(`${seeds[0]}\n`);
