@@ -177,7 +177,7 @@ export class Watches {
     // A watch that has seen all changes before the freeze goes on at the target without a gap.
     if (watch.cursor >= arrival.frozenAt) watch.cursor = Math.max(watch.cursor, arrival.movedAt);
     PLANTED: if (globalThis.plantedBug === "gap-of-move-hidden" && refusal === undefined)
-      watch.cursor = Math.max(watch.cursor, movedAt);
+      watch.cursor = Math.max(watch.cursor, arrival.movedAt);
     const { cursor } = watch;
     const { log } = this.#machine.store;
     let { prefix } = watch;
