@@ -31,7 +31,10 @@ export const featureProcedures = {
     v.object({}),
     async (_, context) => {
       const { node, signal } = context;
-      const { spaces } = await reachSpaces(context);
+      const { spaces, silentSpaces } = await reachSpaces(context);
+      // Screens must not vanish from the navigation because the space of their data is down.
+      if (silentSpaces.length > 0)
+        return { collections: true, queues: true, logs: true, locks: true, schedules: true };
       const [collections, { records, isCut }, { locks }, firstSchedules] = await Promise.all([
         scanCatalog(context, "all", hasEntries, 1),
         scanCatalog(context, "queues-and-logs"),
