@@ -41,7 +41,13 @@ import {
   type PastMoves,
 } from "./move.ts";
 import { movesOf } from "./moves.ts";
-import { companionSeparator, describeSubject, isSpaceName, ownerOf, type Subject } from "./names.ts";
+import {
+  companionSeparator,
+  describeSubject,
+  isSpaceName,
+  ownerOf,
+  type Subject,
+} from "./names.ts";
 
 /** The operations of moves are addressed to this collection, which has no entries. */
 export const movesCollection: CollectionRef = { name: "mosaik/moves", kind: "move", codec: "" };
