@@ -205,10 +205,17 @@ export class Moves {
       if (collection === undefined) continue;
       for (const tie of ties) {
         if (tie !== unit && !collection.ties.includes(tie))
-          collection.ties = [...collection.ties, tie].slice(-moveLimits.ties);
+          collection.ties = withinLimits([...collection.ties, tie]);
       }
     }
   }
+}
+
+/** The newest ties that fit. No quota counts them, so they must stay small beside the record of their collection. */
+function withinLimits(ties: readonly string[]): readonly string[] {
+  let kept = ties.slice(-moveLimits.ties);
+  while (kept.length > 1 && kept.join("").length > moveLimits.tiesLength) kept = kept.slice(1);
+  return kept;
 }
 
 /** Locks are often named after a record, as `invoice:7` is, so a tie names all locks that begin like it. */
