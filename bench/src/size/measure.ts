@@ -55,7 +55,7 @@ export async function folderMegabytes(folder: string): Promise<number> {
     // The server may remove a file at any moment.
     bytes += 512 * ((await stat(join(folder, name)).catch(() => undefined))?.blocks ?? 0);
   }
-  return Math.round(bytes / 1e6);
+  return Math.round(bytes / 1e4) / 100;
 }
 
 /** Asks again and again until something holds. @throws after five minutes. */

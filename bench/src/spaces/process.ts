@@ -17,8 +17,8 @@ const mailOf = (number: number) => ({ to: "customer 0000001", number });
 const movedName = "moved";
 /** The most jobs that are being added to one queue, and the most that its worker runs. */
 const pending = 64;
-/** The pause between the writes to a map that is not moved, in milliseconds. */
-const writeEveryMs = 10;
+/** The pause between the writes to a map that is not moved, in milliseconds. More writes would slow the move down. */
+const writeEveryMs = 50;
 
 let node: Node;
 let isWriting = false;
