@@ -457,5 +457,8 @@ export const moveLimits = {
   pagesInFlight: 4,
 } as const;
 
-/** How fast a set is copied, for the estimate of its pause: records and bytes per second, and the time of the other steps. */
-export const copyRates = { records: 50_000, bytes: 20_000_000, leastMs: 200 } as const;
+/**
+ * How fast a set is copied, for the estimate of its pause: records and bytes per second, and the time of the other steps.
+ * They are meant for six data nodes that share two cores, as in `pnpm bench spaces`, so that the estimate is rather too long.
+ */
+export const copyRates = { records: 25_000, bytes: 8_000_000, leastMs: 500 } as const;
