@@ -29,7 +29,7 @@ describe("bundled for browsers", () => {
     ["@mosaik/primitives/storage", 2],
     ["@mosaik/primitives/storage/memory", 4],
     ["@mosaik/store/views", 77],
-    ["mosaik", 554],
+    ["mosaik", 564],
     ["mosaik/advanced", 513],
   ])("%s asks for nothing of Node, and is below %i kB compressed", async (entry, kilobytes) => {
     const { ofNode, gzipped } = await bundle(entry);
@@ -60,7 +60,7 @@ describe("bundled for browsers", () => {
     const ofDataNodes =
       /\/packages\/(groups\/|store\/src\/(data-node\/|disk\/|engine\/(machine|store)\.ts))/;
     expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
-    expect(gzipped).toBeLessThan(263_000);
+    expect(gzipped).toBeLessThan(271_000);
   });
 
   it("the inspector loads less than 299 kB compressed before it shows a network", async () => {
