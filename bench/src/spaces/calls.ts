@@ -6,7 +6,7 @@ export type DataSet =
   | { readonly kind: "queue"; readonly count: number };
 
 /** A data node's view of its group. */
-export interface Membership {
+interface Membership {
   readonly peer: string;
   readonly group: string;
   readonly instance: string;

@@ -16,7 +16,7 @@ import {
   decodeFailure,
   decodeReadOutcome,
   decodeWriteOutcome,
-  isFailure,
+  isRefusedOutcome,
   type ReadPoint,
   type ReadResult,
   versionOfOutcome,
@@ -267,7 +267,7 @@ export class SpaceClient {
     const outcome = this.#readLocally(bytes) ?? (await this.#request(this.#reads, bytes, signal));
     this.#check(calls, undefined);
     this.#host.usage.read();
-    if (refused !== undefined && isFailure(outcome)) return refused(decodeFailure(outcome));
+    if (refused !== undefined && isRefusedOutcome(outcome)) return refused(decodeFailure(outcome));
     const { point, output } = decodeReadOutcome(outcome, call);
     return { point, output, space: this.space };
   }

@@ -10,7 +10,7 @@ import {
   writesInFlightMax,
 } from "../config.ts";
 import { type FrameFailure, joinParts, splitParts } from "../engine/commands.ts";
-import { decodeFailure, isFailure } from "../engine/requests.ts";
+import { decodeFailure, isRefusedOutcome } from "../engine/requests.ts";
 import { type MoveNotice, moveNoticeOf } from "../spaces/whereabouts.ts";
 import type { KeyspaceLink } from "../wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost, type RoutedWrite } from "./requests.ts";
@@ -155,7 +155,7 @@ export class WriteSession {
       const write = frame.writes.shift();
       invariant(write !== undefined, "a data node answers only the writes of the frame");
       this.#budget.give(write);
-      const notice = isFailure(outcome) ? moveNoticeOf(decodeFailure(outcome)) : undefined;
+      const notice = isRefusedOutcome(outcome) ? moveNoticeOf(decodeFailure(outcome)) : undefined;
       if (notice !== undefined) this.drain();
       if (notice && write.routed) this.#divert(write.routed, notice);
       else answers.push({ write, outcome });

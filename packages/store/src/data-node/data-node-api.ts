@@ -4,7 +4,7 @@ import type { DataEngine } from "../disk/disk-machine.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
 /** How a space that does not exist yet is started. */
-export interface Founding {
+interface Founding {
   /**
    * The data nodes that start the key space together: their number, or their tags or peer ids (see `groups.join`).
    *

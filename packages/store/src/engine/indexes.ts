@@ -18,7 +18,7 @@ export const enginePrefixes = {
   charges: counterKey(6),
   /** A peer id, with the sum of its charges as the value. */
   balances: counterKey(7),
-  /** The unit of something that has been moved, with its `Place` as the value. */
+  /** The unit of something that has been moved, with its `PlaceRecord` as the value. */
   places: counterKey(8),
 } as const;
 

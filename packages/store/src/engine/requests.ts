@@ -211,7 +211,7 @@ export function encodeFailure({ code, message, detail, data }: MosaikError): Uin
 }
 
 /** Whether the request of an outcome was refused. */
-export function isFailure(outcome: Uint8Array): boolean {
+export function isRefusedOutcome(outcome: Uint8Array): boolean {
   return outcome[0] === 0;
 }
 

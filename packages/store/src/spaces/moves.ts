@@ -30,7 +30,7 @@ interface Passage {
 }
 
 /** What moves have left behind about one collection, election or schedule. It stays even if that is dropped. */
-export interface Place {
+export interface PlaceRecord {
   /** The space to which it has gone, unless it is here. */
   readonly movedTo?: string | undefined;
   /** Its last move to this space, which knows nothing of its earlier states. Both versions are 0 if there was none. */
@@ -42,13 +42,13 @@ export interface Place {
 }
 
 const passageLayout = layout.struct({ frozenAt: layout.uint64, movedAt: layout.uint64 });
-const placeLayout: Layout<Place> = layout.struct({
+const placeLayout: Layout<PlaceRecord> = layout.struct({
   movedTo: layout.optional(layout.text()),
   arrival: passageLayout,
   departure: layout.optional(passageLayout),
   thawedAt: layout.uint64,
 });
-const unmoved: Place = { arrival: { frozenAt: 0, movedAt: 0 }, thawedAt: 0 };
+const unmoved: PlaceRecord = { arrival: { frozenAt: 0, movedAt: 0 }, thawedAt: 0 };
 
 /** The part of the state machine that knows what is leaving, has left, or is arriving. `move.ts` has the protocol. */
 export class Moves {
@@ -57,7 +57,7 @@ export class Moves {
   readonly #engine: Engine;
   readonly #head: Head;
   /** Every call looks up the place of its collection, once the space has seen a move. */
-  readonly #cached = new Map<string, Place>();
+  readonly #cached = new Map<string, PlaceRecord>();
 
   constructor(engine: Engine, store: Store, quota: Quota, head: Head) {
     this.quota = quota;
@@ -98,7 +98,7 @@ export class Moves {
     return phase === "moved" || phase === "arriving";
   }
 
-  placeOf(subject: Subject): Place {
+  placeOf(subject: Subject): PlaceRecord {
     if (this.past.changedAt === 0) return unmoved;
     if (subject.sort === "lock") {
       const rule = this.past.locks.find(({ pattern }) => matchesLock(pattern, subject.name));
@@ -175,7 +175,7 @@ export class Moves {
     this.store.rewindTimers();
   }
 
-  setPlace(subject: Subject, place: Place): void {
+  setPlace(subject: Subject, place: PlaceRecord): void {
     const unit = unitOf(subject);
     this.#cached.delete(unit);
     const entry = indexEntry(layout.encode(placeLayout, place));

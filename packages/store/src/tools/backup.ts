@@ -6,7 +6,7 @@ import { spaceOfMachine } from "../spaces/machine-names.ts";
 import { noPastMoves, type PastMoves } from "../spaces/move.ts";
 
 /** What a snapshot says about the space that it was taken of. */
-export interface BackedUpSpace extends Pick<Head, "move">, Pick<PastMoves, "lastMoves"> {
+interface BackedUpSpace extends Pick<Head, "move">, Pick<PastMoves, "lastMoves"> {
   readonly machine: string;
   /** It is `undefined` if the snapshot is of one of the application's own groups. */
   readonly space: string | undefined;

@@ -7,6 +7,7 @@
 export { catalogPages } from "../client/keyspace.ts";
 export { requestTimeoutMs } from "../config.ts";
 export { OpaqueValue } from "../encoding/any-value.ts";
+export type { LockSort } from "../engine/rights.ts";
 export type { ConsumerGroupReport } from "../event-log/operations/group-report.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "../jobs/error-chain.ts";
 export { listSchedulesIn } from "../jobs/schedule/schedule-records.ts";
