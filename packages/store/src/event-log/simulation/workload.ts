@@ -56,7 +56,8 @@ class Story implements WorkloadRun {
     this.#stage = stage;
     this.#dice = dice;
     sim.sets.push(
-      { collections: [defineLog(plan).name, Commits.name, Effects.name] },
+      // The last is where the view keeps its checkpoints.
+      { collections: [defineLog(plan).name, Commits.name, Effects.name, "view.folded.v1"] },
       { collections: [Recorded.name] },
     );
     this.#operator = sim.addMachine({ name: "events operator", isSpared: true });
