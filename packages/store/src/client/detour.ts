@@ -122,6 +122,7 @@ export class Detour {
       if (movedTo !== undefined) this.#host.relocate(subject, movedTo);
       else if (!free.has(unit)) frozen.set(unit, subject);
     }
+    this.#spread(frozen);
     this.#subjects.clear();
     for (const done of this.#redirected.splice(0)) done();
     const nowMs = clock.monotonic();
@@ -134,8 +135,20 @@ export class Detour {
       if (nowMs >= (write.detouredAtMs ?? nowMs) + requestTimeoutMs)
         write.failed(movingError(blocking ?? first));
       else if (blocking === undefined) this.#host.submit(write);
-      else {
-        this.#keep(write);
+      else this.#keep(write);
+    }
+  }
+
+  /**
+   * Adds the subjects that share a write with a frozen one. Even their earlier writes have to stay: the session would
+   * pass them back, and they would then stand behind the later ones.
+   */
+  #spread(frozen: Map<string, Subject>): void {
+    const shared = this.#writes.map(subjectsOf).filter((subjects) => subjects.length > 1);
+    for (let size = 0; size < frozen.size; ) {
+      size = frozen.size;
+      for (const subjects of shared) {
+        if (!subjects.some((one) => frozen.has(unitOf(one)))) continue;
         for (const subject of subjects) frozen.set(unitOf(subject), subject);
       }
     }

@@ -1,3 +1,4 @@
+import type { Period } from "@mosaik/simulator";
 import type { JobStatus, WorkerEvent } from "../../index.ts";
 import type { Behaviour, JobChange } from "./plan.ts";
 
@@ -112,6 +113,8 @@ export class Journal {
   hasDataNodeRestarted = false;
   /** The number of times that a worker was killed, restarted or paused. */
   disturbances = 0;
+  /** When sets were being moved, which ends the leases of workers whose jobs take too long. */
+  moves: readonly Period[] = [];
   /** The date at which the run began, in milliseconds since 1970. */
   epochMs = 0;
 

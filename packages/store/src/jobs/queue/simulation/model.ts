@@ -1,4 +1,5 @@
 // What a queue promises, stated over the journal of a seed. Nothing here looks inside the queue.
+import { overlaps } from "@mosaik/simulator";
 import type { JobState } from "../../index.ts";
 import { checkAdding, isSuperseded } from "./adding-model.ts";
 import { checkEvents } from "./event-model.ts";
@@ -192,7 +193,8 @@ function* checkLosses(journal: Journal): Generator<string> {
     if (before.losses >= lossesMax) yield `${nameOf(run)} started after ${before.losses} lost runs`;
     if (before.losses >= suspectLosses) suspects.push(run);
     const isLost = after !== undefined && after.losses > before.losses;
-    const isAlive = killedMs === undefined && !isClosing;
+    const isAlive =
+      killedMs === undefined && !isClosing && !overlaps(journal.moves, run.startedMs, seenMs);
     // A worker that does not listen looks dead if its connection is closed and it cannot come back.
     if (isLost && isAlive && leaseMs === settings.longLeaseMs && (isListening || journal.isCalm)) {
       yield `${nameOf(run)} was taken from a living worker within its lease`;

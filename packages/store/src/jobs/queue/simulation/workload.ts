@@ -202,6 +202,7 @@ class Story implements WorkloadRun {
       (fault) => calmFaults.includes(fault.name) || !affects(fault, this.#machines),
     );
     journal.disturbances = sim.faults.filter(({ name }) => calmFaults.includes(name)).length;
+    journal.moves = sim.faults.filter(({ name }) => name === "move");
     journal.hasDataNodeRestarted = hasDataNodeRestarted(sim);
     return checkJournal(journal, plan);
   }
