@@ -21,8 +21,8 @@ export const dataNodeOffer: Offer = { kind: "keyspace", id: digest("mosaik/keysp
 /** The offer of a data node whose default space stands in for every other, as on a laptop. */
 export const everySpaceOffer: Offer = { kind: "keyspace", id: digest("mosaik/keyspace/every") };
 
-/** The kind of every {@link spaceOffer}. */
-export const spaceOfferKind = "space";
+/** The kind of every {@link spaceOffer}. `mosaik peers show` prints it, also to those who have one space. */
+export const spaceOfferKind = "keyspace.name";
 
 /** The offer of the data nodes of one space. */
 export function spaceOffer(space: string): Offer {

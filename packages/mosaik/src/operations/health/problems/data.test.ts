@@ -19,7 +19,7 @@ function dataNode(name: string, of: Partial<DataNodeReport> = {}): ObservedNode 
 }
 
 const assess = (...nodes: ObservedNode[]) => assessNetwork({ at: 1_000_000, nodes });
-const offers = { keyspace: ["id"], space: [spaceOffer("default").id] };
+const offers = { keyspace: ["id"], "keyspace.name": [spaceOffer("default").id] };
 const idle = { reads: 0, writes: 0, flows: [] };
 const waiting = node("web-1", { dataClient: { ...idle, state: "waiting" } });
 
@@ -154,6 +154,8 @@ test.each([
 );
 
 test("offers that are not the names of spaces are ignored", () => {
-  const odd = node("db-1", { offers: { keyspace: ["id"], space: ["zz", "ff".repeat(32)] } });
+  const odd = node("db-1", {
+    offers: { keyspace: ["id"], "keyspace.name": ["zz", "ff".repeat(32)] },
+  });
   expect(assess(odd).summary).toBe("1 node, no problems");
 });
