@@ -149,8 +149,9 @@ async function callOff(environment: Environment, options: MoveFlags): Promise<vo
           return one ? [{ ...one, space: name }] : [];
         }),
     );
-    // Both spaces of a move report it.
-    const moves = [...new Map(reported.flat().map((one) => [one.id, one])).values()].filter(
+    // Both spaces of a move report it. Its id is a version of its source, which another move may have too.
+    const byRoute = new Map(reported.flat().map((one) => [`${one.from} ${one.to}`, one]));
+    const moves = [...byRoute.values()].filter(
       ({ from, to }) => from === (options.from ?? from) && to === (options.to ?? to),
     );
     const [chosen] = moves;
