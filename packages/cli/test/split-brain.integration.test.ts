@@ -61,6 +61,8 @@ test("doctor explains a split brain, and groups keep ends it", async () => {
   expect(found.remedy).toContain("mosaik groups keep");
 
   const file = join(folder, "south.backup");
+  const backup = await invoke(["data", "backup", file, ...site.join, ...asAuthority]);
+  expect([backup.exitCode, backup.err]).toEqual([7, expect.stringContaining("split brain")]);
   const keep = ["groups", "keep", "mosaik/keyspace"];
   const save = ["--save", file, "--yes"];
   const show = (out: string): string => out.replace(/^\d+ B/, "SIZE");

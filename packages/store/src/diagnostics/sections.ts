@@ -31,6 +31,8 @@ const dataNode = v.object({
   group: text,
   /** For each other space, the id of the last move that has taken something there or from there. */
   lastMoves: v.optional(v.array(v.object({ space: text, id: count }))),
+  /** The other spaces whose data nodes have all left the catalog within the last day. */
+  missingSpaces: v.optional(names),
   role: v.picklist(["leader", "voter", "spare"]),
   /** Why it cannot serve requests at the moment. */
   problem: v.optional(text),

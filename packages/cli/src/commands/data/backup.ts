@@ -51,7 +51,7 @@ export async function backUp(
     );
   await withNode(environment, options, async (session) => {
     const [all, groups] = await Promise.all([
-      readSpaces(environment, options, session),
+      readSpaces(environment, options, session).then(withStopped),
       readGroupViews(environment, options, session),
     ]);
     const sources = chooseSpaces(all, options).map((space) => sourceOf(space, all, groups));
@@ -86,6 +86,16 @@ export async function backUp(
   }).catch(failIfTerminated);
 }
 
+/** Adds the spaces whose data nodes were all stopped. Only the other data nodes remember those. */
+function withStopped(spaces: readonly InspectedSpace[]): InspectedSpace[] {
+  const missing = spaces
+    .flatMap(({ dataNodes }) => dataNodes)
+    .flatMap(({ missingSpaces = [] }) => missingSpaces)
+    .filter((space) => !spaces.some(({ name }) => name === space));
+  const problem = "its data nodes have stopped";
+  return [...spaces, ...Array.from(new Set(missing), (name) => ({ name, dataNodes: [], problem }))];
+}
+
 function sourceOf(
   space: InspectedSpace,
   all: readonly InspectedSpace[],
@@ -103,17 +113,23 @@ function sourceOf(
       hint,
     });
   const group = findGroup(groups, report.group);
-  if (instancesOf(group).length === 0) {
-    const whose = others.length === 0 ? "" : ` of the space '${name}'`;
+  const instances = instancesOf(group);
+  const whose = others.length === 0 ? "" : ` of the space '${name}'`;
+  if (instances.length === 0) {
     const message = `the data nodes${whose} have not bootstrapped yet, so there is nothing to back up`;
     throw new CliError("NO_QUORUM", message, { hint });
+  }
+  // Each instance has a leader, and even one whose data node is refused could be taken for the source.
+  if (instances.length > 1) {
+    const message = `the data nodes${whose} belong to ${instances.length} instances (split brain), and a backup would have only one of them, so nothing was saved`;
+    throw new CliError("UNHEALTHY", message, { hint: "mosaik doctor" });
   }
   if (report.move !== undefined) throw movedMeanwhile(name);
   return { name, group, report };
 }
 
 function movedMeanwhile(space: string): CliError {
-  const message = `the space '${space}' has taken part in a move during the backup, so nothing was saved: the data that moves could be missing from the file`;
+  const message = `the space '${space}' takes part in a move, or did during the backup, so nothing was saved: the data that moves could be missing from the file`;
   return new CliError("CONFLICT", message, {
     hint: "run this again when the move has ended; mosaik data status shows it",
   });
