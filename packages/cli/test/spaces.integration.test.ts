@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { dropByName } from "@mosaik/store/tools";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import {
   createLogger,
@@ -17,6 +18,7 @@ import {
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { Interrupted } from "../src/errors.ts";
+import { procedures } from "../src/inspector/procedures/index.ts";
 import { authorities } from "./authority.ts";
 import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
 import { golden } from "./transcript.ts";
@@ -216,13 +218,21 @@ test("a restore never undoes one half of a move, unless it is forced", async () 
   await json("data restore all.backup --space events --yes");
   await json("data backup moved.backup");
 
-  await json("data restore all.backup --space default,jobs --yes");
+  const both = "data restore all.backup --space default,jobs --yes";
+  expect((await mosaik(both)).err).toContain("the backup is older than a move");
+  await json(`${both} --force`);
   expect((await places()).filter((one) => one.startsWith("prices"))).toEqual(["prices in default"]);
   await json("data restore moved.backup --space jobs --force --yes");
   expect((await mosaik("collections drop prices --yes")).err).toContain(
     "is in the spaces 'default', 'jobs'",
   );
-  await json("collections drop prices --space default --yes");
+  const inspector = { node: client, key: undefined, signal: new AbortController().signal };
+  await expect(procedures["collection.drop"].run({ name: "prices" }, inspector)).rejects.toThrow(
+    'is in the spaces "default" and "jobs"',
+  );
+  // This client has followed the move, and must still drop the copy that it is told to.
+  expect(await dropByName(client.data, "prices", { space: "default" })).toBe(true);
+  expect((await mosaik("collections drop prices --space default --yes")).exitCode).toBe(3);
   expect((await places()).filter((one) => one.startsWith("prices"))).toEqual(["prices in jobs"]);
   await json("data restore moved.backup --yes");
 });
@@ -344,4 +354,15 @@ test("while a space is down, the others are listed and used, and no backup leave
   await whenReady();
   await json("data restore folder.backup --yes");
   expect(await places()).toContain("sales in default");
+});
+
+test("nor does a backup leave out a space whose data nodes were stopped", async () => {
+  const stopped = running.get("events");
+  if (stopped?.kill("SIGTERM")) await once(stopped, "exit");
+  await vi.waitUntil(() => !client.data.client.spaces().includes("events"), patience);
+  await vi.waitFor(async () => {
+    const { err } = await mosaik("data backup stopped.backup");
+    expect(err).toContain("the space 'events' does not answer: its data nodes have stopped");
+  }, patience);
+  await json("data backup stopped.backup --space default,jobs");
 });

@@ -69,8 +69,11 @@ export async function dropByName(
   if (name.startsWith(reservedPrefix))
     throw new MosaikError("REJECTED", `"${name}" belongs to mosaik itself, and cannot be dropped`);
   const found = await findByName(client, name, options);
-  if (found !== undefined) await client.run(call(found, dropCollection, null), options);
-  return found !== undefined;
+  if (found === undefined) return false;
+  // The client would send the call to where it has last found the name, which may be another copy.
+  const executor = options?.space === undefined ? client : client.inSpace(options.space);
+  await executor.run(call(found, dropCollection, null), options);
+  return true;
 }
 
 /** Resolves once a space has answered a read. */

@@ -38,6 +38,7 @@ export {
   removeEntry,
   writeEntries,
 } from "./entries.ts";
+export { findByName } from "./find.ts";
 export { countLeases, endLeases, type LeaseChoice, listLocks } from "./locks.ts";
 export {
   type NamedLog,

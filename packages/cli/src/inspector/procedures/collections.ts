@@ -1,6 +1,8 @@
+import { MosaikError } from "@mosaik/primitives";
 import {
   describeCollection,
   dropByName,
+  findByName,
   openByName,
   readEntries,
   removeEntry,
@@ -11,6 +13,7 @@ import * as v from "valibot";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { listMatching } from "./catalog.ts";
+import { reachSpaces } from "./spaces.ts";
 
 const entriesPerPage = 50;
 /** The most characters of a value in a table, and of the value of a single entry. */
@@ -94,7 +97,17 @@ export const collectionProcedures = {
     },
   ),
   /** It also drops a queue or an event log. */
-  "collection.drop": defineMutation(v.object({ name }), async ({ name }, { node, signal }) => ({
-    isChanged: await dropByName(node.data, name, { signal }),
-  })),
+  "collection.drop": defineMutation(v.object({ name }), async ({ name }, context) => {
+    const { node, signal } = context;
+    const { spaces } = await reachSpaces(context);
+    const found = await Promise.all(
+      spaces.map((space) => findByName(node.data.client, name, { space, signal })),
+    );
+    const [space, other] = spaces.filter((_, at) => found[at] !== undefined);
+    if (other !== undefined) {
+      const message = `"${name}" is in the spaces "${space}" and "${other}", so nothing was dropped; choose one with mosaik collections drop --space`;
+      throw new MosaikError("REJECTED", message);
+    }
+    return { isChanged: await dropByName(node.data, name, { space, signal }) };
+  }),
 };
