@@ -32,7 +32,7 @@ export interface StepResult {
 
 /** The work of a relay for one queue or log. It takes one step at a time, and its steps never reject. */
 export class TargetLane {
-  /** True from a failed step until a step succeeds. */
+  /** True from a failed step until the target answers again. */
   isFailing = false;
   readonly #parts: LaneParts;
   #claim:
@@ -68,11 +68,20 @@ export class TargetLane {
 
   async #makeClaim(candidates: readonly SendableRow[]): Promise<StepResult> {
     const { client, outbox, elections, report, signal } = this.#parts;
-    const [{ entry }] = candidates as [SendableRow]; // a step has at least one row
+    const isServed = (space: string): boolean => client.spaces().includes(space);
+    const [first] = candidates as [SendableRow]; // a step has at least one row
+    const { entry } = candidates.find((each) => isServed(each.entry.space)) ?? first;
     const target = { name: entry.name, space: entry.space };
     this.#claim = undefined;
     try {
       await client.locate(target, { signal });
+    } catch (error) {
+      // The space may be misspelt. Unless these rows are held, those of a corrected definition never reach a page.
+      const isLost = isMosaikError(error, "UNAVAILABLE") && !isServed(target.space);
+      const refusal = isLost ? `${error.code}: ${error.message}` : describeRowRefusal(error);
+      return { outcome: refuseAll(candidates, refusal) };
+    }
+    try {
       // While another relay is in charge, this step keeps the rows out of our pages. Only a request shows a move.
       for (let checks = 0; ; checks++) {
         const map = receiptMapOf({ name: target.name, space: client.spaceOf(target) });
@@ -85,6 +94,7 @@ export class TargetLane {
         if (checks === foreignTarget.checksMax) return {};
         await sleep(client.context.clock, foreignTarget.checkEveryMs, signal);
         await client.run(call(map, countEntries, null), { signal });
+        this.isFailing = false;
       }
     } catch (error) {
       const refusal = error instanceof RangeError ? error.message : describeRowRefusal(error);

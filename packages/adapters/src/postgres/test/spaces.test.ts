@@ -149,18 +149,51 @@ it("a full space has its rows held, and the others pass", async () => {
   expect(await rowsLeft()).toEqual([held, held]);
 });
 
-it("a row for a space that does not exist stays, and the problem names the spaces", async () => {
+it("rows with a misspelt space are held, and follow the first row of the corrected definition", async () => {
   await using site = await startTwoSpaces();
   const { node, cluster } = site;
   const outbox = createOutbox(node);
-  const Lost = defineQueue("lost", { schema: z.string(), space: "evnets" });
-  await db.transaction((tx) => outbox.add(tx, Lost, "ann"));
-  await append(node, "default");
+  const Misspelt = defineEventLog("clicks", { schema: z.string(), space: "evnets" });
+  await db.transaction((tx) => outbox.append(tx, Misspelt, "a"));
+  await db.exec(`INSERT INTO mosaik.outbox (target, payload)
+    SELECT target, payload FROM mosaik.outbox, generate_series(1, 299)`);
   outbox.relay(db);
   await cluster.advance(30_000);
-  expect(await rowsLeft()).toMatchObject([{ target: "lost" }]);
-  const stalled = node.status.value.problems.find(({ name }) => name === "outbox.stalled");
-  expect(stalled?.message).toMatch(/evnets.*events/);
+  const errors = new Set((await rowsLeft()).map(({ error }) => error));
+  expect([...errors]).toEqual([expect.stringMatching(/^UNAVAILABLE.*evnets.*events/)]);
+  expect(problemsOf(node)).toContain("outbox.held");
+
+  await append(node, "events");
+  await cluster.advance(45_000);
+  expect([await lengthOf(node, "events"), await rowsLeft()]).toEqual([301, []]);
+  expect(problemsOf(node)).toEqual([]);
+});
+
+it("a relay stops reporting the outage of a space in which another relay leads", async () => {
+  await using site = await startTwoSpaces();
+  const { node, cluster, dataNodes } = site;
+  const majority = [
+    await cluster.addNode({ space: "events" }),
+    await cluster.addNode({ space: "events" }),
+  ];
+  await node.open(logs.events);
+  createOutbox(node).relay(db);
+  await cluster.advance(5_000);
+  // This relay takes over the lead in `events`, and then reads no more rows.
+  createOutbox(await cluster.addNode(), { notify: false }).relay(db, { pollMs: 60_000 });
+  await cluster.advance(1_000);
+  cluster.partition([node, dataNodes.default]);
+  await cluster.advance(15_000);
+  cluster.heal();
+  await cluster.advance(5_000);
+  await append(node, "events");
+  await cluster.advance(1_000);
+  for (const each of majority) cluster.pause(each);
+  await cluster.advance(13_000);
+  expect(problemsOf(node)).toContain("outbox.stalled");
+  for (const each of majority) cluster.resume(each);
+  await cluster.advance(10_000);
+  expect(problemsOf(node)).toEqual([]);
 });
 
 it("a relay goes on after its target was dropped, and refuses a name that is too long", async () => {
