@@ -219,7 +219,7 @@ test("a restore never undoes one half of a move, unless it is forced", async () 
   await json("data backup moved.backup");
 
   const both = "data restore all.backup --space default,jobs --yes";
-  expect((await mosaik(both)).err).toContain("the backup is older than a move");
+  expect((await mosaik(both)).err).toContain("a move lies between the backup and the present");
   await json(`${both} --force`);
   expect((await places()).filter((one) => one.startsWith("prices"))).toEqual(["prices in default"]);
   await json("data restore moved.backup --space jobs --force --yes");

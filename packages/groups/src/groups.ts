@@ -44,6 +44,8 @@ export interface Groups extends Service {
    * node is in no group.
    */
   readonly settled: boolean;
+  /** The ids of the groups that are not settled. */
+  readonly unsettled: readonly GroupId[];
 }
 
 /**

@@ -113,8 +113,11 @@ class GroupsService implements Groups {
   }
 
   get settled(): boolean {
-    const all = [...this.#memberships.values()];
-    return all.every(({ present }) => present?.status.value.settled === true);
+    return this.unsettled.length === 0;
+  }
+
+  get unsettled(): readonly GroupId[] {
+    return this.joined.filter((id) => !this.#memberships.get(id)?.present?.status.value.settled);
   }
 
   join<Command, Result, Query, Answer, Input = Command>(

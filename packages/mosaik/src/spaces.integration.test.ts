@@ -113,7 +113,7 @@ test("a laptop's data node does not stand in again after a restart, once it has 
   expect(standsIn(await start("c", { founders: 1 }))).toBe(false);
 });
 
-test("the probe and the log name the space that is not ready", async () => {
+test("a space that waits for its founders is in the log, and does not keep a node from being ready", async () => {
   const spaces = new Set<unknown>();
   const log = createLogger((level, _name, _message, { space }) => {
     if (level === "warn") spaces.add(space);
@@ -124,7 +124,8 @@ test("the probe and the log name the space that is not ready", async () => {
   const node = await start("a", { space: both, founders: 3, log });
   const probe = async () =>
     (await healthHandler(node).fetch(new Request("http://localhost/readyz"))).text();
-  await expect.poll(probe, patiently).toContain("the data node is not settled in the space events");
+  await expect.poll(probe, patiently).toContain("ready");
+  expect(node.dataNode?.spaces.get("events")?.settled).toBe(false);
   await expect.poll(() => [...spaces], patiently).toEqual(["events"]);
 });
 

@@ -64,7 +64,7 @@ export async function restore(
     }
     if (undoesMove(chosen, reports) && !options.force) {
       const message =
-        "nothing was restored, because the backup is older than a move, and a program that keeps running would create what has moved anew in its present space";
+        "nothing was restored, because a move lies between the backup and the present, and a program that keeps running would create what has moved anew in its present space";
       const hint = "stop your programs, and then add --force";
       throw new CliError("REJECTED", message, { hint });
     }

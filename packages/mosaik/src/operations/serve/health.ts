@@ -1,6 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import type { Groups } from "@mosaik/groups";
 import { checkOptions, type OptionNames } from "@mosaik/primitives";
+import type { DataNode } from "@mosaik/store";
 import type { NodeHandle } from "@mosaik/transport";
 import { defaultAddresses } from "../config.ts";
 import { checkNode } from "../node.ts";
@@ -11,10 +12,8 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 /** What {@link serveHealth} needs of a node. Every node from `createNode` has it. */
 export interface ProbedNode extends Pick<NodeHandle, "closing"> {
   readonly discovery: Pick<Discovery, "joined">;
-  readonly groups?: Pick<Groups, "settled">;
-  readonly dataNode?:
-    | { readonly spaces: ReadonlyMap<string, { readonly settled: boolean }> }
-    | undefined;
+  readonly groups?: Pick<Groups, "unsettled">;
+  readonly dataNode?: Pick<DataNode, "spaces"> | undefined;
 }
 
 /** Options of {@link serveHealth}. */
@@ -88,10 +87,20 @@ function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpRe
   // Check this first: a closing node has left its groups, so none of them would count as unsettled.
   if (closing.aborted) return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
-  for (const [space, { settled }] of dataNode?.spaces ?? []) {
-    const where = dataNode?.spaces.size === 1 ? "" : ` in the space ${space}`;
-    if (!settled) return textResponse(503, `the data node is not settled${where}`);
+  const spaces = [...(dataNode?.spaces ?? [])];
+  // A rolling restart that adds a space must get past its first node, because the space starts only with the others.
+  const unstarted = spaces
+    .map(([, { group }]) => group)
+    .filter(({ status }) => status.value.instance === "");
+  const excused = unstarted.length < spaces.length ? unstarted.map(({ id }) => id) : [];
+  for (const [space, { settled, group }] of spaces) {
+    if (settled || excused.includes(group.id)) continue;
+    return textResponse(
+      503,
+      `the data node is not settled${spaces.length === 1 ? "" : ` in the space ${space}`}`,
+    );
   }
-  if (groups?.settled === false) return textResponse(503, "a group is not settled");
+  if (groups?.unsettled.some((id) => !excused.includes(id)))
+    return textResponse(503, "a group is not settled");
   return textResponse(200, "ready");
 }

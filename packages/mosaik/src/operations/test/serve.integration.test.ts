@@ -2,6 +2,7 @@ import { request } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { discovery } from "@mosaik/discovery";
+import type { GroupId } from "@mosaik/groups";
 import { WatchSource } from "@mosaik/primitives";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
@@ -39,14 +40,14 @@ function ask(
 
 test("a node is ready once it has joined and its groups are settled", async () => {
   const joined = new WatchSource(false);
-  const groups = { settled: false };
+  const groups = { unsettled: ["a" as GroupId] };
   const node = { closing: new AbortController().signal, discovery: { joined }, groups };
   await using probes = await serveHealth(node, { listen });
   expect(await ask(probes, "/healthz")).toEqual([200, "ok\n"]);
   expect(await ask(probes, "/readyz")).toEqual([503, "no seed has been reached\n"]);
   joined.set(true);
   expect(await ask(probes, "/readyz")).toEqual([503, "a group is not settled\n"]);
-  groups.settled = true;
+  groups.unsettled = [];
   expect(await ask(probes, "/readyz")).toEqual([200, "ready\n"]);
   expect(await ask(probes, "/readyz?verbose")).toEqual([200, "ready\n"]);
   expect(await ask(probes, "/readyz", { method: "HEAD" })).toEqual([200, ""]);
