@@ -184,6 +184,17 @@ describe("a changed space", () => {
     );
   });
 
+  test("warns even if the whole network has restarted without the former space", async () => {
+    const { cluster, node, home, events, warnings } = await twoSpaces();
+    await node.open(Clicks);
+    for (const one of [node, events, home]) cluster.crash(one);
+    await cluster.restart(home);
+    await home.open(defineMap("clicks", { schema }));
+    expect(warnings).toContainEqual(
+      expect.stringContaining('no data node of "events" could be asked'),
+    );
+  });
+
   test("elects one node, although two releases disagree about the space", async () => {
     const { cluster, node } = await twoSpaces();
     const leaders: string[] = [];

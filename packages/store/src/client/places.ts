@@ -149,7 +149,7 @@ export class Places {
       const silent = others.filter((_, at) => answers[at] === undefined);
       // An election looks new whenever it has no candidate, so it must not depend on the other spaces.
       if (silent.length === 0 || subject.sort !== "collection") {
-        const missing = [...silent, ...client.missingSpaces].filter((one) => one !== declared);
+        const missing = [...silent, ...client.missingSpaces.filter((one) => !others.includes(one))];
         this.#warnIfMissing(subject, declared, missing);
         return declared;
       }

@@ -234,7 +234,8 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.schedules = new ScheduleTimers(context);
     this.#loadTimers();
     this.#duties = new LeaderDuties(context, this);
-    this.#quota = new QuotaKeeper(context, this);
+    this.#missing = new MissingSpaces(context, discovery, this, () => this.#quota.review());
+    this.#quota = new QuotaKeeper(context, this, () => this.#missing.known());
     this.#flush = new OncePerTurn(context.clock, () => this.#review());
     this.#afterWrites = new OncePerTurn(context.clock, () => this.#followWrites());
     this.clock = new AgreedClock(context, space, () => this.#flush.schedule());
@@ -257,7 +258,6 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     });
     const reporter = new Reporter(context, this);
     reporters.add(reporter);
-    this.#missing = new MissingSpaces(context, discovery);
     this.#resources = [
       this.#missing,
       { [Symbol.dispose]: () => void readers.delete(space) },

@@ -2,38 +2,62 @@ import type { Discovery } from "@mosaik/discovery";
 import type { ServiceContext } from "@mosaik/transport";
 import { servedSpaces } from "../client/data-nodes.ts";
 import { missingSpaceMs } from "../config.ts";
+import type { KeyspaceMember } from "./member.ts";
 
 /**
- * Remembers the spaces whose data nodes have all left the catalog. A client that has just started cannot know of them,
- * and would create a second copy of their collections without a word.
+ * Remembers the other spaces, also while their data nodes have all left the catalog. A client that has just started
+ * cannot know of those, and would create a second copy of their collections without a word.
  */
 export class MissingSpaces implements Disposable {
   readonly #context: ServiceContext;
+  readonly #member: Pick<KeyspaceMember, "space" | "machine">;
   readonly #catalog: Disposable;
   #served: readonly string[] = [];
-  /** When each went missing, on the monotonic clock. */
+  /** When this node first missed each, on the monotonic clock. */
   readonly #sinceMs = new Map<string, number>();
 
-  constructor(context: ServiceContext, discovery: Discovery) {
+  /** @param changed - called when the catalog has changed. */
+  constructor(
+    context: ServiceContext,
+    discovery: Discovery,
+    member: Pick<KeyspaceMember, "space" | "machine">,
+    changed: () => void,
+  ) {
     this.#context = context;
+    this.#member = member;
     const review = (): void => {
-      const served = servedSpaces(context, discovery);
-      for (const space of this.#served) this.#sinceMs.set(space, context.clock.monotonic());
-      for (const space of served) this.#sinceMs.delete(space);
-      this.#served = served;
+      const before = this.#served;
+      this.#served = servedSpaces(context, discovery).filter((one) => one !== member.space);
+      for (const space of this.#served) this.#sinceMs.delete(space);
+      this.#noteMissing(before);
     };
-    this.#catalog = discovery.catalog.subscribe(review);
     review();
+    this.#catalog = discovery.catalog.subscribe(() => {
+      review();
+      changed();
+    });
   }
 
-  /** Their names. A space is taken to be retired after a day. */
+  /** The names of those that have no data node. A space is taken to be retired after a day. */
   list(): string[] {
-    for (const [space, sinceMs] of this.#sinceMs)
-      if (this.#context.clock.monotonic() - sinceMs > missingSpaceMs) this.#sinceMs.delete(space);
-    return [...this.#sinceMs.keys()];
+    this.#noteMissing(this.#member.machine.head.otherSpaces);
+    const oldestMs = this.#context.clock.monotonic() - missingSpaceMs;
+    return [...this.#sinceMs].filter(([, sinceMs]) => sinceMs >= oldestMs).map(([space]) => space);
+  }
+
+  /** The names of all other spaces, which the leader stores so that they outlast a restart of the whole network. */
+  known(): string[] {
+    return [...this.#served, ...this.list()].sort();
   }
 
   [Symbol.dispose](): void {
     this.#catalog[Symbol.dispose]();
+  }
+
+  #noteMissing(spaces: readonly string[]): void {
+    for (const space of spaces) {
+      if (!this.#served.includes(space) && !this.#sinceMs.has(space))
+        this.#sinceMs.set(space, this.#context.clock.monotonic());
+    }
   }
 }

@@ -6,18 +6,21 @@ import type { KeyspaceMember } from "./member.ts";
 
 /**
  * Keeps this data node's capacity in the replicated state, where the smallest capacity is the quota, and warns when the
- * data comes near the quota. As the leader, it also removes the capacities of data nodes that are no longer members.
+ * data comes near the quota. As the leader, it also removes the capacities of data nodes that are no longer members,
+ * and stores the names of the other spaces in the same command.
  */
 export class QuotaKeeper {
   readonly #context: ServiceContext;
   readonly #member: KeyspaceMember;
+  readonly #otherSpaces: () => string[];
   #isBusy = false;
   #isClosed = false;
   #failures = 0;
   #retry: Timer | undefined;
   #warning: { readonly level: QuotaLevel; readonly problem: Disposable } | undefined;
 
-  constructor(context: ServiceContext, member: KeyspaceMember) {
+  constructor(context: ServiceContext, member: KeyspaceMember, otherSpaces: () => string[]) {
+    this.#otherSpaces = otherSpaces;
     this.#context = context;
     this.#member = member;
   }
@@ -47,24 +50,28 @@ export class QuotaKeeper {
     const { capacities } = machine.head.quota;
     const gone = role === "leader" ? capacities.filter(({ peer }) => !isMember(peer)) : [];
     const declared = capacities.find(({ peer }) => peer === capacity.peer);
-    if (declared?.bytes === capacity.bytes && gone.length === 0) return;
+    const known = role === "leader" ? this.#otherSpaces() : machine.head.otherSpaces;
+    const otherSpaces = String(known) === String(machine.head.otherSpaces) ? undefined : known;
+    if (declared?.bytes === capacity.bytes && gone.length === 0 && !otherSpaces) return;
     this.#isBusy = true;
     const proceed = (): void => {
       this.#isBusy = false;
       this.review();
     };
-    group.propose({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer) }).then(
-      () => {
-        this.#failures = 0;
-        proceed();
-      },
-      (error: unknown) => {
-        if (this.#isClosed) return;
-        const { clock, log, random } = this.#context;
-        log.debug("the capacity of this data node was not stored, and is sent again", { error });
-        this.#retry = clock.after(backoffMs(retryBackoff, ++this.#failures, random), proceed);
-      },
-    );
+    group
+      .propose({ kind: "capacity", capacity, gone: gone.map(({ peer }) => peer), otherSpaces })
+      .then(
+        () => {
+          this.#failures = 0;
+          proceed();
+        },
+        (error: unknown) => {
+          if (this.#isClosed) return;
+          const { clock, log, random } = this.#context;
+          log.debug("the capacity of this data node was not stored, and is sent again", { error });
+          this.#retry = clock.after(backoffMs(retryBackoff, ++this.#failures, random), proceed);
+        },
+      );
   }
 
   /** Call it whenever the state or the status of the member has changed. */

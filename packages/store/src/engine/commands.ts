@@ -106,7 +106,13 @@ export interface LongLock {
 export type KeyspaceCommand =
   | TimedCommand
   /** Stores the capacity of a data node, and removes the capacities of the peers in `gone`. */
-  | { readonly kind: "capacity"; readonly capacity: Capacity; readonly gone: readonly string[] };
+  | {
+      readonly kind: "capacity";
+      readonly capacity: Capacity;
+      readonly gone: readonly string[];
+      /** If present, it replaces the list in the head. */
+      readonly otherSpaces?: readonly string[] | undefined;
+    };
 
 type TimedCommand = Stamp &
   (
@@ -176,7 +182,11 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
     capacity,
     overheadBytes: layout.uint(),
   },
-  capacity: { capacity, gone: layout.list(layout.text()) },
+  capacity: {
+    capacity,
+    gone: layout.list(layout.text()),
+    otherSpaces: layout.optional(layout.list(layout.text())),
+  },
 });
 
 /** What a command has done. */

@@ -65,4 +65,6 @@ export interface Head {
   /** The move in which this space is taking part. */
   move: Move | null;
   pastMoves: PastMoves;
+  /** The other spaces that the leader has seen lately, by name. See `MissingSpaces`. */
+  otherSpaces: readonly string[];
 }

@@ -129,6 +129,7 @@ export class KeyspaceMachine
     reservations: noReservations,
     move: null,
     pastMoves: noPastMoves,
+    otherSpaces: [],
   };
   readonly #target: WriteTarget;
   /** The wall-clock time in the stamp of the command that is being applied. */
@@ -192,7 +193,8 @@ export class KeyspaceMachine
 
   #apply(command: KeyspaceCommand): CommandResult {
     if (command.kind === "capacity") {
-      const { capacity, gone } = command;
+      const { capacity, gone, otherSpaces = this.#head.otherSpaces } = command;
+      this.#head.otherSpaces = otherSpaces;
       const others = this.#head.quota.capacities.filter(
         ({ peer }) => peer !== capacity.peer && !gone.includes(peer),
       );
