@@ -2,7 +2,7 @@ import { request } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
 import { discovery } from "@mosaik/discovery";
-import type { GroupId } from "@mosaik/groups";
+import type { GroupId } from "@mosaik/primitives";
 import { WatchSource } from "@mosaik/primitives";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
