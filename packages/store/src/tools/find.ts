@@ -3,6 +3,7 @@ import { checkCollectionName } from "../client/definition.ts";
 import { searchSpaces } from "../client/search-spaces.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { about, type SpaceOptions, spaceIn } from "../spaces/names.ts";
+import { moveNoticeOf } from "../spaces/whereabouts.ts";
 import { findCollection, toolsCollection } from "./operations.ts";
 
 /** Options of the tools that take a name. With `space`, they look only there. */
@@ -17,12 +18,16 @@ export async function findByName(
   checkCollectionName(name);
   const space = options?.space ?? (await searchSpaces(client, name, options));
   if (space === undefined) return undefined;
-  const place = spaceIn({ space });
+  const wait = { signal: options?.signal };
   // A search follows a move, while a space that was named speaks only for itself.
-  const tools =
-    options?.space === undefined
-      ? about(toolsCollection, { name, ...place })
-      : { ...toolsCollection, ...place };
-  const found = await client.run(call(tools, findCollection, name), { signal: options?.signal });
-  return found && { ...found, ...spaceIn({ space: client.spaceOf(tools) }) };
+  if (options?.space === undefined) {
+    const tools = about(toolsCollection, { name, space });
+    const found = await client.run(call(tools, findCollection, name), wait);
+    return found && { ...found, ...spaceIn({ space: client.spaceOf(tools) }) };
+  }
+  const asking = client.inSpace(space).run(call(toolsCollection, findCollection, name), wait);
+  const found = await asking.catch((error: unknown) =>
+    moveNoticeOf(error) ? undefined : Promise.reject(error),
+  );
+  return found && { ...found, ...spaceIn({ space }) };
 }
