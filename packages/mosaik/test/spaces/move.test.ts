@@ -1,6 +1,7 @@
 import { downloadSnapshot, uploadSnapshot } from "@mosaik/groups";
 import {
   cancelMove,
+  describeCollection,
   type MoveProgress,
   type MoveRequest,
   moveData,
@@ -253,12 +254,46 @@ describe("a move", () => {
     }
   });
 
+  test.each(["default", "third"])(
+    "on to %s leaves nobody behind when the space between is stopped",
+    async (last) => {
+      const spaces = await twoSpaces();
+      const { cluster, node, events } = spaces;
+      await cluster.addNode({ space: "third" });
+      const orders = await node.open(Orders);
+      await move(spaces, { to, collections: ["orders"] });
+      await orders.set("a", "1");
+      await move(spaces, { to: last, collections: ["orders"] });
+      await events.close();
+      await cluster.advance(1_000);
+      expect(await orders.get("a")).toBe("1");
+      expect(await (await (await cluster.addNode()).open(Orders)).get("a")).toBe("1");
+    },
+  );
+
+  test("leaves a name that the tools find only at the target", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    await node.open(Orders);
+    await move(spaces, { to, collections: ["orders"] });
+    const asking = ["default", to].map((space) =>
+      describeCollection(node.data, "orders", { space }),
+    );
+    expect(await cluster.advanceUntil(Promise.all(asking))).toMatchObject([
+      undefined,
+      { space: to },
+    ]);
+  });
+
   test("makes a lock look taken, so that waitMs holds", async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     await interrupt(spaces, { to, locks: ["deploy"] }, "copying");
     const startMs = cluster.now();
-    await expect(node.lock("deploy", { waitMs: 100 })).rejects.toMatchObject({ code: "TIMEOUT" });
+    await expect(node.lock("deploy", { waitMs: 100 })).rejects.toMatchObject({
+      code: "TIMEOUT",
+      message: expect.stringContaining("being moved"),
+    });
     expect(cluster.now() - startMs).toBeLessThan(500);
   });
 
@@ -395,6 +430,14 @@ describe("a move refuses", () => {
     expect(await mails.waitFor(job)).toBe("sent");
     const plan = await planMove(node.data.client, { to, collections: ["mails"] });
     expect(plan.objections).toEqual([]);
+  });
+
+  test("a target that nobody serves, at once", async () => {
+    const { cluster, node } = await twoSpaces();
+    const planning = planMove(node.data.client, { to: "evnets", locks: ["a"] });
+    await expect(cluster.advanceUntil(planning, { withinMs: 500 })).rejects.toThrow(
+      'no data node serves the space "evnets"',
+    );
   });
 
   test("a name that nothing has", async () => {

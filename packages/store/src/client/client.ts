@@ -309,6 +309,7 @@ export class KeyspaceClient implements Executor {
   /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
   close(): Promise<void> {
     this.#gatherer.flush();
+    this.#places[Symbol.dispose]();
     const closeAll = () => Promise.all([...this.#clients.values()].map((one) => one.close()));
     this.#closing ??= closeAll().then(() => {});
     return this.#closing;

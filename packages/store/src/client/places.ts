@@ -11,7 +11,14 @@ import {
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
 import type { Placed, Whereabouts } from "../spaces/names.ts";
-import { defaultSpace, describeSubject, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
+import {
+  defaultSpace,
+  describeSubject,
+  type Subject,
+  subjectOf,
+  subjectOfUnit,
+  unitOf,
+} from "../spaces/names.ts";
 import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "../spaces/offers.ts";
 import { findWhereabouts } from "../spaces/whereabouts.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
@@ -22,7 +29,7 @@ import type { SpaceClient } from "./space-client.ts";
  * What a client knows about the spaces in which things are. There is no directory: a thing is in the space that its
  * definition names, unless that space has referred the client to another, or another turns out to have it.
  */
-export class Places {
+export class Places implements Disposable {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #clientOf: (space: string) => SpaceClient;
@@ -35,6 +42,8 @@ export class Places {
   /** The spaces for which it is settled which data nodes serve them. */
   readonly #reached = new Set([defaultSpace]);
   #hasSeenNetwork = false;
+  readonly #catalog: Disposable;
+  #served: readonly string[] = [];
 
   constructor(
     context: ServiceContext,
@@ -44,6 +53,16 @@ export class Places {
     this.#context = context;
     this.#discovery = discovery;
     this.#clientOf = clientOf;
+    this.#catalog = discovery.catalog.subscribe(() => {
+      const before = this.#served;
+      this.#served = servedSpaces(context, discovery);
+      for (const space of before) if (!this.#served.includes(space)) this.#leave(space);
+    });
+    this.#served = servedSpaces(context, discovery);
+  }
+
+  [Symbol.dispose](): void {
+    this.#catalog[Symbol.dispose]();
   }
 
   /** The space to which the calls on a collection go now. */
@@ -61,6 +80,27 @@ export class Places {
     else this.#remember(`${from} ${unitOf(subject)}`, to);
     // A lock that has been moved back must not be referred in a circle.
     this.#recent.delete(`${to} ${unitOf(subject)}`);
+    if (subject.sort !== "lock" && !this.#served.includes(to))
+      void this.#lookElsewhere(subject, to);
+  }
+
+  /** A space that has been emptied and stopped refers nobody, so what this client had there may be anywhere by now. */
+  #leave(space: string): void {
+    if (this.#served.length === 0) return;
+    for (const [key, place] of new Map([...this.#recent, ...this.#displaced])) {
+      if (place !== space) continue;
+      // The space that has referred a lock there knows whether it has come back.
+      if (key.includes(` ${reservedPrefix}lock:`)) this.#recent.delete(key);
+      else void this.#lookElsewhere(subjectOfUnit(key), space);
+    }
+  }
+
+  async #lookElsewhere(subject: Subject, gone: string): Promise<void> {
+    const asking = this.#served.map(async (space) =>
+      (await this.#inquiryOf(space).ask(subject))?.kind === "here" ? [space] : [],
+    );
+    const [holder] = (await Promise.all(asking)).flat();
+    if (holder !== undefined) this.#clientOf(gone).redirect(subject, holder, () => {});
   }
 
   /** Finds out where a collection is. It returns no promise if that is known. */
@@ -132,7 +172,9 @@ export class Places {
     const patience = asking?.catch(() => {});
     if (patience && (await waitAtMost(clock, inquiryLimits.ownWaitMs, patience))) {
       const own = await asking;
-      if (own !== undefined && own.kind !== "absent") return spaceIn(own);
+      // The space to which it was moved may have passed it on, and have been stopped since.
+      if (own !== undefined && own.kind !== "absent" && served().includes(spaceIn(own)))
+        return spaceIn(own);
     }
     const endMs = clock.monotonic() + requestTimeoutMs;
     const others = served().filter((one) => one !== declared);
