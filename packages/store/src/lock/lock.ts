@@ -176,6 +176,7 @@ async function takeLock(
   const endMs = clock.monotonic() + waitMs;
   const leftMs = (): number => Math.max(0, Math.ceil(endMs - clock.monotonic()));
   let hasQueued = false;
+  let isMoving = false;
   do {
     let place: QueuedClaim;
     try {
@@ -187,8 +188,8 @@ async function takeLock(
     } catch (error) {
       signal.throwIfAborted();
       if (isMosaikError(error, "TIMEOUT")) break;
-      // A lock that is being moved is not free.
-      if (isMosaikError(error, "UNAVAILABLE", "moving")) continue;
+      isMoving = isMosaikError(error, "UNAVAILABLE", "moving");
+      if (isMoving) continue;
       // The lease was given back whether or not the write was applied, so the outcome that matters
       // is known: the lock is not held.
       const cause = isMosaikError(error, "UNKNOWN_OUTCOME") ? error.cause : error;
@@ -200,6 +201,7 @@ async function takeLock(
       throw cause;
     }
     hasQueued = true;
+    isMoving = false;
     using deadline = place.token === null ? new Deadline(clock, leftMs(), { signal }) : undefined;
     try {
       const token = await waitForTurn(client, place, deadline?.signal ?? signal);
@@ -209,7 +211,8 @@ async function takeLock(
       break;
     }
   } while (leftMs() > 0);
-  const message = `the lock "${name}" did not become free within ${waitMs} ms; try again later, or raise waitMs`;
+  const cause = isMoving ? ", because it is being moved to another space" : "";
+  const message = `the lock "${name}" did not become free within ${waitMs} ms${cause}; try again later, or raise waitMs`;
   throw new MosaikError("TIMEOUT", message, { data: { name, waitMs } });
 }
 

@@ -88,6 +88,12 @@ export async function planMove(
 ): Promise<MovePlan> {
   const set = checkRequest(request);
   const { to } = request;
+  await client.meetNetwork(wait);
+  // An operator who has misspelt a name should not have to wait for its data nodes.
+  for (const space of [to, request.from ?? to]) {
+    const isKnown = client.spaces().includes(space) || client.inSpace(space).space !== space;
+    if (!isKnown) throw client.inSpace(space).explain();
+  }
   const atTarget = await readMove(client, to, wait);
   const isThis = (move: Move | null | undefined): move is Move =>
     move?.to === to && isSameSet(move.set, set);

@@ -130,7 +130,7 @@ export function obstaclesIn(
     const isKnown = (one: string) => role === "target" && one === pattern;
     for (const lock of set.locks.filter((one) => locksOverlap(one, pattern) && !isKnown(one)))
       obstacles.push(
-        `the locks "${lock}" overlap with "${pattern}", which were moved to "${space}"`,
+        `the locks "${lock}" overlap with "${pattern}", which were moved to "${space}"; move those back first, by the same name`,
       );
   }
   if (role === "source" && moves.past.locks.length + set.locks.length > moveLimits.lockRules)

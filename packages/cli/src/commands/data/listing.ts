@@ -64,6 +64,11 @@ export async function listData<Row extends Facts>(
     }
     const [first, ...others] = columns;
     await printer.pages(name, pages(), first ? [first, spaceColumn, ...others] : []);
+    for (const move of all.flatMap(({ dataNodes }) => dataNodes[0]?.move ?? [])) {
+      if (move.phase !== "arriving") continue;
+      const text = `what is being moved from '${move.from}' to '${move.to}' may be missing from this list`;
+      notice(environment, options, text);
+    }
     if (silent.length === 0) return;
     const message = `the list is incomplete, because ${silent.join("; ")}`;
     if (options.watch !== undefined) return notice(environment, options, message);

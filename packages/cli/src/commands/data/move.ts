@@ -94,7 +94,9 @@ export async function move(
         (move) => move === undefined,
         () => false,
       );
-      if (!isOver) environment.stderr.write(unfinishedWarning(plan));
+      if (isOver)
+        notice(environment, options, "the move is no longer under way, so nothing is frozen");
+      else environment.stderr.write(unfinishedWarning(plan));
       throw error;
     }
   }).catch(failIfTerminated);
@@ -215,7 +217,7 @@ function progressText({ step, waitingFor, copiedBytes, bytes }: MoveProgress): s
     case "finishing-jobs":
       return `waiting for running jobs to finish: ${waitingFor} left`;
     case "finishing-locks":
-      return `waiting for locks to be released: ${waitingFor} left`;
+      return `waiting for the holders of locks and for workers to let go: ${waitingFor} left`;
     case "copying":
       return `copying while writes wait: ${formatBytes(copiedBytes)} of ${formatBytes(bytes)}`;
     case "switching":

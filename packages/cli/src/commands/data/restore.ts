@@ -69,6 +69,8 @@ export async function restore(
       throw new CliError("REJECTED", message, { hint });
     }
     for (const split of splits) notice(environment, options, `${split}; ${harm}`);
+    if (undoesMove(chosen, reports))
+      notice(environment, options, "this undoes a move, so restart every program that is running");
     const spaces = chosen.map(({ name }) => name);
     const untouched = live.map(({ name }) => name).filter((name) => !spaces.includes(name));
     if (untouched.length > 0)

@@ -193,6 +193,11 @@ function summaryOf(snapshot: NetworkSnapshot, problems: number): string {
     ...(own.length > 0 ? [`${healthy}${countOf(own.length, "group")} healthy`] : []),
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
     ...(stopped.length > 0 ? [`${dataOf([...new Set(stopped)])} unavailable`] : []),
+    ...new Set(
+      spaces
+        .flatMap(({ dataNodes }) => dataNodes[0]?.move ?? [])
+        .map(({ from, to }) => `a move from ${from} to ${to} under way`),
+    ),
     // Keeping data in memory is a deliberate choice. As a problem, it would raise an alert that
     // never ends.
     ...(inMemory.length > 0 ? [`${dataOf(inMemory)} in memory only`] : []),
