@@ -44,6 +44,7 @@ export function movesIn(snapshot: Snapshot): NonNullable<DataNodeReport["move"]>
   const moves = [...bySpace.values()].flatMap(([best]) => best?.move ?? []);
   return moves.filter(
     (move) =>
-      move.phase !== "arriving" || !moves.some((other) => other !== move && other.id === move.id),
+      move.phase !== "arriving" ||
+      !moves.some((other) => other !== move && other.id === move.id && other.from === move.from),
   );
 }

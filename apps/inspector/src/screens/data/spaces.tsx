@@ -74,7 +74,7 @@ export function Moves() {
       {movesIn(view.value.snapshot).map(({ id, from, to, set, startedAt, phase }) => {
         const names = [set.collections, set.locks, set.elections, set.schedules].flat();
         return (
-          <p key={id} class="notice" data-testid="move">
+          <p key={`${from} ${id}`} class="notice" data-testid="move">
             <strong>
               Moving <SafeText text={names.join(", ")} max={160} />
             </strong>{" "}
