@@ -73,6 +73,8 @@ export interface DataNodeStatus {
   /** The id that the key space got when it was first started. Backups keep it. */
   readonly origin: string;
   readonly isDurable: boolean;
+  /** The other spaces that have data nodes in its catalog. */
+  readonly servedSpaces: readonly string[];
   /** The spaces that this data node has seen lately, and that have no data node in its catalog now. */
   readonly missingSpaces: readonly string[];
   readonly epoch: number;
@@ -173,6 +175,7 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
       leader: layout.optional(layout.text()),
       origin: layout.text(),
       isDurable: layout.flag,
+      servedSpaces: layout.list(layout.text()),
       missingSpaces: layout.list(layout.text()),
       epoch: version,
       version,

@@ -261,12 +261,16 @@ describe("a move", () => {
       const { cluster, node, events } = spaces;
       await cluster.addNode({ space: "third" });
       const orders = await node.open(Orders);
+      const idle = await (await cluster.addNode()).open(Orders);
       await move(spaces, { to, collections: ["orders"] });
       await orders.set("a", "1");
       await move(spaces, { to: last, collections: ["orders"] });
       await events.close();
       await cluster.advance(1_000);
       expect(await orders.get("a")).toBe("1");
+      expect((await idle.replica()).get("a")).toBe("1");
+      const describing = describeCollection((await cluster.addNode()).data, "orders");
+      expect(await cluster.advanceUntil(describing)).toMatchObject({ size: 1 });
       expect(await (await (await cluster.addNode()).open(Orders)).get("a")).toBe("1");
     },
   );

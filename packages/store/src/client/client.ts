@@ -52,6 +52,7 @@ export class KeyspaceClient implements Executor {
   readonly #gatherer: Gatherer;
   /** The clients of the spaces that have been used. On a laptop, they are all the client of the default space. */
   readonly #clients = new Map<string, SpaceClient>();
+  #lastPosition = 0;
   #closing: Promise<void> | undefined;
 
   constructor(context: ServiceContext, discovery: Discovery) {
@@ -95,6 +96,7 @@ export class KeyspaceClient implements Executor {
       : new SpaceClient(this.context, this.#discovery, space, {
           usage: this.usage,
           flush: () => this.#gatherer.flush(),
+          follow: (subject, to) => this.#places.follow(subject, to),
           relocate: (subject, to) => this.#places.relocate(subject, space, to),
           submit: (write) => this.#submit(write),
         });
@@ -170,9 +172,11 @@ export class KeyspaceClient implements Executor {
   ): Promise<void> {
     // A single write keeps its place anyway, and other writes need not wait for its answer.
     const series = calls.length > 1 ? Symbol("series") : undefined;
+    this.#gatherer.flush();
+    const position = ++this.#lastPosition;
     try {
       for (const call of calls) {
-        const { outputs } = await this.#write([call], options?.signal, { series });
+        const { outputs } = await this.#write([call], options?.signal, { series, position });
         take(outputs[0] as Output); // the output of that call
       }
     } finally {
@@ -318,14 +322,14 @@ export class KeyspaceClient implements Executor {
   async #write(
     calls: readonly Call[],
     signal: AbortSignal | undefined,
-    order?: Partial<Pick<RoutedWrite, "series" | "isHeld">>,
+    order?: Partial<Pick<RoutedWrite, "series" | "isHeld" | "position">>,
   ): Promise<Written> {
     this.#gatherer.flush();
     signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
     const outcome = new Promise<Uint8Array>((answered, failed) => {
-      const { series, isHeld } = order ?? {};
-      this.#submit({ calls, bytes, signal, series, isHeld, answered, failed });
+      const { series, isHeld, position = ++this.#lastPosition } = order ?? {};
+      this.#submit({ calls, bytes, signal, series, isHeld, position, answered, failed });
     });
     const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
     const written = decodeWriteOutcome(answer, calls);
@@ -355,7 +359,8 @@ export class KeyspaceClient implements Executor {
       const [first, other] = [collections[0], this.#stranger(collections)];
       if (first === undefined || other === undefined) return;
       const spaces = [this.spaceOf(first), this.spaceOf(other)] as const;
-      await Promise.all([this.#confirm(first), this.#confirm(other)]);
+      // Both could be true at different times, if the set has moved between the two answers.
+      for (const one of [first, other, first]) await this.#confirm(one);
       if (this.spaceOf(first) === spaces[0] && this.spaceOf(other) === spaces[1])
         throw acrossSpaces([subjectOf(first), subjectOf(other)], spaces);
     }

@@ -11,6 +11,8 @@ export interface DetourHost {
   readonly clock: Clock;
   readonly session: WriteSession;
   whereabouts(subject: Subject): Promise<Whereabouts>;
+  /** The space that a referral leads to. It is another if the one that it names has passed the subject on, and is gone. */
+  follow(subject: Subject, space: string): Promise<string>;
   /** From now on, the calls for this subject go to that space. */
   relocate(subject: Subject, space: string): void;
   /** Sends a write to wherever its subjects are now. */
@@ -37,6 +39,7 @@ export class Detour {
   /** Called once the client has switched, before any write is sent on. */
   #redirected: (() => void)[] = [];
   #isRunning = false;
+  #mustDrain = false;
 
   constructor(host: DetourHost) {
     this.#host = host;
@@ -53,6 +56,8 @@ export class Detour {
   /** Takes a write that was refused, or one that this detour {@link holdsUp}. */
   add(write: RoutedWrite, refusal?: MoveNotice): void {
     write.detouredAtMs ??= this.#host.clock.monotonic();
+    // It may hold up a further collection, whose earlier writes are still under way.
+    this.#mustDrain ||= write.calls.length > 1 || write.calls[0]?.alongside !== undefined;
     if (refusal !== undefined) this.#note(refusal.subject, refusal.movedTo);
     try {
       this.#keep(write);
@@ -88,7 +93,11 @@ export class Detour {
     const { clock, session } = this.#host;
     while (this.#subjects.size > 0) {
       const free = await this.#ask();
-      while (session.isDraining) await session.drained();
+      while (this.#mustDrain || session.isDraining) {
+        if (this.#mustDrain) session.drain();
+        this.#mustDrain = false;
+        await session.drained();
+      }
       this.#release(free);
       if (this.#subjects.size > 0) await sleep(clock, movePollMs);
     }
@@ -99,10 +108,13 @@ export class Detour {
   async #ask(): Promise<Set<string>> {
     const free = new Set<string>();
     const asking = [...this.#subjects].map(async ([unit, { subject, movedTo }]) => {
-      if (movedTo !== undefined) return;
       try {
-        const answer = await this.#host.whereabouts(subject);
-        if (answer.kind === "moved") this.#note(subject, answer.space);
+        const answer =
+          movedTo === undefined
+            ? await this.#host.whereabouts(subject)
+            : ({ kind: "moved", space: movedTo } as const);
+        if (answer.kind === "moved")
+          this.#note(subject, await this.#host.follow(subject, answer.space));
         else if (answer.kind !== "moving") free.add(unit);
       } catch (error) {
         // The writes themselves will meet an error that lasts, and report it.
@@ -126,7 +138,7 @@ export class Detour {
     this.#subjects.clear();
     for (const done of this.#redirected.splice(0)) done();
     const nowMs = clock.monotonic();
-    for (const write of this.#writes.splice(0)) {
+    for (const write of this.#writes.splice(0).sort((a, b) => a.position - b.position)) {
       this.#budget.give(write);
       const subjects = subjectsOf(write);
       const [first] = subjects;

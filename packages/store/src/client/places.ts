@@ -56,7 +56,7 @@ export class Places implements Disposable {
     this.#catalog = discovery.catalog.subscribe(() => {
       const before = this.#served;
       this.#served = servedSpaces(context, discovery);
-      for (const space of before) if (!this.#served.includes(space)) this.#leave(space);
+      if (String(before) !== String(this.#served) && this.#served.length > 0) this.#review();
     });
     this.#served = servedSpaces(context, discovery);
   }
@@ -85,22 +85,28 @@ export class Places implements Disposable {
   }
 
   /** A space that has been emptied and stopped refers nobody, so what this client had there may be anywhere by now. */
-  #leave(space: string): void {
-    if (this.#served.length === 0) return;
+  #review(): void {
     for (const [key, place] of new Map([...this.#recent, ...this.#displaced])) {
-      if (place !== space) continue;
-      // The space that has referred a lock there knows whether it has come back.
-      if (key.includes(` ${reservedPrefix}lock:`)) this.#recent.delete(key);
-      else void this.#lookElsewhere(subjectOfUnit(key), space);
+      if (this.#served.includes(place) || this.standsIn(place)) continue;
+      const [, lock] = /^[a-z0-9-]+ (mosaik\/lock:.*)$/s.exec(key) ?? [];
+      if (lock === undefined) void this.#lookElsewhere(subjectOfUnit(key), place);
+      // Unless it is known where a lock went next, the space that has referred it knows whether it has come back.
+      else if (!this.#recent.has(`${place} ${lock}`)) this.#recent.delete(key);
     }
   }
 
   async #lookElsewhere(subject: Subject, gone: string): Promise<void> {
-    const asking = this.#served.map(async (space) =>
-      (await this.#inquiryOf(space).ask(subject))?.kind === "here" ? [space] : [],
+    const holder = await this.follow(subject, gone);
+    if (holder !== gone) this.#clientOf(gone).passOn(subject, holder);
+  }
+
+  /** Returns a space, unless it has no data node and another has the subject. */
+  async follow(subject: Subject, space: string): Promise<string> {
+    if (this.#served.includes(space)) return space;
+    const asking = this.#served.map(async (other) =>
+      (await this.#inquiryOf(other).ask(subject))?.kind === "here" ? [other] : [],
     );
-    const [holder] = (await Promise.all(asking)).flat();
-    if (holder !== undefined) this.#clientOf(gone).redirect(subject, holder, () => {});
+    return (await Promise.all(asking)).flat()[0] ?? space;
   }
 
   /** Finds out where a collection is. It returns no promise if that is known. */
@@ -113,7 +119,11 @@ export class Places implements Disposable {
         ? undefined
         : this.#once(declared, () => this.#reach(declared));
     const unit = unitOf(subject);
-    if (this.#displaced.has(unit) || this.#recent.get(unit) === declared) return undefined;
+    const known = this.#displaced.get(unit);
+    // Opening a collection again also repeats a search for it that has found nothing.
+    if (known !== undefined && this.#served.length > 0 && !this.#served.includes(known))
+      return this.#once(unit, () => this.#lookElsewhere(subject, known));
+    if (known !== undefined || this.#recent.get(unit) === declared) return undefined;
     return this.#once(`${declared} ${unit}`, () => this.#search(subject, declared));
   }
 
@@ -160,7 +170,8 @@ export class Places implements Disposable {
     // Only a data node knows of the spaces that are down.
     if (isAlone()) await client.connected();
     // The other spaces may have come back during that wait.
-    if (isAlone() && client.missingSpaces.length === 0) return declared;
+    const { servedSpaces: seen, missingSpaces } = client.outlook;
+    if (isAlone() && seen.length + missingSpaces.length === 0) return declared;
     PLANTED: if (globalThis.plantedBug === "trusts-definition") return declared;
     PLANTED: if (globalThis.plantedBug === "asks-every-space")
       await Promise.all(served().map((space) => this.#inquiryOf(space).ask(subject)));
@@ -177,8 +188,14 @@ export class Places implements Disposable {
         return spaceIn(own);
     }
     const endMs = clock.monotonic() + requestTimeoutMs;
-    const others = served().filter((one) => one !== declared);
+    const first = served();
+    // A client that was cut off may have lost a space from its catalog, which its data node still sees.
+    const candidates = () =>
+      [...new Set([...first, ...served(), ...client.outlook.servedSpaces])].filter(
+        (one) => one !== declared,
+      );
     for (let rounds = 1; ; rounds++) {
+      const others = candidates();
       const answers = await Promise.all(others.map((space) => this.#inquiryOf(space).ask(subject)));
       const holder = others.find((_, at) => answers[at]?.kind === "here");
       if (holder !== undefined) return holder;
@@ -188,14 +205,18 @@ export class Places implements Disposable {
       // Something that was dropped after its move stays where it was moved to.
       const referral = answers.find((answer) => answer !== undefined && "space" in answer);
       if (referral !== undefined) return spaceIn(referral);
-      const silent = others.filter((_, at) => answers[at] === undefined);
+      const silent = candidates().filter((one) => answers[others.indexOf(one)] === undefined);
       // An election looks new whenever it has no candidate, so it must not depend on the other spaces.
       if (silent.length === 0 || subject.sort !== "collection") {
-        const missing = [...silent, ...client.missingSpaces.filter((one) => !others.includes(one))];
+        const missing = [
+          ...silent,
+          ...client.outlook.missingSpaces.filter((one) => !others.includes(one)),
+        ];
         this.#warnIfMissing(subject, declared, missing);
         return declared;
       }
       if (clock.monotonic() >= endMs) throw unknownWhereabouts(subject, declared, silent);
+      client.requestStatus();
       await sleep(clock, backoffMs(retryBackoff, rounds, random), this.#context.signal);
     }
   }

@@ -51,6 +51,8 @@ export interface PendingRequest {
 /** A write of the application, which is not bound to a space. */
 export interface RoutedWrite extends Omit<PendingRequest, "deadlineMs" | "routed"> {
   readonly calls: readonly Call[];
+  /** Its place in the order of the calls. The writes of a series share one. */
+  readonly position: number;
   /** Marks the writes of one series, between which no other write may come. */
   readonly series: symbol | undefined;
   /** While this is true, neither this write nor a later write is sent. */

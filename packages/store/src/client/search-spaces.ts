@@ -19,11 +19,15 @@ export async function searchSpaces(
   const done = new AbortController();
   using _aborting = onAbort(options?.signal, (reason) => done.abort(reason));
   const question = call(catalogCollection, findWhereabouts, { sort: "collection", name });
+  let gone: string | undefined;
   const found = Promise.withResolvers<string>();
   const asking = Promise.allSettled(
     spaces.map(async (space) => {
       const { output } = await client.inSpace(space).read(question, { signal: done.signal });
-      if (output.kind !== "absent") found.resolve(output.kind === "here" ? space : output.space);
+      const place = output.kind === "here" ? space : "space" in output ? output.space : undefined;
+      // A space that is gone may have passed it on.
+      if (place !== undefined && spaces.includes(place)) found.resolve(place);
+      else gone ??= place;
     }),
   );
   const first = await Promise.race([found.promise, asking]);
@@ -31,5 +35,5 @@ export async function searchSpaces(
   if (typeof first === "string") return first;
   // The name may be in a space that has not answered.
   for (const result of first) if (result.status === "rejected") throw result.reason;
-  return undefined;
+  return gone;
 }

@@ -23,8 +23,8 @@ import {
   type Written,
 } from "../engine/requests.ts";
 import type { Subject } from "../spaces/names.ts";
-import { defaultSpace } from "../spaces/names.ts";
-import { findWhereabouts } from "../spaces/whereabouts.ts";
+import { defaultSpace, subjectOf, unitOf } from "../spaces/names.ts";
+import { findWhereabouts, movingError } from "../spaces/whereabouts.ts";
 import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
 import { DataNodeConnection } from "./connection.ts";
 import { Detour, type DetourHost } from "./detour.ts";
@@ -57,7 +57,7 @@ export interface SpaceRead<Output> extends ReadResult<Output> {
 }
 
 /** What the client of one space needs from the client of all. */
-export interface SpaceHost extends Pick<DetourHost, "relocate" | "submit"> {
+export interface SpaceHost extends Pick<DetourHost, "follow" | "relocate" | "submit"> {
   readonly usage: Usage;
   /** Sends the write that is being gathered, so that no later write overtakes it. */
   flush(): void;
@@ -89,8 +89,11 @@ export class SpaceClient {
   readonly context: ServiceContext;
   readonly leases: Leases;
   readonly reserver: Reserver;
-  /** The spaces that the data node in use has seen lately, and misses now. */
-  missingSpaces: readonly string[] = [];
+  /** What the data node in use has last said about the other spaces. */
+  outlook: Pick<DataNodeStatus, "servedSpaces" | "missingSpaces"> = {
+    servedSpaces: [],
+    missingSpaces: [],
+  };
   readonly #host: SpaceHost;
   readonly #connection: DataNodeConnection;
   readonly #writes: WriteSession;
@@ -300,6 +303,15 @@ export class SpaceClient {
     done();
   }
 
+  /** Does for a space without data nodes what they would do: it refers the writes and watches of a subject to another. */
+  passOn(subject: Subject, space: string): void {
+    const isAffected = (collection: CollectionRef) =>
+      unitOf(subjectOf(collection)) === unitOf(subject);
+    this.redirect(subject, space, () =>
+      this.#subscriptions.refer(movingError(subject, space), isAffected),
+    );
+  }
+
   /** Follows the changes of a collection in this space. @throws `OVERLOADED`, `DATA_LOST` or `CLOSED`. */
   subscribe(
     collection: CollectionRef,
@@ -314,8 +326,8 @@ export class SpaceClient {
     return subscription;
   }
 
-  /** Asks the data node to confirm now, rather than with the next ping, how far the subscriptions are current. */
-  confirmSubscriptions(): void {
+  /** Asks for the status now, rather than with the next ping. It also says how far the subscriptions are current. */
+  requestStatus(): void {
     const { link } = this.#connection;
     if (link !== undefined && !link.full) link.send({ kind: "ping" });
   }
@@ -489,7 +501,7 @@ export class SpaceClient {
     const monotonicMs = this.context.clock.monotonic();
     const latest = isSameEpoch ? Math.max(version, before.version) : version;
     this.#known = { origin, isDurable, epoch, version: latest, now, wallMs, monotonicMs };
-    this.missingSpaces = status.missingSpaces;
+    this.outlook = status;
     this.#firstVersion ??= version;
     this.#nextOrigin = undefined;
     // The former data nodes are back, or a backup of their key space was restored.

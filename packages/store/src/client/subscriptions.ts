@@ -187,7 +187,16 @@ export class Subscriptions {
   refused(id: number, outcome: Uint8Array): void {
     const subscription = this.#byId.get(id);
     const error = decodeFailure(outcome);
-    if (subscription === undefined || error === undefined) return;
+    if (subscription !== undefined && error !== undefined) this.#end(subscription, error);
+  }
+
+  /** Ends the subscriptions to the collections that `isAffected` selects, as if the data node had referred them. */
+  refer(referral: MosaikError, isAffected: (collection: CollectionRef) => boolean): void {
+    for (const subscription of [...this.#all])
+      if (isAffected(subscription.collection)) this.#end(subscription, referral);
+  }
+
+  #end(subscription: Subscription, error: MosaikError): void {
     this.#remove(subscription);
     const { movedTo, subject } = moveNoticeOf(error) ?? {};
     if (subject === undefined) return subscription.listener.failed(error);

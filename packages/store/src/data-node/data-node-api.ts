@@ -73,6 +73,8 @@ export interface DataNode extends Service {
 export interface ServedSpace {
   /** As {@link DataNode.settled}, for this space alone. */
   readonly settled: boolean;
+  /** True while the space has not started, and too few data nodes serve it to start it. */
+  readonly lacksFounders: boolean;
   /** This node's membership of the group that replicates the key space. */
   readonly group: Pick<
     KeyspaceGroup,

@@ -35,7 +35,7 @@ import { keepData } from "../engine/rights.ts";
 import { ScheduleTimers } from "../jobs/schedule/schedule-timers.ts";
 import { keyspaceMachineName } from "../spaces/machine-names.ts";
 import { defaultSpace } from "../spaces/names.ts";
-import { dataNodeOffer, spaceOffer } from "../spaces/offers.ts";
+import { dataNodeOffer, nodesOffering, spaceOffer } from "../spaces/offers.ts";
 import { type DataNodeStatus, keyspaceProtocol } from "../wire.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
@@ -113,7 +113,8 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
   // The spaces of a node start side by side, and it may be the founder of only some of them.
   const loneFounder = space === defaultSpace ? loneFounderTag : `${loneFounderTag}-${space}`;
   const named = typeof founders === "string" ? [loneFounder] : founders;
-  const hasOneFounder = (typeof named === "number" ? named : named.length) === 1;
+  const founderCount = typeof named === "number" ? named : named.length;
+  const hasOneFounder = founderCount === 1;
   const joining: JoinOptions<KeyspaceCommand, CommandResult, null, KeyspaceMachine> = {
     key,
     machine,
@@ -145,6 +146,7 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     group,
     machine: current,
     isDurable: storage.durable,
+    founderCount,
     remedy,
     mayBeSeed: options.mayBeSeed ?? false,
   });
@@ -173,6 +175,7 @@ interface RunningInit extends SpaceInit {
   readonly isDurable: boolean;
   readonly remedy: string | undefined;
   readonly mayBeSeed: boolean;
+  readonly founderCount: number;
 }
 
 class RunningDataNode implements RunningSpace, Server, ReportedNode {
@@ -193,6 +196,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
   readonly capacity: Capacity;
   readonly isDurable: boolean;
   readonly #remedy: string | undefined;
+  readonly #founderCount: number;
   readonly #name: string;
   readonly #discovery: Discovery;
   readonly #others: OtherKeyspaces;
@@ -225,6 +229,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     this.capacity = { peer: context.peer, bytes: quotaBytes };
     this.#name = context.names.of(context.peer);
     this.#remedy = remedy;
+    this.#founderCount = init.founderCount;
     this.#discovery = discovery;
     this.watches = new Watches(machine);
     this.readSlices = new ReadSlices(context.clock);
@@ -296,6 +301,11 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
     return this.#problem() === undefined && this.group.overview.value.settled;
   }
 
+  get lacksFounders(): boolean {
+    const { length } = nodesOffering(this.#discovery.catalog.value, spaceOffer(this.space));
+    return this.group.overview.value.instance === "" && length < this.#founderCount;
+  }
+
   get hasBegun(): boolean {
     const { instance } = this.group.overview.value;
     return instance !== "" && instance === this.machine.head.instance;
@@ -319,6 +329,7 @@ class RunningDataNode implements RunningSpace, Server, ReportedNode {
       hasFailed: whyFailed(this.group.overview.value, this.#name) !== undefined,
       leader: leader === undefined ? undefined : peerOf(leader),
       isDurable: this.isDurable,
+      servedSpaces: this.#missing.served,
       missingSpaces: this.#missing.list(),
       origin,
       epoch,

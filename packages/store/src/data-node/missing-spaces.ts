@@ -2,6 +2,7 @@ import type { Discovery } from "@mosaik/discovery";
 import type { ServiceContext } from "@mosaik/transport";
 import { servedSpaces } from "../client/data-nodes.ts";
 import { missingSpaceMs } from "../config.ts";
+import type { OtherSpace } from "../engine/head.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /**
@@ -13,7 +14,7 @@ export class MissingSpaces implements Disposable {
   readonly #member: Pick<KeyspaceMember, "space" | "machine">;
   readonly #catalog: Disposable;
   #served: readonly string[] = [];
-  /** When this node first missed each, on the monotonic clock. */
+  /** When each was first missed, in milliseconds since 1970. */
   readonly #sinceMs = new Map<string, number>();
 
   /** @param changed - called when the catalog has changed. */
@@ -29,7 +30,7 @@ export class MissingSpaces implements Disposable {
       const before = this.#served;
       this.#served = servedSpaces(context, discovery).filter((one) => one !== member.space);
       for (const space of this.#served) this.#sinceMs.delete(space);
-      this.#noteMissing(before);
+      this.#noteMissing(before.map((name) => [name, 0]));
     };
     review();
     this.#catalog = discovery.catalog.subscribe(() => {
@@ -38,26 +39,32 @@ export class MissingSpaces implements Disposable {
     });
   }
 
+  /** The names of those that have data nodes. */
+  get served(): readonly string[] {
+    return this.#served;
+  }
+
   /** The names of those that have no data node. A space is taken to be retired after a day. */
   list(): string[] {
     this.#noteMissing(this.#member.machine.head.otherSpaces);
-    const oldestMs = this.#context.clock.monotonic() - missingSpaceMs;
+    const oldestMs = this.#context.clock.now() - missingSpaceMs;
     return [...this.#sinceMs].filter(([, sinceMs]) => sinceMs >= oldestMs).map(([space]) => space);
   }
 
-  /** The names of all other spaces, which the leader stores so that they outlast a restart of the whole network. */
-  known(): string[] {
-    return [...this.#served, ...this.list()].sort();
+  /** All other spaces, which the leader stores so that they outlast a restart of the whole network. */
+  known(): OtherSpace[] {
+    const names = [...this.#served, ...this.list()].sort();
+    return names.map((name) => [name, this.#sinceMs.get(name) ?? 0]);
   }
 
   [Symbol.dispose](): void {
     this.#catalog[Symbol.dispose]();
   }
 
-  #noteMissing(spaces: readonly string[]): void {
-    for (const space of spaces) {
+  #noteMissing(spaces: readonly OtherSpace[]): void {
+    for (const [space, sinceMs] of spaces) {
       if (!this.#served.includes(space) && !this.#sinceMs.has(space))
-        this.#sinceMs.set(space, this.#context.clock.monotonic());
+        this.#sinceMs.set(space, sinceMs || Math.floor(this.#context.clock.now()));
     }
   }
 }

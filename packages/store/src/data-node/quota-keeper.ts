@@ -1,6 +1,7 @@
 import { backoffMs, formatBytes, type Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { quotaCalmShare, retryBackoff } from "../config.ts";
+import type { OtherSpace } from "../engine/head.ts";
 import type { QuotaLevel } from "../engine/quota.ts";
 import type { KeyspaceMember } from "./member.ts";
 
@@ -12,14 +13,14 @@ import type { KeyspaceMember } from "./member.ts";
 export class QuotaKeeper {
   readonly #context: ServiceContext;
   readonly #member: KeyspaceMember;
-  readonly #otherSpaces: () => string[];
+  readonly #otherSpaces: () => OtherSpace[];
   #isBusy = false;
   #isClosed = false;
   #failures = 0;
   #retry: Timer | undefined;
   #warning: { readonly level: QuotaLevel; readonly problem: Disposable } | undefined;
 
-  constructor(context: ServiceContext, member: KeyspaceMember, otherSpaces: () => string[]) {
+  constructor(context: ServiceContext, member: KeyspaceMember, otherSpaces: () => OtherSpace[]) {
     this.#otherSpaces = otherSpaces;
     this.#context = context;
     this.#member = member;

@@ -1,6 +1,6 @@
 import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/binary";
 import { frameWritesMax } from "../config.ts";
-import type { Capacity } from "./head.ts";
+import type { Capacity, OtherSpace } from "./head.ts";
 import type { WriteLimits } from "./operation.ts";
 import { type CollectionRef, collectionLayout, keyLayout } from "./operation.ts";
 import type { Key } from "./table.ts";
@@ -111,7 +111,7 @@ export type KeyspaceCommand =
       readonly capacity: Capacity;
       readonly gone: readonly string[];
       /** If present, it replaces the list in the head. */
-      readonly otherSpaces?: readonly string[] | undefined;
+      readonly otherSpaces?: readonly OtherSpace[] | undefined;
     };
 
 type TimedCommand = Stamp &
@@ -185,7 +185,7 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
   capacity: {
     capacity,
     gone: layout.list(layout.text()),
-    otherSpaces: layout.optional(layout.list(layout.text())),
+    otherSpaces: layout.optional(layout.list(layout.tuple(layout.text(), layout.float))),
   },
 });
 

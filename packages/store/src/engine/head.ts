@@ -48,6 +48,9 @@ export interface ReservationState {
   readonly dueAt: number | null;
 }
 
+/** Another space, and since when it has had no data node, or 0 while it has one. */
+export type OtherSpace = readonly [name: string, missingSinceMs: number];
+
 /** The state of the key space, apart from its collections and sessions. */
 export interface Head {
   /** The instance of the group in which the key space first began. It is empty until then. */
@@ -66,5 +69,5 @@ export interface Head {
   move: Move | null;
   pastMoves: PastMoves;
   /** The other spaces that the leader has seen lately, by name. See `MissingSpaces`. */
-  otherSpaces: readonly string[];
+  otherSpaces: readonly OtherSpace[];
 }

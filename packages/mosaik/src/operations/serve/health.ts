@@ -89,9 +89,9 @@ function readiness({ closing, discovery, groups, dataNode }: ProbedNode): HttpRe
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
   const spaces = [...(dataNode?.spaces ?? [])];
   // A rolling restart that adds a space must get past its first node, because the space starts only with the others.
-  const unstarted = spaces
-    .map(([, { group }]) => group)
-    .filter(({ status }) => status.value.instance === "");
+  const unstarted = spaces.flatMap(([, { lacksFounders, group }]) =>
+    lacksFounders ? [group] : [],
+  );
   const excused = unstarted.length < spaces.length ? unstarted.map(({ id }) => id) : [];
   for (const [space, { settled, group }] of spaces) {
     if (settled || excused.includes(group.id)) continue;

@@ -216,6 +216,7 @@ export const rows: readonly Row[] = [
           isDurable: false,
           areWatchesCurrent: true,
           hasFailed: false,
+          servedSpaces: [],
           missingSpaces: [],
         };
         discovery.offer(dataNodeOffer.kind, dataNodeOffer.id);

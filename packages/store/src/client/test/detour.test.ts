@@ -6,11 +6,14 @@ import { Detour } from "../detour.ts";
 import type { RoutedWrite } from "../requests.ts";
 import type { WriteSession } from "../write-session.ts";
 
+let lastPosition = 0;
+
 function writeTo(...names: string[]): RoutedWrite {
   return {
     calls: names.map((name) => call({ name, kind: "map", codec: "" }, readPage, { start: "" })),
     bytes: new Uint8Array(),
     signal: undefined,
+    position: ++lastPosition,
     series: undefined,
     isHeld: undefined,
     answered: () => {},
@@ -18,20 +21,41 @@ function writeTo(...names: string[]): RoutedWrite {
   };
 }
 
-test("a write is not sent on while a later write to its collection has to wait", async () => {
-  const world = new World({ seed: 1 });
+/** A detour in which the collection `frozen` is being moved. */
+function detourIn(world: World) {
   const submitted: RoutedWrite[] = [];
   const detour = new Detour({
     clock: world.clock(),
-    session: { isDraining: false, divertWaiting: () => {} } as unknown as WriteSession, // an idle session
+    session: {
+      isDraining: false,
+      divertWaiting() {},
+      drain() {},
+      async drained() {},
+    } as unknown as WriteSession, // an idle session
     whereabouts: async ({ name }) =>
       name === "frozen" ? { kind: "moving", space: "default" } : { kind: "here" },
+    follow: async (_, space) => space,
     relocate: () => {},
     submit: (write) => submitted.push(write),
   });
+  return { detour, submitted };
+}
+
+test("a write is not sent on while a later write to its collection has to wait", async () => {
+  const world = new World({ seed: 1 });
+  const { detour, submitted } = detourIn(world);
   const unrelated = writeTo("other");
   // The session would pass the second write back, behind the third.
   for (const write of [unrelated, writeTo("log"), writeTo("log", "frozen")]) detour.add(write);
   await world.run(1_000);
   expect(submitted).toEqual([unrelated]);
+});
+
+test("writes are sent on in the order of their calls, however they have come here", async () => {
+  const world = new World({ seed: 1 });
+  const { detour, submitted } = detourIn(world);
+  const writes = [writeTo("log"), writeTo("log", "map")];
+  for (const write of writes.toReversed()) detour.add(write);
+  await world.run(1_000);
+  expect(submitted).toEqual(writes);
 });

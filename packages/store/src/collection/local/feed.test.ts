@@ -22,7 +22,7 @@ function startFeed() {
     context: { clock: { monotonic: () => 0 } },
     at: () => ({
       time: () => ({ now: 0 }),
-      confirmSubscriptions: () => {},
+      requestStatus: () => {},
     }),
     read: () =>
       new Promise((resolve) => {

@@ -241,7 +241,7 @@ export class Feed {
     }
     this.#advance(this.#version);
     // Writes to other collections raise the version too, and the subscription hears nothing of them.
-    if (!this.isCurrent) this.#client.at(this.#collection).confirmSubscriptions();
+    if (!this.isCurrent) this.#client.at(this.#collection).requestStatus();
   }
 
   /** Reads a page, and keeps trying while the data nodes are away. */

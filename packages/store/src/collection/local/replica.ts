@@ -171,7 +171,7 @@ class FeedSource implements ReplicaSource {
     const { version } = (await probe()).point;
     const isThere = (): boolean => (feed.table?.version ?? 0) >= version;
     while (!isThere()) {
-      client.at(this.collection).confirmSubscriptions();
+      client.at(this.collection).requestStatus();
       const deadline = new Deadline(client.context.clock, loadCheckMs, { signal });
       await feed.until(isThere, deadline.signal);
       deadline[Symbol.dispose]();
