@@ -605,7 +605,7 @@ export class KeyspaceMachine
       return inTheWay[0];
     }
     outcomes.endBytes(mark);
-    if (context.used.size > 1 && isOfApplication) this.moves.tie(context.used);
+    if (context.used !== undefined && isOfApplication) this.moves.tie(context.used);
     this.#host.changed(this, this.store.commit(context.payer?.peer));
     if (this.store.hasGarbage) this.#payWithGarbage(records, recordBytes);
     return "applied";

@@ -43,8 +43,9 @@ export class Write implements WriteContext, WithMoves {
   readonly mayRead: boolean;
   readonly limits: WriteLimits | undefined;
   payer: Payer | undefined;
-  /** The units of the collections and locks that it has used so far. */
-  readonly used: Set<string> = new Set();
+  /** The units of the collections and locks that it has used so far, once there are several. Most writes use one. */
+  used: Set<string> | undefined;
+  #firstUnit: string | undefined;
   readonly #target: WriteTarget;
   readonly #placedAfter: number | undefined;
 
@@ -101,7 +102,11 @@ export class Write implements WriteContext, WithMoves {
   checkPlace(subject: Subject, use?: "lease"): void {
     const refusal = this.#target.moves.refusal(subject, use ?? "write", this.#placedAfter);
     if (refusal !== undefined) throw refusal;
-    this.used.add(unitOf(subject));
+    const unit = unitOf(subject);
+    this.#firstUnit ??= unit;
+    if (unit === this.#firstUnit) return;
+    this.used ??= new Set([this.#firstUnit]);
+    this.used.add(unit);
   }
 
   isOverdrawn({ peer, quotaBytes }: Payer): boolean {
