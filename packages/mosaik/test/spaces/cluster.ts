@@ -13,12 +13,12 @@ export interface TwoSpaces {
 }
 
 /** Starts {@link TwoSpaces} for the current test. */
-export async function twoSpaces(): Promise<TwoSpaces> {
+export async function twoSpaces(latencyMs?: readonly [number, number]): Promise<TwoSpaces> {
   const warnings: string[] = [];
   const log = createLogger((level, _name, message) => {
     if (level === "warn" || level === "error") warnings.push(message);
   });
-  const cluster = await createTestCluster({ dataNodes: 1, space: "default", log });
+  const cluster = await createTestCluster({ dataNodes: 1, space: "default", log, latencyMs });
   onTestFinished(() => cluster.close());
   const events = await cluster.addNode({ space: "events" });
   const home = await cluster.leader();

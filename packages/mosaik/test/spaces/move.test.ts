@@ -10,7 +10,7 @@ import {
 } from "@mosaik/store/tools";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog, defineMap, defineQueue } from "../../src/index.ts";
+import { defineEventLog, defineList, defineMap, defineQueue } from "../../src/index.ts";
 import { placesIn, type TwoSpaces, twoSpaces } from "./cluster.ts";
 
 const schema = z.string();
@@ -175,6 +175,27 @@ describe("a move", () => {
       await (await spaces.node.open(Orders)).set("a", "2");
     });
   });
+
+  test.each([0, 40, 80, 120, 160])(
+    "keeps the order of writes that begin %i ms into its calling off",
+    async (delayMs) => {
+      const spaces = await twoSpaces([20, 20]);
+      const { cluster, node } = spaces;
+      const line = await node.open(defineList("line", { schema: z.number() }));
+      await interrupt(spaces, { to, collections: ["line"] }, "copying");
+      const ending = cancelMove(node.data.client, "default");
+      await cluster.advance(delayMs);
+      // For one of the delays, the first write is refused, and the next arrive after the thaw.
+      const numbers = Array.from({ length: 10 }, (_, at) => at);
+      const writes = [];
+      for (const number of numbers) {
+        writes.push(line.push(number));
+        await cluster.advance(10);
+      }
+      await cluster.advanceUntil(Promise.all([ending, ...writes]));
+      expect(await Promise.all(numbers.map((at) => line.at(at)))).toEqual(numbers);
+    },
+  );
 
   test("fails a write that it holds up for ten seconds, and does not apply it", async () => {
     const spaces = await twoSpaces();
