@@ -247,7 +247,8 @@ export async function restoreGroup(
     const { restored, saved } = await restoreSnapshots(environment, options, session, path, [
       replacement,
     ]);
-    const facts = { group: group.id, ...restored[0], ...(saved && { saved: saved.file }) };
+    const { behind, ...place } = restored[0] ?? {};
+    const facts = { group: group.id, ...place, ...(saved && { saved: saved.file }), behind };
     printer.one(facts, () => [
       ...(saved ? [[{ text: `${formatBytes(saved.bytes)} saved to ${saved.file}` }]] : []),
       [{ text: `${group.name} continues with the state of ${path}` }],
