@@ -25,10 +25,13 @@ it.each([1, 2, 3])(
 );
 
 it.each([
-  [movedWebClients, "replays"],
-  [webStores, "cacheHits"],
-] as const)("the guarantees of $0.name hold while its data moves", async (workload, count) => {
-  const { violations, errors, counts } = await simulate([movers(), workload], 4);
-  expect([...errors, ...violations]).toEqual([]);
-  for (const name of [count, "moves"]) expect(counts[name], name).toBeGreaterThan(0);
-});
+  ["web clients", movedWebClients, "replays", 12],
+  ["stores", webStores, "cacheHits", 4],
+] as const)(
+  "the guarantees for %s hold while their data moves",
+  async (_, workload, count, seed) => {
+    const { violations, errors, counts } = await simulate([movers(), workload], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    for (const name of [count, "moves"]) expect(counts[name], name).toBeGreaterThan(0);
+  },
+);

@@ -183,7 +183,9 @@ describe("a move", () => {
       const { cluster, node } = spaces;
       const line = await node.open(defineList("line", { schema: z.number() }));
       await interrupt(spaces, { to, collections: ["line"] }, "copying");
-      const ending = cancelMove(node.data.client, "default");
+      const { client } = (await cluster.addNode()).data;
+      await cluster.advanceUntil(readMove(client, "default"));
+      const ending = cancelMove(client, "default");
       await cluster.advance(delayMs);
       // For one of the delays, the first write is refused, and the next arrive after the thaw.
       const numbers = Array.from({ length: 10 }, (_, at) => at);

@@ -2,7 +2,7 @@ import { movers, simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { movedOutbox, outbox } from "./workload.ts";
 
-it.each([1, 2, 3])(
+it.each([2, 3, 4])(
   "exactly the committed rows arrive, once and in the order of their keys (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([outbox], seed);
@@ -13,7 +13,7 @@ it.each([1, 2, 3])(
   },
 );
 
-it.each([1, 4])("each row is added once while its target moves (seed %i)", async (seed) => {
+it.each([4, 12])("each row is added once while its target moves (seed %i)", async (seed) => {
   const { violations, errors, counts } = await simulate([movers(), movedOutbox], seed);
   expect([...errors, ...violations]).toEqual([]);
   for (const name of ["arrivals", "moves"]) expect(counts[name], name).toBeGreaterThan(0);

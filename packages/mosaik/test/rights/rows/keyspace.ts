@@ -32,7 +32,7 @@ function row(
 ): Row {
   return {
     way,
-    protocols: ["keyspace"],
+    protocols: ["keyspace/default"],
     needs,
     async setUp(scene) {
       const db = await scene.start({ data: "memory" });
@@ -203,7 +203,7 @@ export const rows: readonly Row[] = [
   },
   {
     way: "answers a client as a data node",
-    protocols: ["keyspace"],
+    protocols: ["keyspace/default"],
     needs: ["keep:data"],
     async setUp(scene) {
       const client = await scene.start();
