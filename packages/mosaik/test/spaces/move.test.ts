@@ -176,7 +176,7 @@ describe("a move", () => {
     });
   });
 
-  test.each([0, 40, 80, 120, 160])(
+  test.each([45, 60, 75, 90, 105])(
     "keeps the order of writes that begin %i ms into its calling off",
     async (delayMs) => {
       const spaces = await twoSpaces([20, 20]);
