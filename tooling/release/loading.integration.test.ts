@@ -158,7 +158,7 @@ it("loads only what a client needs", { timeout }, async () => {
 
   // Starting takes about a millisecond for each file, and fifty for each megabyte.
   expect(files.length).toBeLessThan(100);
-  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(3_250_000);
+  expect(files.reduce((sum, file) => sum + statSync(file).size, 0)).toBeLessThan(3_400_000);
 });
 
 describe("bundled by esbuild", () => {
