@@ -1,6 +1,7 @@
 import { defineSection, type Section } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { flowsMax } from "../config.ts";
+import { isSpaceName } from "../spaces/names.ts";
 
 /** The state of a node as a client of one key space. */
 export interface SpaceClientReport {
@@ -55,7 +56,10 @@ export const ClientSection: Section<ClientReport> = defineSection("keyspace.clie
   value: v.object({
     ...stateFields,
     spaces: v.optional(
-      v.pipe(v.array(v.object({ space: v.string(), ...stateFields })), v.readonly()),
+      v.pipe(
+        v.array(v.object({ space: v.pipe(v.string(), v.check(isSpaceName)), ...stateFields })),
+        v.readonly(),
+      ),
     ),
     reads: count,
     writes: count,

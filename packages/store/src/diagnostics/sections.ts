@@ -2,8 +2,10 @@ import { defineSection } from "@mosaik/transport/advanced";
 import * as v from "valibot";
 import { servedSpacesMax } from "../config.ts";
 import { movePhases } from "../spaces/move.ts";
+import { isSpaceName } from "../spaces/names.ts";
 import { reportLimits } from "./limits.ts";
 
+const spaceName = v.pipe(v.string(), v.check(isSpaceName));
 const text = v.pipe(v.string(), v.maxLength(reportLimits.textLength));
 const names = v.pipe(v.array(text), v.readonly());
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -26,11 +28,11 @@ const consumerGroup = v.object({
 
 const dataNode = v.object({
   /** The name of the space that the other fields describe. */
-  space: text,
+  space: spaceName,
   /** The id of the group that replicates the key space, as in `GroupsSection`. */
   group: text,
   /** For each other space, the id of the last move that has taken something there or from there. */
-  lastMoves: v.optional(v.array(v.object({ space: text, id: count }))),
+  lastMoves: v.optional(v.array(v.object({ space: spaceName, id: count }))),
   /** The other spaces whose data nodes have all left the catalog within the last day. */
   missingSpaces: v.optional(names),
   role: v.picklist(["leader", "voter", "spare"]),
@@ -74,8 +76,8 @@ const dataNode = v.object({
   move: v.optional(
     v.object({
       id: count,
-      from: text,
-      to: text,
+      from: spaceName,
+      to: spaceName,
       phase: v.picklist(movePhases),
       /** When it began, in the time of the space. */
       startedAt: count,
