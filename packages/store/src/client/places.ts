@@ -100,12 +100,18 @@ export class Places implements Disposable {
     if (holder !== gone) this.#clientOf(gone).passOn(subject, holder);
   }
 
-  /** Returns a space, unless it has no data node and another has the subject. */
-  async follow(subject: Subject, space: string): Promise<string> {
+  /**
+   * Returns a space, unless it has no data node and another has the subject.
+   *
+   * @param referrer - the space that has named it. It is not asked, because a data node there that lags would say "here".
+   */
+  async follow(subject: Subject, space: string, referrer?: string): Promise<string> {
     if (this.#served.includes(space)) return space;
-    const asking = this.#served.map(async (other) =>
-      (await this.#inquiryOf(other).ask(subject))?.kind === "here" ? [other] : [],
-    );
+    const asking = this.#served
+      .filter((one) => one !== referrer)
+      .map(async (other) =>
+        (await this.#inquiryOf(other).ask(subject))?.kind === "here" ? [other] : [],
+      );
     return (await Promise.all(asking)).flat()[0] ?? space;
   }
 

@@ -307,9 +307,10 @@ export class SpaceClient {
   passOn(subject: Subject, space: string): void {
     const isAffected = (collection: CollectionRef) =>
       unitOf(subjectOf(collection)) === unitOf(subject);
-    this.redirect(subject, space, () =>
-      this.#subscriptions.refer(movingError(subject, space), isAffected),
-    );
+    const refer = () => this.#subscriptions.refer(movingError(subject, space), isAffected);
+    // The watches go first, so that they see the writes. The second call is for those that are added meanwhile.
+    refer();
+    this.redirect(subject, space, refer);
   }
 
   /** Follows the changes of a collection in this space. @throws `OVERLOADED`, `DATA_LOST` or `CLOSED`. */
