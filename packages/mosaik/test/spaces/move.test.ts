@@ -10,6 +10,8 @@ import {
 } from "@mosaik/store/tools";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { createCollection } from "../../../store/src/engine/common-operations.ts";
+import { call } from "../../../store/src/engine/operation.ts";
 import { defineEventLog, defineList, defineMap, defineQueue } from "../../src/index.ts";
 import { placesIn, type TwoSpaces, twoSpaces } from "./cluster.ts";
 
@@ -198,6 +200,19 @@ describe("a move", () => {
       expect(await Promise.all(numbers.map((at) => line.at(at)))).toEqual(numbers);
     },
   );
+
+  test("keeps a write to two collections in its place, if the client has heard of only one", async () => {
+    const spaces = await twoSpaces();
+    const { cluster, node } = spaces;
+    const [orders] = [await node.open(Orders), await node.open(Mails)];
+    await move(spaces, { to, collections: ["orders", "mails"] });
+    await orders.get("a");
+    const writes = [[Orders, Mails], [Orders]].map((collections) =>
+      node.data.client.write(collections.map((one) => call(one, createCollection, null))),
+    );
+    const [first, second] = await cluster.advanceUntil(Promise.all(writes));
+    expect(first?.version).toBeLessThan(second?.version ?? 0);
+  });
 
   test("fails a write that it holds up for ten seconds, and does not apply it", async () => {
     const spaces = await twoSpaces();

@@ -8,7 +8,7 @@ import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import { decodeWriteOutcome, type ReadPoint, type Written } from "../engine/requests.ts";
 import type { LeaseTerms } from "../lock/lease-operations.ts";
 import type { Placed } from "../spaces/names.ts";
-import { defaultSpace, describeSubject, type Subject, subjectOf } from "../spaces/names.ts";
+import { defaultSpace, describeSubject, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
 import { findWhereabouts, moveNoticeOf, movingError } from "../spaces/whereabouts.ts";
 import { servedSpaces } from "./data-nodes.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
@@ -29,6 +29,12 @@ export interface Executor {
    * refused or fails.
    */
   run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output>;
+}
+
+/** The units of a write that seems to cross spaces, and the other writes to them that wait until that is settled. */
+interface Doubt {
+  readonly units: Set<string>;
+  readonly writes: RoutedWrite[];
 }
 
 /**
@@ -52,6 +58,7 @@ export class KeyspaceClient implements Executor {
   readonly #gatherer: Gatherer;
   /** The clients of the spaces that have been used. On a laptop, they are all the client of the default space. */
   readonly #clients = new Map<string, SpaceClient>();
+  readonly #doubts = new Set<Doubt>();
   #lastPosition = 0;
   #closing: Promise<void> | undefined;
 
@@ -96,7 +103,7 @@ export class KeyspaceClient implements Executor {
       : new SpaceClient(this.context, this.#discovery, space, {
           usage: this.usage,
           flush: () => this.#gatherer.flush(),
-          follow: (subject, to) => this.#places.follow(subject, to),
+          follow: (subject, to) => this.#places.follow(subject, to, space),
           relocate: (subject, to) => this.#places.relocate(subject, space, to),
           submit: (write) => this.#submit(write),
         });
@@ -340,10 +347,30 @@ export class KeyspaceClient implements Executor {
   #submit(write: RoutedWrite): void {
     const [first] = write.calls;
     const isSimple = write.calls.length === 1 && first?.alongside === undefined;
-    const collections = isSimple ? undefined : collectionsOf(write.calls);
-    if (collections !== undefined && this.#stranger(collections) !== undefined)
-      this.#checkTogether(collections).then(() => this.#submit(write), write.failed);
-    else this.at(first?.collection ?? catalogCollection).submit(write);
+    if (!isSimple || this.#doubts.size > 0) {
+      const collections = collectionsOf(write.calls);
+      const units = collections.map((one) => unitOf(subjectOf(one)));
+      for (const doubt of this.#doubts) {
+        if (!units.some((unit) => doubt.units.has(unit))) continue;
+        for (const unit of units) doubt.units.add(unit);
+        return void doubt.writes.push(write);
+      }
+      if (this.#stranger(collections) !== undefined)
+        return void this.#submitIfTogether(write, { units: new Set(units), writes: [] });
+    }
+    this.at(first?.collection ?? catalogCollection).submit(write);
+  }
+
+  async #submitIfTogether(write: RoutedWrite, doubt: Doubt): Promise<void> {
+    this.#doubts.add(doubt);
+    try {
+      await this.#checkTogether(collectionsOf(write.calls));
+      doubt.writes.push(write);
+    } catch (error) {
+      write.failed(error);
+    }
+    this.#doubts.delete(doubt);
+    for (const next of doubt.writes.sort((a, b) => a.position - b.position)) this.#submit(next);
   }
 
   /** A collection that is thought to be in another space than the first. */

@@ -36,8 +36,8 @@ export class Detour {
   #writes: RoutedWrite[] = [];
   /** The subjects of those writes and of the redirections, by their units, with their new space once it is known. */
   readonly #subjects = new Map<string, { readonly subject: Subject; movedTo?: string }>();
-  /** Called once the client has switched, before any write is sent on. */
-  #redirected: (() => void)[] = [];
+  /** Each is done once the client has switched, before any write is sent on. */
+  readonly #redirections: { readonly unit: string; done(): void }[] = [];
   #isRunning = false;
   #mustDrain = false;
 
@@ -70,7 +70,7 @@ export class Detour {
   /** Switches the client to the space that a read or a watch was referred to, and then calls `done`. */
   redirect(subject: Subject, space: string, done: () => void): void {
     this.#note(subject, space);
-    this.#redirected.push(done);
+    this.#redirections.push({ unit: unitOf(subject), done });
     this.#host.session.drain();
     void this.#run();
   }
@@ -130,13 +130,19 @@ export class Detour {
     const { session, clock } = this.#host;
     session.divertWaiting();
     const frozen = new Map<string, Subject>();
-    for (const [unit, { subject, movedTo }] of this.#subjects) {
-      if (movedTo !== undefined) this.#host.relocate(subject, movedTo);
-      else if (!free.has(unit)) frozen.set(unit, subject);
-    }
+    for (const [unit, { subject, movedTo }] of this.#subjects)
+      if (movedTo === undefined && !free.has(unit)) frozen.set(unit, subject);
     this.#spread(frozen);
-    this.#subjects.clear();
-    for (const done of this.#redirected.splice(0)) done();
+    for (const [unit, { subject, movedTo }] of this.#subjects) {
+      // What has moved, but shares a write with something frozen, is switched only when that write leaves.
+      if (movedTo !== undefined && frozen.has(unit)) continue;
+      if (movedTo !== undefined) this.#host.relocate(subject, movedTo);
+      this.#subjects.delete(unit);
+    }
+    for (const redirection of this.#redirections.splice(0)) {
+      if (frozen.has(redirection.unit)) this.#redirections.push(redirection);
+      else redirection.done();
+    }
     const nowMs = clock.monotonic();
     for (const write of this.#writes.splice(0).sort((a, b) => a.position - b.position)) {
       this.#budget.give(write);

@@ -2,6 +2,7 @@ import { World } from "@mosaik/testing";
 import { expect, test } from "vitest";
 import { readPage } from "../../engine/common-operations.ts";
 import { call } from "../../engine/operation.ts";
+import { moveNoticeOf, movingError } from "../../spaces/whereabouts.ts";
 import { Detour } from "../detour.ts";
 import type { RoutedWrite } from "../requests.ts";
 import type { WriteSession } from "../write-session.ts";
@@ -24,6 +25,7 @@ function writeTo(...names: string[]): RoutedWrite {
 /** A detour in which the collection `frozen` is being moved. */
 function detourIn(world: World) {
   const submitted: RoutedWrite[] = [];
+  const relocated: string[] = [];
   const detour = new Detour({
     clock: world.clock(),
     session: {
@@ -35,10 +37,10 @@ function detourIn(world: World) {
     whereabouts: async ({ name }) =>
       name === "frozen" ? { kind: "moving", space: "default" } : { kind: "here" },
     follow: async (_, space) => space,
-    relocate: () => {},
+    relocate: ({ name }) => relocated.push(name),
     submit: (write) => submitted.push(write),
   });
-  return { detour, submitted };
+  return { detour, submitted, relocated };
 }
 
 test("a write is not sent on while a later write to its collection has to wait", async () => {
@@ -58,4 +60,13 @@ test("writes are sent on in the order of their calls, however they have come her
   for (const write of writes.toReversed()) detour.add(write);
   await world.run(1_000);
   expect(submitted).toEqual(writes);
+});
+
+test("the client does not switch to the new space while a write to that collection still waits", async () => {
+  const world = new World({ seed: 1 });
+  const { detour, submitted, relocated } = detourIn(world);
+  const notice = moveNoticeOf(movingError({ sort: "collection", name: "log" }, "events"));
+  detour.add(writeTo("log", "frozen"), notice);
+  await world.run(1_000);
+  expect({ submitted, relocated }).toEqual({ submitted: [], relocated: [] });
 });
