@@ -1,5 +1,5 @@
 // Draws what an idle node costs by the number of nodes, with the line a + b · log(n) that fits best:
-// `pnpm --silent bench discovery --json --case nodes | node bench/src/discovery/draw-growth.ts > docs/decisions/large-networks.svg`
+// `pnpm --silent bench discovery --json --case nodes | node bench/src/discovery/draw-growth.ts > docs/design/large-networks.svg`
 import { text } from "node:stream/consumers";
 import { fitLine } from "../statistics.ts";
 

@@ -80,7 +80,7 @@ export default defineConfig({
     },
     outline: [2, 3],
     nav: [
-      { text: "Guides", link: "/guides/", activeMatch: "^/(guides|understand|start)" },
+      { text: "Guides", link: "/guides/", activeMatch: "^/(guides|start)" },
       { text: "Tutorials", link: "/learn/", activeMatch: "^/learn/" },
       { text: "Operations", link: "/operations/", activeMatch: "^/operations/" },
       { text: "Reference", link: "/reference/", activeMatch: "^/(reference|api)/" },
@@ -98,7 +98,7 @@ export default defineConfig({
           {
             items: [
               { text: "Architecture", link: "/project/architecture" },
-              { text: "Design decisions", link: "/decisions/" },
+              { text: "Design", link: "/design/" },
               { text: "Contributing", link: "/project/contributing" },
             ],
           },

@@ -26,9 +26,9 @@ export const searchOptions = {
   fuzzy: (term) => (term.length > 5 ? 0.2 : false), // with a typo allowed, "jest" would find "test"
   boost: { title: 6, text: 1, titles: 1 },
   boostDocument: (id: string, term, stored) => {
-    // Someone who searches for a word wants the guide before the tutorial, the reference or a design decision.
+    // Someone who searches for a word wants the guide before the tutorial, the reference or a design page.
     const isGuide = /^\/(guides\/|operations\/|start|guarantees|security)/.test(id);
-    const isBackground = /^\/(api|benchmarks|decisions|project)\/|defaults|protocols/.test(id);
+    const isBackground = /^\/(api|benchmarks|design|project)\/|defaults|protocols/.test(id);
     const parents = stored?.["titles"] as readonly string[];
     const isPageTitle = parents.length === 0 && `${stored?.["title"]}`.toLowerCase().includes(term);
     if (isBackground) return 0.4;

@@ -51,9 +51,8 @@ export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
     },
   ];
   const operations = folder("Operations", "operations");
-  const concepts = { ...folder("Concepts", "understand"), collapsed: false };
   return {
-    "/": [introduction, ...guides, concepts],
+    "/": [introduction, ...guides],
     "/learn/": [folder("Tutorials", "learn")],
     "/operations/": [
       operations,
@@ -66,7 +65,7 @@ export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
         ],
       },
     ],
-    "/decisions/": [folder("Design decisions", "decisions")],
+    "/design/": [folder("Design", "design")],
     "/benchmarks/": [introduction, folder("Benchmarks", "benchmarks")],
     "/reference/": reference,
     "/api/": reference,
