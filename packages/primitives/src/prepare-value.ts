@@ -1,3 +1,10 @@
+// A writer validates a value to get the error, and a reader validates it because it does not trust its peer, but a schema
+// that converts euros to cents must be applied only once. Standard Schema cannot say whether a schema transforms, and
+// searching the private fields of each library misses cases. So the writer observes what the schema does to this value.
+//
+// If the input were always sent, each reader would generate its own default ids, and fields that the schema strips would
+// leave the process. If the output were always sent, readers could not validate it.
+
 import type { Codec } from "./codec/codec.ts";
 import { MosaikError, type Schema, validate } from "./error.ts";
 import { candidateInputs, outputSatisfies } from "./reduce-input.ts";

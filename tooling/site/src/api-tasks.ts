@@ -1,3 +1,6 @@
+// The API reference has one page for each task. TypeDoc's default, a page for each name, would give hundreds of pages and
+// part `defineQueue` from `Queue`. Source files are assigned to tasks here, so docstrings need no category tags.
+
 /** The modules that applications import. A name that several of them export is documented under the first. */
 export const entryPoints = [
   "mosaik",

@@ -1,3 +1,6 @@
+// This store implements the interface of Keyv 5, which Keyv 6 wraps by itself. The interface of version 6 passes an absolute
+// time in the argument in which version 5 passes a duration, so it would need a second class.
+
 import {
   type Clock,
   cborCodec,

@@ -1,3 +1,11 @@
+// We use the format of superjson, but not its code. The library is not designed for untrusted input, whereas this reader
+// accepts only what a writer produces, in time and memory proportional to the input. The library's writer also tracks
+// every object and its ancestors, so that a single Date made encoding ten times slower. For values without bytes, a
+// property test compares our text with the library's.
+//
+// Bytes are the one difference. The library spends 3.6 characters on each, and Base64 would cost a third more and two
+// conversions, so they follow the text as they are.
+
 import type { ByteWriter } from "../binary/writer.ts";
 import { decodeHex, decodeUtf8, encodeHex, encodeUtf8 } from "../bytes.ts";
 import { MosaikError } from "../error.ts";

@@ -1,3 +1,11 @@
+// Only the operating system knows for certain whether the holder of a lock is still running. Node.js has no API for its
+// file locks, but it includes SQLite, which takes them. The alternatives fall short:
+//
+// - A process id in a file means nothing to another container that shares the volume.
+// - A lock that is renewed, as in `proper-lockfile`, is lost by a paused process, which then keeps writing.
+// - A socket in the folder does not hold between machines.
+// - The command `flock` is missing on macOS, on Windows and in small images, and a native package cannot be bundled.
+
 import { access, constants, readFile, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";

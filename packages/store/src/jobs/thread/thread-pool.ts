@@ -21,6 +21,9 @@ export interface ThreadPoolInit extends ThreadInit {
  *    time that loading takes does not count against a job's `timeoutMs`.
  * 2. A thread whose run was aborted is never used again, because it may still be working on that job.
  * 3. A thread is replaced only after it has ended, so there are never more threads than `concurrency`.
+ *
+ * piscina 5.4 and tinypool 2.2 cannot keep the first rule. Both also start their threads from a file of their package, which
+ * a bundler does not carry, drop the name and the fields of an error, and take a thrown `null` for a success.
  */
 export class ThreadPool {
   readonly #init: ThreadPoolInit;
