@@ -1,4 +1,4 @@
-// The guides to Express, Fastify, Hono, NestJS and Next.js all build the same API. This file checks it.
+// The servers in the guide to web frameworks all have the same API. This file checks it.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { get, request } from "node:http";

@@ -1,23 +1,24 @@
-// Integration tests run the programs of the framework guides from their files: see `loading.integration.test.ts` and
-// `examples/frameworks.integration.test.ts`. This test keeps the pages equal to those files.
+// Integration tests run the programs of the guide to web frameworks from their files: see `loading.integration.test.ts` and
+// `examples/frameworks.integration.test.ts`. This test keeps the page equal to those files.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { root } from "./src/workspace.ts";
 
 const read = (...path: string[]): string => readFileSync(join(root, ...path), "utf8");
+const page = read("docs/guides/web-frameworks.md");
 
-it.each(["express", "fastify", "hono"])("the %s guide shows the program that is tested", (name) => {
+it.each(["express", "fastify", "hono"])("the guide shows the tested program for %s", (name) => {
   const block = `\`\`\`ts\n${read("examples", `${name}-app.ts`)}\`\`\``;
-  expect(read("docs/guides", `${name}.md`)).toContain(block);
+  expect(page).toContain(block);
 });
 
 it.each([
-  ["nestjs", "nest", 3],
-  ["nextjs", "next", 4],
-])("the %s guide shows the files that are tested", (name, project, count) => {
-  const page = read("docs/guides", `${name}.md`);
-  const blocks = [...page.matchAll(/^```ts\n(\/\/ Save as (\S+)\n.*?)^```$/gms)];
+  ["NestJS", "nest", 3],
+  ["Next.js", "next", 4],
+])("the guide shows the tested files for %s", (name, project, count) => {
+  const section = page.split(/^## /m).find((text) => text.startsWith(name)) ?? "";
+  const blocks = [...section.matchAll(/^```ts\n(\/\/ Save as (\S+)\n.*?)^```$/gms)];
   expect(blocks).toHaveLength(count);
   for (const [, code, file = ""] of blocks)
     expect(code).toBe(read("tooling/release/projects", project, file));

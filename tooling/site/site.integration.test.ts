@@ -64,7 +64,7 @@ test("no link has a placeholder in it", () => {
 });
 
 test("the list of guides has every guide", () => {
-  const guides = [...pages.keys()].filter((path) => /^\/guides\/(?!index)/.test(path));
+  const guides = [...pages.keys()].filter((path) => /^\/(guides|operations)\/(?!index)/.test(path));
   const [list = ""] = /<main.*<\/main>/s.exec(pages.get("/guides/index.html") ?? "") ?? [];
   expect(guides.filter((path) => !list.includes(`href="${path}"`))).toEqual([]);
 });
@@ -119,7 +119,7 @@ describe.skipIf(executablePath === undefined)("in a browser", () => {
 
   test.each([
     "/index.html",
-    "/guides/retries.html",
+    "/guides/jobs.html",
     "/coming-from/bullmq.html",
     "/learn/chat.html",
     "/reference/index.html",
@@ -174,16 +174,16 @@ async function firstResult(query: string): Promise<string | undefined> {
 
 test.each([
   ["ttl", "guides/cache"],
-  ["transaction", "guides/transactions"],
+  ["transaction", "guides/collections"],
   ["lock", "guides/locks"],
   ["cache", "guides/cache"],
-  ["dead letter", "guides/retries"],
+  ["dead letter", "guides/jobs"],
   ["cron", "guides/cron"],
   ["workflow", "guides/workflows"],
   ["socket.io", "guides/socket-io"],
-  ["express", "guides/express"],
-  ["next.js", "guides/nextjs"],
-  ["nestjs", "guides/nestjs"],
+  ["express", "guides/web-frameworks"],
+  ["next.js", "guides/web-frameworks"],
+  ["nestjs", "guides/web-frameworks"],
   ["jest", "guides/testing"],
   ["opentelemetry", "guides/tracing"],
   ["backup", "operations/backup"],
@@ -197,8 +197,8 @@ test.each([
 
 test("a link to a document leads to its page, and any other link to its file", () => {
   const from = "docs/learn/chat.md";
-  expect(targetOf(from, "../operations/README.md")).toEqual({
-    page: "operations/index.md",
+  expect(targetOf(from, "../guides/README.md")).toEqual({
+    page: "guides/index.md",
     hash: "",
   });
   expect(targetOf(from, "../../STYLE.md#names")).toEqual({

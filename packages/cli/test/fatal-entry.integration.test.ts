@@ -1,4 +1,4 @@
-// Follows docs/operations/fatal-entry.md with three data nodes in processes of their own.
+// Follows “An entry that ends the data nodes” in docs/operations/recovery.md, with three data nodes in processes of their own.
 
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";

@@ -8,7 +8,7 @@ import { afterAll, expect, test, vi } from "vitest";
 import { invoke } from "./invoke.ts";
 import { golden } from "./transcript.ts";
 
-const handbook = new URL("../../../docs/operations/", import.meta.url);
+const guide = new URL("../../../docs/guides/production.md", import.meta.url);
 const folder = mkdtempSync(join(tmpdir(), "mosaik-operations-"));
 const running: ChildProcess[] = [];
 
@@ -17,13 +17,13 @@ afterAll(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test("the data survives the loss of two of three disks, as the handbook says", async () => {
-  const page = readFileSync(new URL("three-machines.md", handbook), "utf8");
+test("the data survives the loss of two of three disks, as the guides say", async () => {
+  const page = readFileSync(guide, "utf8");
   const [, code = ""] = /^ *```ts\n(.*?)^ *```/ms.exec(page) ?? [];
   const [, command = ""] = /^ *mosaik (node .*?)^ *```/ms.exec(page) ?? [];
   mkdirSync(join(folder, "keys"));
   install();
-  writeFileSync(join(folder, "client.mts"), code);
+  writeFileSync(join(folder, "client.mts"), code.replace(".listen(3000)", ".listen(0)"));
   const mosaik = async (...args: string[]): Promise<string> => {
     const { exitCode, out, err } = await invoke([...args, "--timeout", "1m"], { cwd: folder });
     expect(exitCode, err).toBe(0);
@@ -37,17 +37,17 @@ test("the data survives the loss of two of three disks, as the handbook says", a
   const read = ["--network", "shop", "--seed", address, "--secret-file", "keys/secret"];
   const write = [...read, "--yes"];
   /** Starts a process, and waits for its first output. */
-  const run = async (args: readonly string[]): Promise<[ChildProcess, string]> => {
+  const run = async (args: readonly string[], env = {}): Promise<[ChildProcess, string]> => {
     const child = spawn(process.execPath, ["--conditions=mosaik-source", ...args], {
       cwd: folder,
-      env: { ...process.env, XDG_CONFIG_HOME: folder, SEEDS: address },
+      env: { ...process.env, XDG_CONFIG_HOME: folder, ...env },
       stdio: ["ignore", "pipe", "inherit"],
     });
     running.push(child);
     const [output] = await once(child.stdout, "data");
     return [child, String(output)];
   };
-  /** Starts a data node with the handbook's command, but with a folder and ports of its own. */
+  /** Starts a data node with the guide's command, but with a folder and ports of its own. */
   const start = async (disk: string): Promise<ChildProcess> => {
     const adapted = command
       .replaceAll("\\\n", "")
@@ -68,7 +68,10 @@ test("the data survives the loss of two of three disks, as the handbook says", a
 
   const [, ...lost] = await Promise.all(["one", "two", "three"].map(start));
   await vi.waitUntil(areThreeReady, { timeout: 60_000, interval: 500 });
-  const [, printed] = await run(["client.mts"]);
+  const [, printed] = await run(["client.mts"], {
+    MOSAIK_SECRET_FILE: "keys/secret",
+    MOSAIK_SEED: address,
+  });
   expect(printed).toBe("3\n");
   await mosaik("data", "backup", "shop.backup", ...read);
   for (const child of lost) child.kill("SIGKILL");

@@ -54,7 +54,7 @@ test("Docker Compose accepts the compose file, which runs what the manifests run
 });
 
 test("the manifests of the template and of the docs fit the schemas of Kubernetes", async (context) => {
-  const page = await readFile(join(root, "docs/operations/kubernetes.md"), "utf8");
+  const page = await readFile(join(root, "docs/operations/deployment.md"), "utf8");
   const [, indented = ""] = /```yaml\n(.*?)```/s.exec(page) ?? [];
   await writeFile(join(cwd, "docs.yaml"), indented.replaceAll(/^ {3}/gm, ""));
 

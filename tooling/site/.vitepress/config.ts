@@ -4,7 +4,7 @@ import { defineConfig } from "vitepress";
 import { pageOf } from "../src/links.ts";
 import { landingPage, layouts, siteLinks, slugify } from "../src/markdown.ts";
 import { options, searchable, searchOptions } from "../src/search.ts";
-import { comingFrom, sidebarsOf } from "../src/sidebar.ts";
+import { sidebarsOf } from "../src/sidebar.ts";
 import { SourceLinks } from "../src/source-pages.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -32,7 +32,6 @@ export default defineConfig({
   description:
     "Job queues, pub/sub, locks and shared state for TypeScript backends, without a server to run",
   srcDir: "../../docs",
-  srcExclude: ["reference/generated/parts/**"],
   rewrites: (file) => pageOf(`docs/${file}`) ?? file,
   base,
   cleanUrls: false,
@@ -52,10 +51,6 @@ export default defineConfig({
     attrs: { disable: true }, // and end lines with objects such as { id }
     anchor: { slugify },
     config: (md) => {
-      // Without HTML, comments would be shown as text.
-      md.core.ruler.before("normalize", "comments", (state) => {
-        state.src = state.src.replaceAll(/^<!--.*-->$|<!-- @include-\w+(: [^>]*)? ?-->/gm, "");
-      });
       siteLinks(md, root, sources);
       layouts(md);
       landingPage(md);
@@ -80,28 +75,21 @@ export default defineConfig({
     },
     outline: [2, 3],
     nav: [
-      { text: "Guides", link: "/guides/", activeMatch: "^/(guides|start)" },
-      { text: "Tutorials", link: "/learn/", activeMatch: "^/learn/" },
-      { text: "Operations", link: "/operations/", activeMatch: "^/operations/" },
-      { text: "Reference", link: "/reference/", activeMatch: "^/(reference|api)/" },
       {
-        text: "More",
+        text: "Guides",
+        link: "/guides/",
+        activeMatch: "^/(start|guides|operations|security|coming-from)",
+      },
+      { text: "Tutorials", link: "/learn/", activeMatch: "^/learn/" },
+      { text: "Reference", link: "/reference/", activeMatch: "^/(reference|api)/" },
+      { text: "Guarantees", link: "/guarantees" },
+      { text: "Compare", link: "/compare", activeMatch: "^/(compare|benchmarks)" },
+      {
+        text: "Contribute",
         items: [
-          { items: comingFrom },
-          {
-            items: [
-              { text: "Guarantees", link: "/guarantees" },
-              { text: "Security", link: "/security" },
-              { text: "Compare", link: "/compare" },
-            ],
-          },
-          {
-            items: [
-              { text: "Architecture", link: "/project/architecture" },
-              { text: "Design", link: "/design/" },
-              { text: "Contributing", link: "/project/contributing" },
-            ],
-          },
+          { text: "Contributing", link: "/project/contributing" },
+          { text: "Architecture", link: "/project/architecture" },
+          { text: "Design", link: "/design/" },
         ],
       },
     ],

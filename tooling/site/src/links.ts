@@ -44,9 +44,10 @@ export function targetOf(from: string, link: string): Target | undefined {
 
 /** Rewrites the relative links of a Markdown text that is copied from the file `from` to the file `to`. */
 export function moveLinks(text: string, from: string, to: string): string {
-  const back = posix.relative(posix.dirname(to), posix.dirname(from));
+  const moved = (link: string): string =>
+    posix.relative(posix.dirname(to), posix.join(posix.dirname(from), link));
   return text.replaceAll(/(?<=\]\()[^)\s]+(?=\))/g, (link) =>
-    isRelative(link) ? posix.join(back, link) : link,
+    isRelative(link) ? moved(link) : link,
   );
 }
 

@@ -1,16 +1,9 @@
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import type { DefaultTheme } from "vitepress";
 import { entryPoints, pageOfEntryPoint, tasks } from "./api-tasks.ts";
 
 type Item = DefaultTheme.SidebarItem;
-
-export const comingFrom = [
-  { text: "Coming from BullMQ", link: "/coming-from/bullmq" },
-  { text: "Coming from Redis", link: "/coming-from/redis" },
-  { text: "Coming from NATS", link: "/coming-from/nats" },
-  { text: "Coming from DBOS and Temporal", link: "/coming-from/dbos-and-temporal" },
-];
 
 /** The sidebars, by the start of the path. The pages of a folder are those that its README lists, in that order. */
 export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
@@ -18,26 +11,8 @@ export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
   const folder = (text: string, name: string): Item => ({
     text,
     link: `/${name}/`,
-    items: pagesIn(name, indexOf(name)),
+    items: linksIn(name, indexOf(name)).filter(({ link }) => link.startsWith(`/${name}/`)),
   });
-  const guides = indexOf("guides")
-    .split(/^## /m)
-    .slice(1)
-    .map((section) => ({
-      text: section.slice(0, section.indexOf("\n")),
-      collapsed: false,
-      items: pagesIn("guides", section),
-    }));
-  const introduction = {
-    text: "Introduction",
-    items: [
-      { text: "Get started", link: "/start" },
-      { text: "Guarantees", link: "/guarantees" },
-      { text: "Security", link: "/security" },
-      { text: "Compare", link: "/compare" },
-      ...comingFrom,
-    ],
-  };
   const reference = [
     folder("Reference", "reference"),
     {
@@ -50,35 +25,36 @@ export function sidebarsOf(docs: string): DefaultTheme.SidebarMulti {
       items: entryPoints.map((name) => ({ text: name, link: `/api/${pageOfEntryPoint(name)}` })),
     },
   ];
-  const operations = folder("Operations", "operations");
   return {
-    "/": [introduction, ...guides],
+    "/": sectionsOf(indexOf("guides"), "##"),
     "/learn/": [folder("Tutorials", "learn")],
-    "/operations/": [
-      operations,
-      {
-        text: "See also",
-        items: [
-          { text: "Security", link: "/security" },
-          { text: "Command line", link: "/reference/cli" },
-          { text: "Inspector", link: "/guides/inspector" },
-        ],
-      },
-    ],
     "/design/": [folder("Design", "design")],
-    "/benchmarks/": [introduction, folder("Benchmarks", "benchmarks")],
+    "/benchmarks/": [folder("Benchmarks", "benchmarks")],
     "/reference/": reference,
     "/api/": reference,
     "/project/": reference,
   };
 }
 
-/** The pages of `folder` to which a text links, each with the text of its first link. */
-function pagesIn(folder: string, text: string): Item[] {
-  const pages = new Map<string, Item>();
-  for (const [, title = "", name = ""] of text.matchAll(/\[([^\]]+)\]\(([a-z\d-]+)\.md\)/g)) {
-    const page = { text: title.replaceAll("`", ""), link: `/${folder}/${name}` };
-    if (!pages.has(name)) pages.set(name, page);
+/** The sections of the list of guides whose headings begin with `marks`. Subsections start collapsed. */
+function sectionsOf(text: string, marks: string): Item[] {
+  const [, ...sections] = text.split(`\n${marks} `);
+  return sections.map((section) => {
+    const subsections = sectionsOf(section, `${marks}#`);
+    return {
+      text: section.slice(0, section.indexOf("\n")),
+      items: subsections.length > 0 ? subsections : linksIn("guides", section),
+      ...(marks !== "##" && { collapsed: true }),
+    };
+  });
+}
+
+/** The pages to which a text in `folder` links, each with the text of its first link. */
+function linksIn(folder: string, text: string): { text: string; link: string }[] {
+  const titles = new Map<string, string>();
+  for (const [, title = "", path = ""] of text.matchAll(/\[([^\]]+)\]\(([a-z\d./-]+)\.md\)/g)) {
+    const link = posix.join("/", folder, path);
+    if (!titles.has(link)) titles.set(link, title.replaceAll("`", ""));
   }
-  return [...pages.values()];
+  return [...titles].map(([link, title]) => ({ text: title, link }));
 }

@@ -1,4 +1,4 @@
-import { defineEventLog, defineMap } from "mosaik";
+import { defineEventLog } from "mosaik";
 import { z } from "zod";
 import type { Context } from "../context.ts";
 
@@ -7,9 +7,5 @@ const Orders = defineEventLog("orders", {
 });
 
 export const context = {
-  Accounts: () => defineMap("accounts", { schema: z.number() }),
-  Counts: () => defineMap("counts", { schema: z.number() }),
-  Orders: () => Orders,
-  event: () => ({ order: "A-7", type: "paid" as const }),
   orders: (node) => node.open(Orders),
 } satisfies Context;

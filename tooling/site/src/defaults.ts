@@ -1,0 +1,173 @@
+import * as gateway from "../../../packages/adapters/src/gateway/config.ts";
+import * as discovery from "../../../packages/discovery/src/config.ts";
+import * as functions from "../../../packages/functions/src/config.ts";
+import { watchBufferBytesMax } from "../../../packages/store/src/collection/config.ts";
+import * as store from "../../../packages/store/src/config.ts";
+import { logLimits } from "../../../packages/store/src/event-log/operations/limits.ts";
+import * as jobs from "../../../packages/store/src/jobs/config.ts";
+import {
+  defaultQueueRules,
+  queueLimits,
+} from "../../../packages/store/src/jobs/queue/operations/limits.ts";
+import * as streams from "../../../packages/streams/src/config.ts";
+import * as topics from "../../../packages/streams/src/topics/config.ts";
+import * as transport from "../../../packages/transport/src/config.ts";
+import { table } from "./tables.ts";
+
+type Row = readonly [what: string, value: string, option?: string];
+
+const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
+  "Jobs and workflows": [
+    ["Attempts of a job or a step", count(jobs.retryDefaults.attempts), "retry.attempts"],
+    ["First backoff", time(jobs.retryDefaults.backoffMs), "retry.backoffMs"],
+    ["Longest backoff", time(jobs.retryDefaults.backoffMaxMs), "retry.backoffMaxMs"],
+    ["Time for which an id deduplicates", time(jobs.duplicateWindowMsDefault), "duplicateWindowMs"],
+    ["Completed jobs that are kept", count(defaultQueueRules.retainJobs), "retain.jobs"],
+    ["Time for which they are kept", time(defaultQueueRules.retainMs), "retain.forMs"],
+    ["Dead letters that are kept", count(defaultQueueRules.retainFailedJobs), "retainFailed.jobs"],
+    ["Time for which they are kept", time(defaultQueueRules.retainFailedMs), "retainFailed.forMs"],
+    ["Lease of a worker", time(jobs.workerLeaseMsDefault), "leaseMs"],
+    ["Lost runs that make a dead letter", count(queueLimits.losses)],
+    ["Time until a declined job is a dead letter", time(queueLimits.declinedMs)],
+    ["Highest concurrency of a worker", count(queueLimits.concurrency)],
+    ["Characters in an id", count(queueLimits.idLength)],
+    ["Characters in a key", count(queueLimits.keyLength)],
+    ["Value of a job", size(queueLimits.valueBytes)],
+    ["Result of a job or a step", size(queueLimits.outputBytes)],
+    ["Steps, waits and children of a job", count(queueLimits.steps)],
+    ["All results, errors and signals of a job", size(queueLimits.journalBytes)],
+    ["Signals that no wait has received", count(queueLimits.keptSignals)],
+  ],
+  "Shared state": [
+    ["Wait for the data nodes", time(store.requestTimeoutMs)],
+    ["Time for all attempts of a transaction", time(store.transactionTimeoutMs), "timeoutMs"],
+    ["One write or transaction, with its keys", size(store.writeBytesMax)],
+    ["Reads of one attempt of a transaction", size(store.transactionReadBytesMax)],
+    ["Pending writes of a node, before `OVERLOADED`", size(store.pendingBytesMax)],
+    ["Characters in the name of a collection", count(store.collectionNameMax)],
+    ["Backlog of a watcher, before a `resync`", size(watchBufferBytesMax)],
+    [
+      "Quota on disk, or a quarter of the disk if that is less",
+      size(store.quotaBytesDefault.disk),
+      "quotaBytes",
+    ],
+    ["Lease of a lock or an election", time(store.leaseMsDefault), "leaseMs"],
+    ["Wait for a lock", time(store.lockWaitMsDefault), "waitMs"],
+    ["Delay after which a scheduled run is missed", time(store.scheduleLateMs)],
+  ],
+  "Event logs and topics": [
+    ["Consumer groups of an event log", count(logLimits.groups)],
+    ["Unfinished events of a consumer group", size(logLimits.heldBytes)],
+    ["Characters in a subject", count(topics.subjectLengthMax)],
+    ["Tokens in a subject", count(topics.subjectTokensMax)],
+    ["Buffer of a subscription", size(topics.bufferBytesDefault), "bufferBytes"],
+    [
+      "All buffers of a node",
+      size(topics.topicsDefaults.totalBufferBytes),
+      "tuning.topics.totalBufferBytes",
+    ],
+    [
+      "Queue for one subscribing node",
+      size(topics.topicsDefaults.queueBytes),
+      "tuning.topics.queueBytes",
+    ],
+    [
+      "Waiting messages of a publisher, before `OVERLOADED`",
+      size(topics.topicsDefaults.burstBytes),
+      "tuning.topics.burstBytes",
+    ],
+    ["Metadata of a presence entry", size(topics.presenceLimits.metadataBytesMax)],
+  ],
+  Functions: [
+    ["Deadline of a call", time(functions.timeoutMsDefault), "timeoutMs"],
+    ["An input or an output", size(functions.valueBytesMax)],
+    ["Running calls of a served function", count(functions.maxConcurrentDefault), "maxConcurrent"],
+    [
+      "Running calls from one caller",
+      count(functions.maxConcurrentPerPeerDefault),
+      "maxConcurrentPerPeer",
+    ],
+    ["Pending calls of a node, before `OVERLOADED`", count(functions.pendingCallsMax)],
+  ],
+  Streams: [
+    ["An item", size(streams.itemBytesMax)],
+    ["Items in the queue for one consumer", count(streams.lagDefaults.itemsMax), "lag.itemsMax"],
+    ["Size of that queue", size(streams.lagDefaults.bytesMax), "lag.bytesMax"],
+    ["All queues of a node", size(streams.queuedBytesMaxDefault), "tuning.streams.queuedBytesMax"],
+    ["Pending calls of `send`, before `OVERLOADED`", count(streams.pendingSendsMax)],
+    ["Consumers of a producer", count(streams.consumersMaxDefault), "maxConsumers"],
+    ["Consumers from one node", count(streams.consumersPerPeerMaxDefault), "maxConsumersPerPeer"],
+    ["Consumer groups of a producer", count(streams.groupsMax)],
+  ],
+  Nodes: [
+    ["Graceful shutdown", time(transport.nodeCloseMsDefault), "closeOnSignals.timeoutMs"],
+    [
+      "Silence after which a peer is lost",
+      time(transport.connectionDefaults.silenceMaxMs),
+      "tuning.connections.silenceMaxMs",
+    ],
+    [
+      "Time for a dial",
+      time(transport.connectionDefaults.dialTimeoutMs),
+      "tuning.connections.dialTimeoutMs",
+    ],
+    [
+      "Connections of a node",
+      count(transport.connectionDefaults.connectionsMax),
+      "tuning.connections.connectionsMax",
+    ],
+    [
+      "Difference between two clocks",
+      time(discovery.discoveryDefaults.driftMs),
+      "tuning.discovery.driftMs",
+    ],
+    [
+      "Peers in the catalog",
+      count(discovery.discoveryDefaults.catalogPeersMax),
+      "tuning.discovery.catalogPeersMax",
+    ],
+    ["Tags of a node", count(discovery.entryLimits.tagsMax)],
+    ["Tickets of a node", count(transport.ticketLimits.countMax)],
+  ],
+  "HTTP gateway": [
+    ["Body of a request", size(gateway.limitDefaults.bodyBytes), "limits.bodyBytes"],
+    ["Concurrent requests", count(gateway.limitDefaults.requests), "limits.requests"],
+    ["Concurrent event streams and waits", count(gateway.limitDefaults.streams), "limits.streams"],
+    [
+      "Time for which an idempotency key is kept",
+      time(gateway.idempotencyDefaults.ttlMs),
+      "idempotency.ttlMs",
+    ],
+  ],
+};
+
+/** The sections of `docs/reference/defaults.md`. */
+export function defaultTables(): string {
+  const sections = Object.entries(rowsByArea).map(([area, rows]) => {
+    const cells = rows.map(([what, value, option]) => [what, value, option ? `\`${option}\`` : ""]);
+    return `## ${area}\n\n${table(["What", "Default or limit", "Option"], cells)}`;
+  });
+  return sections.join("\n\n");
+}
+
+function count(value: number): string {
+  return value.toLocaleString("en");
+}
+
+function size(bytes: number): string {
+  const units = { GiB: 1_024 ** 3, MiB: 1_024 ** 2, KiB: 1_024 };
+  const [unit, unitBytes] = Object.entries(units).find(([, one]) => bytes % one === 0) ?? [
+    "bytes",
+    1,
+  ];
+  return `${count(bytes / unitBytes)} ${unit}`;
+}
+
+function time(ms: number): string {
+  const units = { day: 86_400_000, hour: 3_600_000, minute: 60_000, second: 1_000 };
+  const [unit, unitMs] = Object.entries(units).find(([, one]) => ms % one === 0) ?? [
+    "millisecond",
+    1,
+  ];
+  return (ms / unitMs).toLocaleString("en", { style: "unit", unit, unitDisplay: "long" });
+}
