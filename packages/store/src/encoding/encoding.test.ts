@@ -117,3 +117,11 @@ test("values are formatted as JSON or superjson, and parsed from both", () => {
   expect(formatValue(() => {})).toBeUndefined();
   expect(() => parseValue("{")).toThrow(SyntaxError);
 });
+
+test.each(["{}", '{"id":7}', '{"number":"7"}', '[{"id":7}]'])(
+  "the text %s is parsed as a string, because no key is an object",
+  (text) => {
+    expect(parseKey(text)).toBe(text);
+    expect(parseKey(formatKey([text, 7n]))).toEqual([text, 7n]);
+  },
+);

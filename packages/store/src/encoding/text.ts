@@ -50,6 +50,8 @@ function isEnvelope(value: unknown): boolean {
 }
 
 function keyFromJson(text: string): CollectionKey | undefined {
+  // No key is an object, and an object in the text would pass for one of the numbers that are wrapped below.
+  if (text.replace(/"(?:[^"\\]|\\.)*"/g, "").includes("{")) return undefined;
   try {
     // Numbers without a JSON form are wrapped in an object.
     const marked = text.replace(/"(?:[^"\\]|\\.)*"|-?(?:\d+n|Infinity)/g, (part) =>
