@@ -160,6 +160,8 @@ export const turnLimits = {
 export const pingIntervalMs = 400;
 /** A client looks for another data node after this many pings without any message. */
 export const missedPingsMax = 2;
+/** For how long after its last request a client still reports that it has found no data node, in milliseconds. */
+export const waitingReportMs = 60_000;
 /** The most data nodes that a client asks at the same time while it looks for one that is ready. */
 export const candidatesMax = 5;
 /** How long a dial of a data node may take, in milliseconds. */

@@ -8,7 +8,7 @@ import {
   waitAtMost,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { clientCloseWaitMs, localReadsMax, pingIntervalMs, requestTimeoutMs } from "../config.ts";
+import { clientCloseWaitMs, localReadsMax, pingIntervalMs, requestTimeoutMs, waitingReportMs } from "../config.ts";
 import type { SpaceClientReport } from "../diagnostics/client-section.ts";
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
@@ -122,6 +122,8 @@ export class SpaceClient {
   /** The origin of another key space that the client is willing to switch to. */
   #nextOrigin: string | undefined;
   #stopPinging: (() => void) | undefined;
+  /** When the client last ran out of work, on the monotonic clock. */
+  #idleSinceMs = 0;
   /**
    * The clock that deadlines use. It counts pings, so that data nodes are not blamed for time in
    * which this process was paused.
@@ -242,7 +244,11 @@ export class SpaceClient {
 
   #state(): Pick<SpaceClientReport, "state" | "reason"> {
     if (this.#loss !== undefined) return { state: "data-lost" };
-    if (this.#connection.isSearching)
+    // An idle client dials nobody, so it would otherwise wait for ever for a space that it no longer needs.
+    const isNeeded =
+      this.#stopPinging !== undefined ||
+      this.context.clock.monotonic() - this.#idleSinceMs < waitingReportMs;
+    if (isNeeded && this.#connection.isSearching)
       return { state: "waiting", reason: this.#connection.explain().message };
     return { state: this.#known === undefined ? "unused" : "served" };
   }
@@ -445,6 +451,7 @@ export class SpaceClient {
       if (isBusy || this.#loss !== undefined) return this.#connection.ping();
       this.#stopPinging?.();
       this.#stopPinging = undefined;
+      this.#idleSinceMs = clock.monotonic();
     });
     this.#connection.review();
   }

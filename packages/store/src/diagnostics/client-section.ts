@@ -7,9 +7,9 @@ import { isSpaceName } from "../spaces/names.ts";
 export interface SpaceClientReport {
   readonly space: string;
   /**
-   * - `unused`: it has never needed the shared data.
-   * - `served`: a data node answered when it last needed one.
-   * - `waiting`: no data node was ready when it last needed one.
+   * - `unused`: no data node has served it yet, and it is not waiting for one.
+   * - `served`: a data node has served it, and it is not waiting for one.
+   * - `waiting`: it needs a data node, or has needed one within the last minute, and none was ready.
    * - `data-lost`: the data nodes no longer hold the key space that it has used.
    */
   readonly state: "unused" | "served" | "waiting" | "data-lost";

@@ -5,6 +5,7 @@ import { MetricsSection } from "@mosaik/transport/advanced";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { type Cluster, inCluster } from "../../../test/cluster.ts";
+import { waitingReportMs } from "../../config.ts";
 import { dataNode } from "../../data-node/service.ts";
 import { defineMap } from "../../index.ts";
 import { keyspaceClient } from "../../services.ts";
@@ -83,5 +84,17 @@ test("a client says that it waits for a data node until one serves it", () =>
     await cluster.dataNodes(1);
     await client.open(Prices);
     await cluster.sleep(1_000);
+    expect(await own.read(ClientSection)).toMatchObject({ state: "served" });
+  }));
+
+test("a client stops saying that it waits for a space that it no longer needs", () =>
+  inCluster(async (cluster) => {
+    const { client } = await start(cluster);
+    const own = await client.diagnostics.inspect(client.peer);
+    const Misplaced = defineMap("stock", { schema: z.number(), space: "evnts" });
+    await expect(client.open(Misplaced)).rejects.toMatchObject({ code: "UNAVAILABLE" });
+    await cluster.sleep(waitingReportMs / 2);
+    expect(await own.read(ClientSection)).toMatchObject({ state: "waiting" });
+    await cluster.sleep(waitingReportMs);
     expect(await own.read(ClientSection)).toMatchObject({ state: "served" });
   }));
