@@ -19,11 +19,7 @@
  */
 
 export type { Executor, KeyspaceClient, WaitOptions } from "./client/client.ts";
-export {
-  type CollectionDefinition,
-  checkCollectionName,
-  type TransactionExecutor,
-} from "./client/definition.ts";
+export type { CollectionDefinition, TransactionExecutor } from "./client/definition.ts";
 export type { Keyspace } from "./client/keyspace.ts";
 export type { Lease } from "./client/leases.ts";
 export type { Open } from "./client/open.ts";
@@ -43,13 +39,10 @@ export type {
 } from "./collection/options.ts";
 export {
   encodedKeyBytesMax,
-  pageBytesMax,
   pageEntriesMax,
   quotaBytesDefault,
   quotaBytesMin,
-  readBytesMax,
   ttlMsMax,
-  writeBytesMax,
 } from "./config.ts";
 export type { DataNode, DataNodeOptions, ServedSpace } from "./data-node/data-node-api.ts";
 export { type Outlook, outlooksOf } from "./data-node/outlook.ts";
@@ -58,34 +51,12 @@ export { type ClientFlow, type ClientReport, ClientSection } from "./diagnostics
 export { keyspaceMetrics, logMetrics, queueMetrics } from "./diagnostics/metrics.ts";
 export { type DataNodeReport, DataNodeSection } from "./diagnostics/sections.ts";
 export type { DataEngine } from "./disk/disk-machine.ts";
-export { describePlace } from "./encoding/errors.ts";
-export {
-  type CollectionKey,
-  decodeKey,
-  decodeKeyAt,
-  encodeKey,
-  encodeKeyPrefix,
-  isCollectionKey,
-} from "./encoding/key-format.ts";
-export { type KeyPrefix, type KeySelection, Keys, type WatchedKeys } from "./encoding/keys.ts";
-export { formatKey, formatValue, parseKey, parseValue } from "./encoding/text.ts";
-export {
-  decodeNumberValue,
-  decodeValue,
-  encodeNumberValue,
-  encodeValue,
-  findCodec,
-} from "./encoding/value-format.ts";
-export { type Expected, Values } from "./encoding/values.ts";
-export {
-  countEntries,
-  exists,
-  getEntry,
-  type Page,
-  type PageRequest,
-  readPage,
-} from "./engine/common-operations.ts";
-export { clearEntries, deleteEntry } from "./engine/entry-operations.ts";
+export { type CollectionKey, encodeKey, isCollectionKey } from "./encoding/key-format.ts";
+export type { KeyPrefix, KeySelection, WatchedKeys } from "./encoding/keys.ts";
+export { parseValue } from "./encoding/text.ts";
+export { encodeValue } from "./encoding/value-format.ts";
+export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";
+export { clearEntries } from "./engine/entry-operations.ts";
 export {
   type Call,
   type CollectionInfo,
@@ -96,38 +67,12 @@ export {
   type ReadOperation,
 } from "./engine/operation.ts";
 export type { ReadPoint, Written } from "./engine/requests.ts";
-export {
-  compareKeys,
-  counterKey,
-  type Entry,
-  hasExpired,
-  type Key,
-  keyAfter,
-  prefixRange,
-  type Range,
-  type ReadonlyTable,
-} from "./engine/table.ts";
+export type { Entry, Key, Range } from "./engine/table.ts";
 export { parseGroupName } from "./event-log/group-names.ts";
 export type { ScheduledRunOptions, Schedules } from "./jobs/schedule/schedule.ts";
-export {
-  type CronOptions,
-  listSchedules,
-  removeSchedule,
-  type ScheduleInfo,
-  type ScheduleTimes,
-} from "./jobs/schedule/schedule-records.ts";
+export type { CronOptions, ScheduleInfo, ScheduleTimes } from "./jobs/schedule/schedule-records.ts";
 export type { ScheduledRun } from "./jobs/schedule/schedule-runner.ts";
 export { defineList, type ListHandle, type SharedList } from "./list/list.ts";
-export {
-  changeListItem,
-  insertListItems,
-  readListItem,
-  removeListItem,
-  setListItem,
-  sliceList,
-  swapListItems,
-  truncateList,
-} from "./list/operations.ts";
 export type { ListChange, ListReplica, ListView } from "./list/replica.ts";
 export type { ElectionOptions } from "./lock/campaigns.ts";
 export type { Elections } from "./lock/elect.ts";
@@ -144,40 +89,11 @@ export {
 } from "./map/map.ts";
 export type { MapChange, MapReplica, MapView } from "./map/map-replica.ts";
 export { defineOnce, type OnceHandle, type SharedOnce } from "./map/once.ts";
-export {
-  addEntries,
-  type Bound,
-  type Comparison,
-  deleteEntries,
-  expireEntry,
-  getTtl,
-  getValue,
-  getValues,
-  hasEntry,
-  incrementEntry,
-  type Lifetime,
-  setEntries,
-  swapEntry,
-} from "./map/operations.ts";
+export { deleteEntries, getTtl, incrementEntry, setEntries } from "./map/operations.ts";
 export { defineSet, type SetHandle, type SharedSet } from "./map/set.ts";
 export type { SetChange, SetReplica, SetView } from "./map/set-replica.ts";
 export type { UpdateOptions } from "./map/update.ts";
-export {
-  changeRankedItem,
-  countItems,
-  decodeRankedItem,
-  deleteRankedItems,
-  deleteRankedRange,
-  itemKeyBytesMax,
-  itemPrefix,
-  keyOfRank,
-  type PriorityRange,
-  popRankedItem,
-  putRankedItems,
-  ranksOf,
-  readRankedItems,
-  scanItems,
-} from "./priority-queue/operations.ts";
+export type { PriorityRange } from "./priority-queue/operations.ts";
 export {
   definePriorityQueue,
   type PriorityQueueHandle,
@@ -196,10 +112,5 @@ export { keyspaceMachineName, spaceOfMachine } from "./spaces/machine-names.ts";
 export { attachedName, checkSpace, defaultSpace, type SpaceOptions } from "./spaces/names.ts";
 export { dataNodeOffer, offeredSpaces, spaceOfferKind } from "./spaces/offers.ts";
 export { checkReads } from "./transaction/operations.ts";
-export {
-  runTransaction,
-  type Transact,
-  type Transaction,
-  type TransactionOptions,
-} from "./transaction/transaction.ts";
+export type { Transact, Transaction, TransactionOptions } from "./transaction/transaction.ts";
 export type { Change } from "./wire.ts";

@@ -2,7 +2,7 @@ import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { compareKeys, isInRange, isKey } from "../engine/table.ts";
+import { compareKeys, isInRange } from "../engine/table.ts";
 import { type CollectionKey, decodeKey, encodeKey } from "./key-format.ts";
 import { Keys } from "./keys.ts";
 import { formatKey, formatValue, parseKey, parseValue } from "./text.ts";
@@ -34,7 +34,7 @@ function compare(a: CollectionKey, b: CollectionKey): number {
 test("keys keep their identity and their order, as bytes and as text", () => {
   fc.assert(
     fc.property(keys, keys, (a, b) => {
-      expect(isKey(encodeKey(a))).toBe(true);
+      expect(encodeKey(a)).not.toMatch(/[\u0100-\uffff]/);
       expect(decodeKey(encodeKey(a))).toStrictEqual(a);
       expect(parseKey(formatKey(a))).toStrictEqual(a);
       expect(compareKeys(encodeKey(a), encodeKey(b))).toBe(compare(a, b));

@@ -91,7 +91,7 @@ export function decodeKey(encoded: Key): CollectionKey {
  *
  * @throws `UNREADABLE_VALUE` if no key begins there.
  */
-export function decodeKeyAt(encoded: Key, offset: number): { key: CollectionKey; next: number } {
+function decodeKeyAt(encoded: Key, offset: number): { key: CollectionKey; next: number } {
   const start = offset + 1;
   switch (encoded[offset]) {
     case tags.false:

@@ -118,11 +118,6 @@ export function compareKeys(a: Key, b: Key): number {
   return a < b ? -1 : 1;
 }
 
-/** Whether a string consists of bytes only. */
-export function isKey(text: string): boolean {
-  return !/[\u0100-\uffff]/.test(text);
-}
-
 /** Writes the bytes of a key at an offset. */
 export function writeKey(key: Key, bytes: Uint8Array, offset: number): void {
   for (let at = 0; at < key.length; at++) bytes[offset + at] = key.charCodeAt(at);

@@ -1,7 +1,10 @@
+import { decodeKey } from "../encoding/key-format.ts";
+import { Values } from "../encoding/values.ts";
 import { KeyspaceMachine } from "../engine/machine.ts";
-import { decodeKey, decodeRankedItem, type Entry, itemPrefix, type Key, Values } from "../index.ts";
+import type { Entry, Key } from "../index.ts";
 import { readQueueHead } from "../jobs/queue/operations/queue-head.ts";
 import { queueKeys } from "../jobs/queue/operations/queue-keys.ts";
+import { decodeRankedItem, itemPrefix } from "../priority-queue/operations.ts";
 import type { Step } from "./events.ts";
 import { Book, Cache, Syncs, Ticks } from "./program.ts";
 import { Line, Members, Ranking, showRanked } from "./structures.ts";

@@ -13,11 +13,11 @@ import {
   getEntry,
   type Range,
   readPage,
-  runTransaction,
   type Transaction,
 } from "../../index.ts";
 import { decodeData, encodeData } from "../../wire.ts";
 import { checkReads } from "../operations.ts";
+import { runTransaction } from "../transaction.ts";
 
 /** Adds to each key and keeps its TTL. It refuses a negative result, after it has changed the keys before that one. */
 const add = defineWrite<Record<string, number>, void>({

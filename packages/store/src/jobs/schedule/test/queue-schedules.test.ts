@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { describe, expect, test } from "vitest";
 import { type Client, inCluster, leaderOf } from "../../../../test/cluster.ts";
 import { countEntries } from "../../../engine/common-operations.ts";
-import { call, getEntry, removeSchedule } from "../../../index.ts";
+import { call, getEntry } from "../../../index.ts";
 import { leasesCollection } from "../../../lock/lease-operations.ts";
 import { defineQueue } from "../../index.ts";
 import { queueKeys } from "../../queue/operations/queue-keys.ts";
@@ -11,7 +11,7 @@ import { collect } from "../../test/setup.ts";
 import { fireSchedule } from "../firing-operations.ts";
 import { storeSchedule } from "../operations.ts";
 import { type ScheduledJob, scheduleId, schedulesCollection } from "../record-operations.ts";
-import { putSchedule } from "../schedule-records.ts";
+import { putSchedule, removeSchedule } from "../schedule-records.ts";
 
 const ticks = { name: "ticks", kind: "queue", codec: "raw" };
 const tick: ScheduledJob = { queue: ticks, value: Uint8Array.of(1), priority: 0, overlap: "allow" };
