@@ -15,7 +15,7 @@ import { Gatherer, type ListOperation } from "./gatherer.ts";
 import type { Lease } from "./leases.ts";
 import { Places } from "./places.ts";
 import type { WaitOptions } from "./requests.ts";
-import { collectionsOf, encodeCheckedWrite, type RoutedWrite } from "./requests.ts";
+import { collectionsOf, encodeCheckedWrite, isOfOneCollection, type RoutedWrite } from "./requests.ts";
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
 import { Usage } from "./usage.ts";
@@ -31,9 +31,11 @@ export interface Executor {
   run<Output>(call: Call<Output>, options?: WaitOptions): Promise<Output>;
 }
 
-/** The units of a write that seems to cross spaces, and the other writes to them that wait until that is settled. */
-interface Doubt {
+/** The check of a write whose collections seem to be in different spaces. */
+interface SpaceCheck {
+  /** The units of that write, and of the writes that wait for the check. */
   readonly units: Set<string>;
+  /** The writes to any of those units. They wait, because they must not overtake the write that is being checked. */
   readonly writes: RoutedWrite[];
 }
 
@@ -58,7 +60,7 @@ export class KeyspaceClient implements Executor {
   readonly #gatherer: Gatherer;
   /** The clients of the spaces that have been used. On a laptop, they are all the client of the default space. */
   readonly #clients = new Map<string, SpaceClient>();
-  readonly #doubts = new Set<Doubt>();
+  readonly #spaceChecks = new Set<SpaceCheck>();
   #lastPosition = 0;
   #closing: Promise<void> | undefined;
 
@@ -131,7 +133,7 @@ export class KeyspaceClient implements Executor {
    */
   together(collections: readonly Placed[], options?: WaitOptions): Promise<void> | undefined {
     const searches = collections.flatMap((one) => this.#places.search(one) ?? []);
-    if (searches.length === 0 && this.#stranger(collections) === undefined) return undefined;
+    if (searches.length === 0 && this.#firstElsewhere(collections) === undefined) return undefined;
     const checking = Promise.all(searches).then(() => this.#checkTogether(collections));
     return options?.signal === undefined ? checking : abortable(checking, options.signal);
   }
@@ -226,7 +228,7 @@ export class KeyspaceClient implements Executor {
   ): Promise<SpaceRead<Output>> {
     const client = this.at(call.collection);
     return client.read(call, options, (error) =>
-      this.#again(client, error, options?.signal, () => {
+      this.#retryAfterMove(client, error, options?.signal, () => {
         const next = this.at(call.collection);
         return [next, next.read(call, options)];
       }),
@@ -264,7 +266,7 @@ export class KeyspaceClient implements Executor {
     };
     const [client, granting] = attempt();
     return granting.catch((error: unknown) =>
-      this.#again(client, error, undefined, attempt, waitMs),
+      this.#retryAfterMove(client, error, undefined, attempt, waitMs),
     );
   }
 
@@ -346,35 +348,38 @@ export class KeyspaceClient implements Executor {
 
   #submit(write: RoutedWrite): void {
     const [first] = write.calls;
-    const isSimple = write.calls.length === 1 && first?.alongside === undefined;
-    if (!isSimple || this.#doubts.size > 0) {
+    // Most writes have one collection and nothing to wait for, and should not pay for the following steps.
+    if (!isOfOneCollection(write) || this.#spaceChecks.size > 0) {
       const collections = collectionsOf(write.calls);
       const units = collections.map((one) => unitOf(subjectOf(one)));
-      for (const doubt of this.#doubts) {
-        if (!units.some((unit) => doubt.units.has(unit))) continue;
-        for (const unit of units) doubt.units.add(unit);
-        return void doubt.writes.push(write);
+      for (const check of this.#spaceChecks) {
+        if (!units.some((unit) => check.units.has(unit))) continue;
+        for (const unit of units) check.units.add(unit);
+        check.writes.push(write);
+        return;
       }
-      if (this.#stranger(collections) !== undefined)
-        return void this.#submitIfTogether(write, { units: new Set(units), writes: [] });
+      if (this.#firstElsewhere(collections) !== undefined) {
+        void this.#submitIfTogether(write, { units: new Set(units), writes: [] });
+        return;
+      }
     }
     this.at(first?.collection ?? catalogCollection).submit(write);
   }
 
-  async #submitIfTogether(write: RoutedWrite, doubt: Doubt): Promise<void> {
-    this.#doubts.add(doubt);
+  async #submitIfTogether(write: RoutedWrite, check: SpaceCheck): Promise<void> {
+    this.#spaceChecks.add(check);
     try {
       await this.#checkTogether(collectionsOf(write.calls));
-      doubt.writes.push(write);
+      check.writes.push(write);
     } catch (error) {
       write.failed(error);
     }
-    this.#doubts.delete(doubt);
-    for (const next of doubt.writes.sort((a, b) => a.position - b.position)) this.#submit(next);
+    this.#spaceChecks.delete(check);
+    for (const next of check.writes.sort((a, b) => a.position - b.position)) this.#submit(next);
   }
 
-  /** A collection that is thought to be in another space than the first. */
-  #stranger(collections: readonly Placed[]): Placed | undefined {
+  /** The first collection that is thought to be in another space than `collections[0]`. */
+  #firstElsewhere(collections: readonly Placed[]): Placed | undefined {
     const [first] = collections;
     const space = first && this.spaceOf(first);
     return collections.find((one) => this.spaceOf(one) !== space);
@@ -383,7 +388,7 @@ export class KeyspaceClient implements Executor {
   /** The collections may have moved together while this client has heard of only some, so it asks before it refuses. */
   async #checkTogether(collections: readonly Placed[]): Promise<void> {
     for (;;) {
-      const [first, other] = [collections[0], this.#stranger(collections)];
+      const [first, other] = [collections[0], this.#firstElsewhere(collections)];
       if (first === undefined || other === undefined) return;
       const spaces = [this.spaceOf(first), this.spaceOf(other)] as const;
       // Both could be true at different times, if the set has moved between the two answers.
@@ -406,11 +411,11 @@ export class KeyspaceClient implements Executor {
       return [client, asking.then(check)] as const;
     };
     const [client, asking] = ask();
-    await asking.catch((error: unknown) => this.#again(client, error, undefined, ask));
+    await asking.catch((error: unknown) => this.#retryAfterMove(client, error, undefined, ask));
   }
 
   /** Repeats a request that was refused because of a move, for up to ten seconds. Other errors are thrown. */
-  async #again<Result>(
+  async #retryAfterMove<Result>(
     refusing: SpaceClient,
     refusal: unknown,
     signal: AbortSignal | undefined,
@@ -422,8 +427,8 @@ export class KeyspaceClient implements Executor {
     let [client, error] = [refusing, refusal];
     for (let refusals = 1; ; refusals++) {
       const { subject, movedTo } = moveNoticeOf(error) ?? {};
-      // Following a referral is no wait.
-      const limitMs = Math.min(requestTimeoutMs, movedTo === undefined ? waitMs : requestTimeoutMs);
+      // `waitMs` limits only the wait for a move that is under way, so a referral is followed even if it is 0.
+      const limitMs = movedTo === undefined ? Math.min(waitMs, requestTimeoutMs) : requestTimeoutMs;
       if (subject === undefined || clock.monotonic() - startMs >= limitMs) throw error;
       if (movedTo !== undefined) {
         const from = client;

@@ -3,7 +3,7 @@ import { movePollMs, requestTimeoutMs } from "../config.ts";
 import type { Whereabouts } from "../spaces/names.ts";
 import { type Subject, subjectOf, unitOf } from "../spaces/names.ts";
 import { type MoveNotice, movingError } from "../spaces/whereabouts.ts";
-import { ByteBudget, collectionsOf, type RoutedWrite } from "./requests.ts";
+import { ByteBudget, collectionsOf, isOfOneCollection, type RoutedWrite } from "./requests.ts";
 import type { WriteSession } from "./write-session.ts";
 
 /** What a detour needs from the client of its space, and from the client of all spaces. */
@@ -57,7 +57,7 @@ export class Detour {
   add(write: RoutedWrite, refusal?: MoveNotice): void {
     write.detouredAtMs ??= this.#host.clock.monotonic();
     // It may hold up a further collection, whose earlier writes are still under way.
-    this.#mustDrain ||= write.calls.length > 1 || write.calls[0]?.alongside !== undefined;
+    this.#mustDrain ||= !isOfOneCollection(write);
     if (refusal !== undefined) this.#note(refusal.subject, refusal.movedTo);
     try {
       this.#keep(write);

@@ -40,7 +40,7 @@ export interface PendingRequest {
    * its queue are being answered.
    */
   readonly deadlineMs: number;
-  /** If this has aborted before the request is sent, it is not sent. */
+  /** A write is not sent if this has aborted by then. A read is sent all the same. */
   readonly signal: AbortSignal | undefined;
   /** Set if it is a write that follows its collections into another space. */
   readonly routed?: RoutedWrite | undefined;
@@ -66,6 +66,11 @@ export function collectionsOf(calls: readonly Call[]): CollectionRef[] {
   return calls.flatMap(({ collection, alongside }) =>
     alongside ? [collection, alongside] : collection,
   );
+}
+
+/** Whether a write is a single call that uses no further collection. */
+export function isOfOneCollection({ calls }: RoutedWrite): boolean {
+  return calls.length === 1 && calls[0]?.alongside === undefined;
 }
 
 /** Counts the bytes of pending requests, and refuses more than the limit. */
