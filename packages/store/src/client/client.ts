@@ -7,15 +7,26 @@ import { catalogCollection } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import { decodeWriteOutcome, type ReadPoint, type Written } from "../engine/requests.ts";
 import type { LeaseTerms } from "../lock/lease-operations.ts";
-import type { Placed } from "../spaces/names.ts";
-import { defaultSpace, describeSubject, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
+import {
+  defaultSpace,
+  describeSubject,
+  type Placed,
+  type Subject,
+  subjectOf,
+  unitOf,
+} from "../spaces/names.ts";
 import { findWhereabouts, moveNoticeOf, movingError } from "../spaces/whereabouts.ts";
 import { servedSpaces } from "./data-nodes.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
 import type { Lease } from "./leases.ts";
 import { Places } from "./places.ts";
-import type { WaitOptions } from "./requests.ts";
-import { collectionsOf, encodeCheckedWrite, isOfOneCollection, type RoutedWrite } from "./requests.ts";
+import {
+  collectionsOf,
+  encodeCheckedWrite,
+  isOfOneCollection,
+  type RoutedWrite,
+  type WaitOptions,
+} from "./requests.ts";
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
 import { Usage } from "./usage.ts";

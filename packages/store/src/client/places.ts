@@ -10,14 +10,15 @@ import {
 } from "../config.ts";
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
-import type { Placed, Whereabouts } from "../spaces/names.ts";
 import {
   defaultSpace,
   describeSubject,
+  type Placed,
   type Subject,
   subjectOf,
   subjectOfUnit,
   unitOf,
+  type Whereabouts,
 } from "../spaces/names.ts";
 import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "../spaces/offers.ts";
 import { findWhereabouts } from "../spaces/whereabouts.ts";

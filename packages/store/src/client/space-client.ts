@@ -8,7 +8,13 @@ import {
   waitAtMost,
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { clientCloseWaitMs, localReadsMax, pingIntervalMs, requestTimeoutMs, waitingReportMs } from "../config.ts";
+import {
+  clientCloseWaitMs,
+  localReadsMax,
+  pingIntervalMs,
+  requestTimeoutMs,
+  waitingReportMs,
+} from "../config.ts";
 import type { SpaceClientReport } from "../diagnostics/client-section.ts";
 import { catalogCollection, probe } from "../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
@@ -22,8 +28,7 @@ import {
   versionOfOutcome,
   type Written,
 } from "../engine/requests.ts";
-import type { Subject } from "../spaces/names.ts";
-import { defaultSpace, subjectOf, unitOf } from "../spaces/names.ts";
+import { defaultSpace, type Subject, subjectOf, unitOf } from "../spaces/names.ts";
 import { findWhereabouts, movingError } from "../spaces/whereabouts.ts";
 import type { DataNodeStatus, KeyspaceMessage } from "../wire.ts";
 import { DataNodeConnection } from "./connection.ts";
@@ -31,7 +36,6 @@ import { Detour, type DetourHost } from "./detour.ts";
 import { Leases } from "./leases.ts";
 import { localReaders } from "./local-readers.ts";
 import { ReadQueue } from "./read-queue.ts";
-import type { WaitOptions } from "./requests.ts";
 import {
   closedError,
   encodeCheckedRead,
@@ -40,6 +44,7 @@ import {
   type PendingRequest,
   type QueueHost,
   type RoutedWrite,
+  type WaitOptions,
 } from "./requests.ts";
 import { Reserver } from "./reserver.ts";
 import {

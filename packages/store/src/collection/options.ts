@@ -15,8 +15,7 @@ import type { CollectionKey } from "../encoding/key-format.ts";
 import type { KeySelection } from "../encoding/keys.ts";
 import type { CollectionLimit } from "../engine/operation.ts";
 import type { Lifetime } from "../map/operations.ts";
-import type { SpaceOptions } from "../spaces/names.ts";
-import { checkNoSeparator } from "../spaces/names.ts";
+import { checkNoSeparator, type SpaceOptions } from "../spaces/names.ts";
 
 /** The options that every collection with values accepts in its definition. */
 export interface ValueOptions<Value, Input = Value> extends SpaceOptions {

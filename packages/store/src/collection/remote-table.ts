@@ -133,7 +133,7 @@ function afterParts(error: unknown, written: number, what: string): unknown {
   });
 }
 
-/** The maximum size of a key in a request. Keys travel as text, in which one byte may take two. */
+/** What a key counts towards the size of a request. It is a generous bound, on which the documented batch sizes rest. */
 export function keyBytes(key: Key): number {
   return 2 * key.length + 3;
 }

@@ -1,8 +1,7 @@
 import { backoffMs, type Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { clockRoundMs, frameWritesMax, recordOverheadBytes, retryBackoff } from "../config.ts";
-import type { Stamp } from "../engine/commands.ts";
-import { splitParts } from "../engine/commands.ts";
+import { type Stamp, splitParts } from "../engine/commands.ts";
 import { unlessEngineFails } from "../engine/engine.ts";
 import { call } from "../engine/operation.ts";
 import { decodeFailure, encodeWrite } from "../engine/requests.ts";

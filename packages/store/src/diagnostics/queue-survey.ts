@@ -36,7 +36,10 @@ class Round {
   readonly troubled = new Set<string>();
 }
 
-/** Goes through the queues, event logs and consumer groups again and again, a page at a time, to update their gauges and to find those in trouble. */
+/**
+ * Goes through the queues, event logs and consumer groups again and again, a page at a time, to update their gauges and
+ * to find those in trouble.
+ */
 export class QueueSurvey implements Disposable {
   readonly #context: ServiceContext;
   readonly #node: SurveyedNode;
@@ -102,9 +105,7 @@ export class QueueSurvey implements Disposable {
       { start, limit: limit + 1, onlyQueuesAndLogs: true },
       new Budget(),
     );
-    // During a move two spaces have the same queue, and only the one that answers for it reports it.
-    const own = page.slice(0, limit).filter(({ name }) => !machine.moves.isHidden(name));
-    const collections = own.map((collection) => {
+    const collections = page.slice(0, limit).map((collection) => {
       try {
         return reportOf(collection, context);
       } catch (error) {

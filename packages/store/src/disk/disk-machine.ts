@@ -49,8 +49,7 @@ export class DiskMachine
   }
 
   get stateBytes(): number {
-    const [, , bytes] = this.store.totals;
-    return bytes;
+    return this.store.catalog.totals.bytes;
   }
 
   checkpoint(record: Uint8Array): Promise<void> {

@@ -1,8 +1,7 @@
 import { ByteReader, type Layout, layout, writeBytes } from "@mosaik/primitives/binary";
 import { frameWritesMax } from "../config.ts";
 import type { Capacity, OtherSpace } from "./head.ts";
-import type { WriteLimits } from "./operation.ts";
-import { type CollectionRef, collectionLayout, keyLayout } from "./operation.ts";
+import { type CollectionRef, collectionLayout, keyLayout, type WriteLimits } from "./operation.ts";
 import type { Key } from "./table.ts";
 
 /**

@@ -175,11 +175,12 @@ describe("the state machine of the key space", () => {
     expect(subject.content()).toEqual([["nail", 1]]);
     expect(subject.machine.store.list({ limit: 10 })).toEqual(before);
     expect(subject.machine.store.nextExpiry).toBe(1_500);
-    expect(subject.machine.store.totals).toEqual([1, 1, 5]);
+    const totals = () => subject.machine.store.catalog.totals;
+    expect(totals()).toMatchObject({ collections: 1, entries: 1, bytes: 5 });
     expect(subject.write(...calls)).toEqual(["ok"]);
-    expect(subject.machine.store.totals).toEqual([2, 2, 8]);
+    expect(totals()).toMatchObject({ collections: 2, entries: 2, bytes: 8 });
     subject.load();
-    expect(subject.machine.store.totals).toEqual([2, 2, 8]);
+    expect(totals()).toMatchObject({ collections: 2, entries: 2, bytes: 8 });
   });
 
   test("refuses a malformed, invalid or crashing write alone, and applies the others of its frame", () => {

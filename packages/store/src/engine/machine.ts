@@ -376,8 +376,9 @@ export class KeyspaceMachine
   /** The group also compares the outcome of every write, so the totals are enough to notice a state that diverges. */
   fingerprint(): Uint8Array {
     const { version, now, reservations } = this.#head;
-    const { length } = reservations.queue;
-    return encodeData([version, now, length, ...this.store.totals, this.quota.storedBytes]);
+    const { collections, entries, bytes } = this.store.catalog.totals;
+    const sizes = [collections, entries, bytes, this.quota.storedBytes];
+    return encodeData([version, now, reservations.queue.length, ...sizes]);
   }
 
   #begin(instance: string, predecessor: ReplacedState): void {

@@ -1,4 +1,5 @@
 import type { SessionsCapture } from "@mosaik/groups";
+import { inBatches } from "@mosaik/primitives";
 import { ByteReader, ByteWriter } from "@mosaik/primitives/binary";
 import { snapshotChunkBytes } from "../config.ts";
 import { decodeData, encodeData } from "../wire.ts";
@@ -29,7 +30,8 @@ export function* writeLeadingChunks(
   catalog: CatalogHead,
 ): Generator<Uint8Array> {
   yield encodeChunk({ kind: "head", head, catalog, horizon: sessions.horizon });
-  for (const records of inChunks(sessions.records, ({ byteLength }) => byteLength)) {
+  const limits = { bytesMax: snapshotChunkBytes, bytesOf: ({ length }: Uint8Array) => length };
+  for (const records of inBatches(sessions.records, limits)) {
     yield encodeChunk({ kind: "sessions", records });
   }
 }
@@ -49,24 +51,6 @@ export function* writeChunks(
     chunk.truncate(1);
   }
   if (chunk.length > 1) yield chunk.finish();
-}
-
-/** Collects items until they fill a chunk. It reads no further ahead than that. */
-function* inChunks<Item>(
-  items: Iterable<Item>,
-  bytesOf: (item: Item) => number,
-): Generator<Item[]> {
-  let part: Item[] = [];
-  let bytes = 0;
-  for (const item of items) {
-    part.push(item);
-    bytes += bytesOf(item);
-    if (bytes < snapshotChunkBytes) continue;
-    yield part;
-    part = [];
-    bytes = 0;
-  }
-  if (part.length > 0) yield part;
 }
 
 /** Decodes a chunk of {@link writeChunks}. The values of its entries are views of the bytes. */

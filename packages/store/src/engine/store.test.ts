@@ -13,7 +13,7 @@ test("a rollback restores the entries, the indexes and the catalog, whatever the
   const state = () => ({
     ...store.catalog.capture(),
     records: [...engine.scan({})],
-    sizes: [...store.totals, { ...store.footprint }],
+    sizes: { ...store.catalog.totals },
     chores: [store.nextExpiry, store.hasUntidyCache],
     logged: store.log.latest,
   });

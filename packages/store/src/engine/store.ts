@@ -130,12 +130,6 @@ export class Store {
     return this.#work;
   }
 
-  /** The numbers of the application's collections, and of all entries and bytes. */
-  get totals(): readonly [collections: number, entries: number, bytes: number] {
-    const { collections, entries, bytes } = this.catalog.totals;
-    return [collections, entries, bytes];
-  }
-
   /** What the current write has changed so far. */
   get uncommitted(): readonly LoggedChange[] {
     return this.#changes.filter(isLogged);
@@ -147,7 +141,7 @@ export class Store {
     return stored?.kind === kind && stored.codec === codec;
   }
 
-  /** A page of the application's collections, for the request that has this budget. */
+  /** A page of the application's collections, without the copies that a move has left here or is still filling. */
   list(query: CatalogQuery, budget: Budget = this.budget): CollectionInfo[] {
     const page = this.catalog.list(query, (name) => this.#moves.isHidden(name));
     budget.charge(costs.lookup + page.length * costs.collection);

@@ -15,7 +15,7 @@ import {
   type Subject,
   subjectOfUnit,
 } from "./names.ts";
-import { getMoveState, type MoveState, movesCollection } from "./operations.ts";
+import { getMoveState, type MoveState, movesCollection, otherMoveError } from "./operations.ts";
 import { findWhereabouts } from "./whereabouts.ts";
 
 /** What is to be moved, and where to. */
@@ -148,10 +148,7 @@ export async function planMove(
   // What has arrived of a move that this source has called off is dropped on the way.
   const isLeftOver = targetState.move?.phase === "arriving" && targetState.move.from === from;
   const other = state.move ?? (isLeftOver ? null : targetState.move);
-  if (other !== null) {
-    const message = `another move, from "${other.from}" to "${other.to}", is under way; finish it or call it off first`;
-    throw new MosaikError("REJECTED", message);
-  }
+  if (other !== null) throw otherMoveError(other);
   const asTarget = call(movesCollection, surveySet, { set, role: "target", needed: survey });
   const obstacles = [
     ...survey.obstacles,

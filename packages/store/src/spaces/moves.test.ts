@@ -153,7 +153,7 @@ test("the source can forget the largest set of queues with schedules", () => {
   const id = space.freeze(...names);
   space.step(commitMove, id);
   space.step(forgetSet, id);
-  expect(space.machine.store.totals[0]).toBe(0);
+  expect(space.machine.store.catalog.totals.collections).toBe(0);
 });
 
 describe("the target", () => {

@@ -17,8 +17,7 @@ import {
 import { lockCollections } from "../lock/listing-operations.ts";
 import { queuePrefix } from "../lock/operations.ts";
 import { isInSet, type Move, matchesLock, type PastMoves } from "./move.ts";
-import type { Whereabouts } from "./names.ts";
-import { ownerOf, type Subject, subjectOfUnit, unitOf } from "./names.ts";
+import { ownerOf, type Subject, subjectOfUnit, unitOf, type Whereabouts } from "./names.ts";
 import { movingError } from "./whereabouts.ts";
 
 /** The versions of one move of a collection. */

@@ -168,11 +168,14 @@ function refuseObstacles(context: WriteContext, set: MoveSet, role: "source" | "
 }
 
 function refuseOtherMove(context: WriteContext): void {
-  const moves = movesOf(context);
-  const move = moves.current;
-  if (move === null) return;
-  const message = `another move, from "${move.from}" to "${move.to}", is under way; finish it or call it off first`;
-  throw new MosaikError("REJECTED", message);
+  const move = movesOf(context).current;
+  if (move !== null) throw otherMoveError(move);
+}
+
+/** The error for a move that has to wait, because one of its spaces is taking part in this one. */
+export function otherMoveError({ from, to }: Move): MosaikError {
+  const message = `another move, from "${from}" to "${to}", is under way; finish it or call it off first`;
+  return new MosaikError("REJECTED", message);
 }
 
 const spaceLayout = layout.checked(layout.text(), isSpaceName);

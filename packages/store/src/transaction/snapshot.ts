@@ -1,4 +1,4 @@
-import { MosaikError } from "@mosaik/primitives";
+import { inBatches, MosaikError } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import type { KeyspaceClient } from "../client/client.ts";
 import {
@@ -15,6 +15,13 @@ import type { ReadPoint } from "../engine/requests.ts";
 import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter } from "../engine/table.ts";
 import { fetchEntries } from "./operations.ts";
 import { type KeySpan, RangeSet, spanOf } from "./range-set.ts";
+
+/** The keys of one read. Each key has its length before it, and half of a read is more than enough for the rest. */
+const requestLimits = {
+  itemsMax: pageEntriesMax,
+  bytesMax: readBytesMax / 2,
+  bytesOf: (key: Key): number => key.length + 3,
+};
 
 /** The collection that an attempt has read first, and the space that has answered. */
 interface Origin {
@@ -142,7 +149,7 @@ export class Fetched {
       if (need.kind === "key") keys.add(need.key);
       else others.set(JSON.stringify(need), need);
     }
-    const reads = inRequests(keys).map((part) => this.#fetchKeys(part));
+    const reads = Array.from(inBatches(keys, requestLimits), (part) => this.#fetchKeys(part));
     for (const need of others.values())
       reads.push(need.kind === "count" ? this.#fetchCount() : this.#fetchRange(need, need.reverse));
     for (const result of await Promise.allSettled(reads))
@@ -203,20 +210,4 @@ export class Fetched {
     this.entries.set(key, entry);
     this.#added(key, entry);
   }
-}
-
-/** Splits keys into batches that each fit into one read request. */
-function inRequests(keys: Iterable<Key>): Key[][] {
-  const parts: Key[][] = [];
-  let part: Key[] = [];
-  let bytes = 0;
-  for (const key of keys) {
-    if (part.length === 0) parts.push(part);
-    part.push(key);
-    bytes += 2 * key.length + 3; // a byte of a key takes up to two bytes in a message
-    if (part.length < pageEntriesMax && bytes < readBytesMax / 2) continue;
-    part = [];
-    bytes = 0;
-  }
-  return parts;
 }
