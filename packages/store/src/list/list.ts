@@ -124,7 +124,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Returns the number of values. The data nodes keep a count, so the call is cheap even for a long
    * list.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * console.log(`${await playlist.size()} songs`);
@@ -139,8 +138,7 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Returns the value at an index, or `undefined` if the index is outside the list.
    *
    * @throws `TOO_LARGE` if the index is more than 20,000 values from both ends. `UNREADABLE_VALUE`
-   * if stored data does not match this node's schema. `UNAVAILABLE` or `NO_QUORUM` if the data
-   * nodes do not answer.
+   * if stored data does not match this node's schema.
    * @example
    * ```ts
    * const lastSong = await playlist.at(-1);
@@ -161,8 +159,7 @@ export class ListHandle<Value = unknown, Input = Value> {
    * another value, but an `insert` or a `swap` may. For a snapshot, iterate in a transaction or
    * over a replica.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * for await (const song of playlist.values(0, 10)) console.log(song);
@@ -184,8 +181,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.push("Encore");
@@ -206,8 +201,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.pushMany(["Encore", "Outro"]);
@@ -232,8 +225,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.unshift("Overture");
@@ -253,8 +244,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * @throws `REJECTED` for any other index outside the list. `INVALID_VALUE` if the schema rejects
    * the input, `TOO_LARGE` if it exceeds the size limit, and `QUOTA_EXCEEDED` if there is no room
    * for it. `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.insert(1, "Interlude"); // becomes the second song
@@ -274,8 +263,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * @throws `REJECTED` if the index is outside the list. `INVALID_VALUE` if the schema rejects the
    * input, `TOO_LARGE` if it exceeds the size limit, and `QUOTA_EXCEEDED` if there is no room for
    * it. `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.set(0, "Intro (live)");
@@ -296,8 +283,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.compareAndSet(0, "Intro", "Intro (live)");
@@ -325,8 +310,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Atomically exchanges the values at two indexes. Each value keeps its own TTL.
    *
    * @throws `REJECTED` if an index is outside the list.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.swap(0, -1); // the first and the last song
@@ -343,8 +326,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    *
    * @throws `UNREADABLE_VALUE` if the value does not match the schema. **The value has been
    * removed**, and the error's `data.bytes` holds it.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const removed = await playlist.remove(1);
@@ -361,8 +342,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    *
    * @throws `UNREADABLE_VALUE` if the removed value does not match the schema. The error's
    * `data.bytes` holds the value.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const lastSong = await playlist.pop();
@@ -380,8 +359,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    *
    * @throws `UNREADABLE_VALUE` if the removed value does not match the schema. The error's
    * `data.bytes` holds the value.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const nextSong = await playlist.shift();
@@ -397,8 +374,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    *
    * @returns The number of removed values.
    * @throws `RangeError` if `length` is negative or not an integer.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.truncate(100);
@@ -413,8 +388,6 @@ export class ListHandle<Value = unknown, Input = Value> {
   /**
    * Removes all values atomically, in constant time.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.clear();
@@ -431,8 +404,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * @param ttlMs - whole milliseconds from now, or `undefined` to keep the value forever.
    * @returns True if there is a value at the index.
    * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await playlist.expire(-1, 60_000);
@@ -448,7 +419,6 @@ export class ListHandle<Value = unknown, Input = Value> {
    * Returns the milliseconds until the value at an index expires, `Infinity` if it has no TTL, or
    * `undefined` if the index is outside the list.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const leftMs = await playlist.ttl(0);
