@@ -188,3 +188,23 @@ describe("a consumer that chooses", () => {
       await node.streams.consume(Quotes, wrong).close();
     }));
 });
+
+it("a filter gets the right items after the only other filter has ended in the middle of a batch", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.node();
+    const producer = node.streams.produce(Quotes);
+    const first = node.streams.consume(Quotes, { filter: { symbol: "USDJPY" } });
+    node.streams.consume(Quotes);
+    await producer.when.subscribed({ atLeast: 2 });
+    const send = (...numbers: number[]) => numbers.map((number) => producer.trySend(quote(number)));
+
+    // The producer learns of the end after these items, but before it ends their batch.
+    void first.close();
+    send(0, 1);
+    await cluster.until(() => producer.consumers.length === 1);
+
+    const second = node.streams.consume(Quotes, { filter: { symbol: "EURUSD" } });
+    await producer.when.subscribed({ atLeast: 2 });
+    send(3, 4, 5, 6, 7, 8, 9);
+    expect([await second.receive(), await second.receive()]).toEqual([quote(4), quote(8)]);
+  }));

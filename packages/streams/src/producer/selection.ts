@@ -223,6 +223,9 @@ export class Selections {
 
   /** The selection for a consumer. The producer's current batch must be empty. */
   join(request: SelectionRequest): Selection {
+    // The producer calls `takeBatches` only while there is a selection, so the count is stale if the
+    // last selection has ended in the middle of a batch.
+    this.#bytes = 0;
     let selection = this.#byRequest.get(request.id);
     if (selection === undefined) {
       selection = new Selection({ ...request, number: ++this.#lastNumber });
