@@ -208,3 +208,13 @@ it("a filter gets the right items after the only other filter has ended in the m
     send(3, 4, 5, 6, 7, 8, 9);
     expect([await second.receive(), await second.receive()]).toEqual([quote(4), quote(8)]);
   }));
+
+it("two pending reads of a consumer of the newest items both get an item", () =>
+  inCluster(async (cluster) => {
+    const { producer, consumer } = await pair(cluster, { lag: "latest" });
+    const [first, second] = [consumer.receive(), consumer.receive()];
+    await producer.send(quote(0));
+    expect(await first).toEqual(quote(0));
+    await producer.send(quote(1));
+    expect(await cluster.within(3_000, second)).toEqual(quote(1));
+  }));

@@ -414,9 +414,10 @@ class InboxReader<Item> {
 
   #serve(): void {
     for (const { call, resolve } of this.#reads) {
-      if (this.#inbox.empty) return;
+      // Taking from an empty inbox is not in vain: it asks the producers for their newest items.
       const value = call.take();
-      if (value !== emptyInbox) resolve(value);
+      if (value === emptyInbox) return;
+      resolve(value);
     }
   }
 
