@@ -1,5 +1,5 @@
 import { type Discovery, LinkSupervisor, type PeerEntry, type PeerInfo } from "@mosaik/discovery";
-import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
+import { encodeId, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import type { Right, ServiceContext } from "@mosaik/transport";
 import { reconnectBackoff, switchMs, takeoverMs } from "./config.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
@@ -24,8 +24,6 @@ const memberOffer = "zone.member";
  */
 export class ZoneMembership {
   readonly keys: KeyRing;
-  /** Resolves when this node has the keys. */
-  readonly joined: Promise<void>;
   readonly #definition: ZoneDefinition;
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
@@ -42,16 +40,13 @@ export class ZoneMembership {
   #isStale = false;
   #isRefusalLogged = false;
   #isClosed = false;
-  readonly #onJoined: () => void;
+  readonly #joined = Promise.withResolvers<void>();
 
   constructor(definition: ZoneDefinition, context: ServiceContext, discovery: Discovery) {
     this.#definition = definition;
     this.#context = context;
     this.#discovery = discovery;
     this.keys = new KeyRing(context.random);
-    const { promise, resolve } = Promise.withResolvers<void>();
-    this.joined = promise;
-    this.#onJoined = resolve;
     this.#membership = {
       rule: definition.rules.join,
       log: {
@@ -65,6 +60,11 @@ export class ZoneMembership {
       discovery.joined.subscribe(() => this.#review()),
     ];
     context.clock.soon(() => this.#review());
+  }
+
+  /** Resolves when this node has the keys, and rejects with `CLOSED` if it leaves the zone before that. */
+  get joined(): Promise<void> {
+    return this.#joined.promise;
   }
 
   /** Gives the keys to a peer that asks for them, if it is a member, and this node the coordinator. */
@@ -105,6 +105,8 @@ export class ZoneMembership {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    const message = `the node has closed before it had joined the zone "${this.#definition.name}"`;
+    this.#joined.reject(new MosaikError("CLOSED", message));
     for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
     this.#switching?.cancel();
     this.#supervisor?.close();
@@ -169,7 +171,7 @@ export class ZoneMembership {
     this.#switching = undefined;
     this.keys.use(id);
     this.#send([...this.#followers.values()]);
-    this.#onJoined();
+    this.#joined.resolve();
   }
 
   /**
@@ -267,7 +269,7 @@ export class ZoneMembership {
     this.keys.add(keys);
     this.keys.use(current);
     this.#isRefusalLogged = false;
-    this.#onJoined();
+    this.#joined.resolve();
   }
 
   #logRefusal(): void {

@@ -6,6 +6,7 @@ import {
   checkOptions,
   type Digest,
   decodeId,
+  MosaikError,
   waitOptions,
 } from "@mosaik/primitives";
 import type { Streams } from "@mosaik/streams";
@@ -47,6 +48,7 @@ export class Zones implements Service {
   readonly #services: ZoneServices;
   readonly #server: Disposable;
   readonly #memberships = new Map<Digest, ZoneMembership>();
+  #isClosed = false;
 
   constructor(context: ServiceContext, services: ZoneServices) {
     this.#context = context;
@@ -60,6 +62,7 @@ export class Zones implements Service {
    * and logs the reason.
    *
    * @throws `RangeError` if the node is already in this zone, or in 64 other zones.
+   * @throws `CLOSED` if the node is closed, or closes first.
    * @throws The reason of `signal` if it aborts.
    * @example
    * ```ts
@@ -74,6 +77,7 @@ export class Zones implements Service {
     const { signal } = options;
     checkDefinition(definition, "defineZone");
     signal?.throwIfAborted();
+    if (this.#isClosed) throw new MosaikError("CLOSED", "the zones service is closed");
     const { id, name } = definition;
     if (this.#memberships.has(id))
       throw new RangeError(`this node is in the zone "${name}" already`);
@@ -97,6 +101,7 @@ export class Zones implements Service {
 
   /** Leaves all zones. Idempotent. */
   async close(): Promise<void> {
+    this.#isClosed = true;
     this.#server[Symbol.dispose]();
     for (const membership of this.#memberships.values()) membership.close();
     this.#memberships.clear();

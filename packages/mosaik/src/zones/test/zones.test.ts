@@ -258,3 +258,12 @@ it("a new member reads recent items and an initial state, which are encrypted li
       expect(new TextDecoder().decode(bytes)).not.toContain("secret");
     }
   }));
+
+it("a join rejects if the node closes while it waits, or has closed before", () =>
+  inCluster(async (cluster) => {
+    const outsider = await cluster.node({ tags: [] });
+    const waiting = outsider.zones.join(Trading).catch((error: unknown) => error);
+    await outsider.close();
+    expect(await cluster.within(1_000, waiting)).toMatchObject({ code: "CLOSED" });
+    await expect(outsider.zones.join(Trading)).rejects.toMatchObject({ code: "CLOSED" });
+  }));
