@@ -315,6 +315,19 @@ test("a consumer that takes nothing for a while is slow, and has stopped only if
   expect(titles(assess([sensor, silent]))).toEqual(["reader-1 has stopped reading readings"]);
 });
 
+test.each(["latest", "latest by symbol", "latest every 100 ms"])(
+  "a consumer that has chosen to skip items is not slow: %s",
+  (lag) => {
+    const value = producer("x", "readings", { lag, dropped: 50 }).streams;
+    const sensor = {
+      ...producer("sensor-1", "readings", { lag, dropped: 90 }),
+      earlier: { streams: { value, elapsedMs: 2_000 } },
+    } as ObservedNode;
+    const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
+    expect(titles(assess([sensor, reader]))).toEqual([]);
+  },
+);
+
 test("refusals are a problem only for a consumer that no producer is left for", () => {
   const producers = ["sensor-1", "sensor-2"].map((name) => producer(name, "readings"));
   const refusals = { "sensor-1": "not-wanted" };

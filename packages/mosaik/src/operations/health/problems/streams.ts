@@ -114,10 +114,15 @@ function refusedByAll(
   });
 }
 
+/** True if the consumer has chosen `"latest"`, `latestBy` or `sample`, whose descriptions all begin alike. */
+function skipsItems({ lag }: ObservedSubscription): boolean {
+  return lag?.startsWith("latest") === true;
+}
+
 /** True if a subscription loses items, or if its send queue is nearly full. */
 export function isFallingBehind(subscription: ObservedSubscription): boolean {
-  const { lag, policy, droppedPerSecond = 0, waitingItems, waitingMax } = subscription;
-  if (lag === "latest") return false; // the consumer has asked to skip items
+  const { policy, droppedPerSecond = 0, waitingItems, waitingMax } = subscription;
+  if (skipsItems(subscription)) return false;
   const share = policy === "disconnect" ? waitingShare : fullShare;
   return droppedPerSecond > 0 || (waitingMax > 0 && waitingItems >= share * waitingMax);
 }
@@ -145,7 +150,7 @@ function slowConsumers(snapshot: NetworkSnapshot): FoundProblem[] {
 
 /** The consumers of a stream that fall behind at least one of its producers. */
 function slowSums({ id, name, subscriptions }: ObservedStream): ConsumerSum[] {
-  const queued = subscriptions.filter(({ lag }) => lag !== "latest");
+  const queued = subscriptions.filter((subscription) => !skipsItems(subscription));
   return [...Map.groupBy(queued, ({ consumer }) => consumer)]
     .filter(([, own]) => own.some(isFallingBehind))
     .map(([consumer, own]) => ({
