@@ -187,14 +187,18 @@ export function createNode(options: AllOptions): Promise<NodeHandle> {
   return startNode(options);
 }
 
-/**
- * Does the work of {@link createNode}. With `adapt`, a test node gives its services simulated disks and clocks, and
- * `sharedNode` sets `hasHotReloads`.
- */
+/** How a shared node or a test node differs from a node of {@link createNode}. */
+interface NodeVariant {
+  /** Set by `sharedNode`. */
+  readonly hasHotReloads?: boolean;
+  /** Set for a test node, whose services it gives simulated disks and clocks. */
+  readonly simulate?: (services: ServiceFactories) => ServiceFactories;
+}
+
+/** Does the work of {@link createNode}. */
 export async function startNode(
   options: AllOptions,
-  adapt = (services: ServiceFactories): ServiceFactories => services,
-  { hasHotReloads = false }: { readonly hasHotReloads?: boolean } = {},
+  { hasHotReloads = false, simulate }: NodeVariant = {},
 ): Promise<NodeHandle> {
   checkNodeOptions(options, "createNode");
   const {
@@ -224,13 +228,14 @@ export async function startNode(
   let node: NodeHandle | undefined;
   try {
     const dataNode = dataNodeOf(options, data?.diskBytes);
+    const factories = addServices(standardServices(data, options, dataNode, tuning), services);
     node = await composeNode({
       ...common,
       ...(seeds !== undefined && seeds !== "dht" && { seeds }),
       ...(data && { identity: data }),
       log,
       transport,
-      services: adapt(addServices(standardServices(data, options, dataNode, tuning), services)),
+      services: simulate?.(factories) ?? factories,
       hasHotReloads,
       onClosed: (outcome) => {
         hasFailedHook = outcome.hasFailedHook;
@@ -240,7 +245,10 @@ export async function startNode(
       },
       tuning: { connections: tuning?.connections, system: tuning?.system },
     });
-    exitWarning = warnOfUnsentAtExit((node as Node).topics); // every node has the standard services
+    // A test node that has crashed never closes, so the warning would keep its whole cluster in memory.
+    if (simulate === undefined) {
+      exitWarning = warnOfUnsentAtExit((node as Node).topics); // every node has the standard services
+    }
     if (dhtSecret !== undefined) {
       const { Rendezvous } = await import("#platform");
       const init = { node, secret: dhtSecret, log: log.child("dht") };

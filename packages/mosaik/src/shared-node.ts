@@ -77,7 +77,7 @@ export async function sharedNode(options: AllOptions): Promise<NodeHandle> {
     await node.close().catch(() => {});
     if (nodes.get(network) === shared) nodes.delete(network);
   }
-  const starting = startNode(options, undefined, { hasHotReloads: true });
+  const starting = startNode(options, { hasHotReloads: true });
   nodes.set(network, { starting, settings });
   starting.catch(() => nodes.delete(network));
   return starting;

@@ -28,7 +28,7 @@ export class NodeProcess implements Life {
   static async start(init: NodeProcessInit): Promise<NodeProcess> {
     let started: NodeProcess | undefined;
     const log = whileTrue(init.log, () => started?.state !== "crashed");
-    const node = await startNode({ ...init.options, log }, init.adapt);
+    const node = await startNode({ ...init.options, log }, { simulate: init.adapt });
     // It has the standard services, as every node of `createNode` has.
     started = new NodeProcess(init, node as Node);
     return started;

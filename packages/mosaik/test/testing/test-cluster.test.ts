@@ -14,6 +14,7 @@ import { createTestCluster, type TestNode } from "../../src/testing.ts";
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 const Counts = defineMap("counts", { schema: z.number() });
 const Jobs = defineQueue("jobs", { schema: z.string() });
+const exitListeners = process.listeners("exit");
 
 test("nodes call each other and receive items without any help", async () => {
   const Double = defineFunction("double", { input: z.number(), output: z.number() });
@@ -155,4 +156,11 @@ test("misuse is refused", async () => {
   await expect(cluster.addNode({ setup })).rejects.toThrow("no configuration");
   cluster.crash(await cluster.leader());
   await expect(cluster.leader()).rejects.toThrow("no data node was elected within 2 minutes");
+});
+
+test("a crashed node leaves no listener on the process that would keep it in memory", async () => {
+  const cluster = await createTestCluster({ dataNodes: 1 });
+  cluster.crash(await cluster.addNode());
+  await cluster.close();
+  expect(process.listeners("exit")).toEqual(exitListeners);
 });
