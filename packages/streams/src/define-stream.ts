@@ -5,7 +5,6 @@ import {
   checkInteger,
   checkOptions,
   checkSchemas,
-  concatBytes,
   encodeBorrowed,
   hashText,
   isMosaikError,
@@ -23,6 +22,7 @@ import {
 } from "@mosaik/primitives";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/advanced";
 import { itemBytesMax, versionsMax } from "./config.ts";
+import { joinBytes } from "./join-bytes.ts";
 
 /**
  * The rules that say which peers may use a stream. The sender of an item checks who may receive it,
@@ -383,7 +383,7 @@ export function translateFrames(
   const translated = splitFrames(frames).map((item) =>
     frame(frameKinds.data, translate(item, version)),
   );
-  return concatBytes(...translated);
+  return joinBytes(translated);
 }
 
 /** Returns the earlier versions that a consumer with this definition can read. */

@@ -1,6 +1,5 @@
 import {
   type Clock,
-  type Codec,
   type Infer,
   type PeerId,
   summarizeValue,
@@ -9,7 +8,7 @@ import {
 } from "@mosaik/primitives";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/advanced";
 import { sampleLimits } from "./config.ts";
-import type { StreamIdentity } from "./define-stream.ts";
+import type { StreamDefinition } from "./define-stream.ts";
 import type { SampledItem, StreamSampleSection } from "./diagnostics.ts";
 import { itemOfTraced } from "./item-trace.ts";
 import type { EncodedBatch } from "./producer/outgoing-queue.ts";
@@ -23,15 +22,14 @@ export class Sampler {
   /** True while samples are taken. Check it before calling {@link take}. */
   active = false;
   readonly #clock: Clock;
-  /** If items are forwarded without being decoded, only the id of the codec is known. */
-  readonly #definition: StreamIdentity & { readonly codec: Partial<Codec> };
+  readonly #definition: StreamDefinition<unknown, never>;
   readonly #items = new Map<string, SampledItem>();
   #limit: TokenBucket | undefined;
   #lapse: Timer | undefined;
   #seen = 0;
   #sampled = 0;
 
-  constructor(clock: Clock, definition: StreamIdentity) {
+  constructor(clock: Clock, definition: StreamDefinition<unknown, never>) {
     this.#clock = clock;
     this.#definition = definition;
   }
@@ -44,7 +42,7 @@ export class Sampler {
     from: PeerId | undefined,
     { frames, items }: EncodedBatch,
     sequence: number,
-    traces = false,
+    traces: boolean,
   ): void {
     this.#seen += items;
     if (this.#limit?.take(this.#clock.monotonic()) !== true) return;
@@ -90,8 +88,8 @@ export class Sampler {
     const { codec, sensitive } = this.#definition;
     if (sensitive === true) return {};
     const head = Uint8Array.from(encoded.subarray(0, sampleLimits.headBytes));
-    const decoded = codec.decode?.(Uint8Array.from(encoded));
-    return decoded?.ok === true
+    const decoded = codec.decode(Uint8Array.from(encoded));
+    return decoded.ok
       ? { head, text: summarizeValue(decoded.value, sampleLimits.textMax) }
       : { head };
   }

@@ -36,7 +36,7 @@ import { StreamWorker } from "./consumer/worker.ts";
 import { type StreamDefinition, translationOf } from "./define-stream.ts";
 import { PublishAction, StreamSampleSection, StreamsSection } from "./diagnostics.ts";
 import { compileFilter } from "./filter.ts";
-import { encodeLagChoice, isConflating, type LagChoice } from "./lag-choice.ts";
+import { encodeLagChoice, isConflating } from "./lag-choice.ts";
 import { SubscribeAcceptor } from "./producer/acceptor.ts";
 import { BacklogBudget } from "./producer/backlog-budget.ts";
 import { FanOut } from "./producer/fan-out.ts";
@@ -74,22 +74,17 @@ export function streams(
   return {
     package: { name: "@mosaik/streams", version },
     dependencies: ["discovery"],
-    create: (context, { discovery }) => {
-      const buffers = createSendBuffers();
-      const queueMemory = new QueueMemory(context.clock, queuedBytesMax);
-      const turnEnd = new TurnEnd(context.clock);
-      const consumerCounts = new ConsumerCounts();
-      return new Streams({
+    create: (context, { discovery }) =>
+      new Streams({
         context,
         discovery,
-        buffers,
-        queueMemory,
+        buffers: createSendBuffers(),
+        queueMemory: new QueueMemory(context.clock, queuedBytesMax),
         backlogs: new BacklogBudget(context.clock),
-        consumerCounts,
-        turnEnd,
+        consumerCounts: new ConsumerCounts(),
+        turnEnd: new TurnEnd(context.clock),
         closeDeadlineMs,
-      });
-    },
+      }),
   };
 }
 
@@ -222,20 +217,21 @@ export class Streams implements Service {
     }
     checkOptions("consume()", options, consumeOptions);
     checkStart(options.start);
-    const { filter, lag, ...others } = options;
-    const choices = { ...(filter && { filter }), ...(lag && { lag }) } as ConsumeOptions; // checked as data
+    // The filter and the lag policy are checked as data, so the type of the items no longer matters.
+    const untyped = options as ConsumeOptions<unknown, StreamStart>;
+    const { filter, lag, start } = untyped;
     const { tracer } = this.#environment.context;
     const spans = tracer && new ConsumerSpans(tracer, definition.name);
     const inbox = new Inbox(
       definition,
       {
         ...(filter && { matches: compileFilter(filter) }),
-        ...(typeof options.start === "object" && { position: options.start.position }),
-        isConflating: lag !== undefined && isConflating(encodeLagChoice(lag as LagChoice)),
+        ...(typeof start === "object" && { position: start.position }),
+        isConflating: lag !== undefined && isConflating(encodeLagChoice(lag)),
       },
       spans,
     );
-    const raw = this.#addConsumer(definition, { ...others, ...choices }, inbox);
+    const raw = this.#addConsumer(definition, untyped, inbox);
     return new Consumer(definition, inbox, raw, spans);
   }
 
@@ -396,9 +392,10 @@ export class Streams implements Service {
 
   #review(): void {
     const { peers } = this.#environment.discovery.catalog.value;
-    const isNews = peers !== this.#reviewedPeers; // mostly it is, unless the own entry changed
+    // Producers need no review if only this node's own entry has changed.
+    const havePeersChanged = peers !== this.#reviewedPeers;
     this.#reviewedPeers = peers;
-    if (isNews) for (const { fanOut } of this.#producers.values()) fanOut.review();
+    if (havePeersChanged) for (const { fanOut } of this.#producers.values()) fanOut.review();
     for (const consumer of this.#consumers.keys()) consumer.review();
   }
 

@@ -9,7 +9,7 @@ import {
   type StreamId,
   type Timer,
 } from "@mosaik/primitives";
-import type { CloseReason, CommonReason, LinkListener } from "@mosaik/transport";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
   frame,
   frameKinds,
@@ -18,6 +18,7 @@ import {
   ReceiveCredit,
 } from "@mosaik/transport/advanced";
 import { initialStateCostMax, type StreamsEnvironment, subscribeTimeoutMs } from "../config.ts";
+import type { SubscriptionInfo } from "../connected-peers.ts";
 import { streamsMetrics } from "../diagnostics.ts";
 import { joinBytes } from "../join-bytes.ts";
 import { isConflating } from "../lag-choice.ts";
@@ -331,17 +332,15 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   }
 
   /** The statistics of the subscription so far. */
-  get figures(): {
-    items: number;
-    bytes: number;
-    dropped: number;
-    filtered: number;
-    uptimeMs: number;
-  } {
+  get figures(): Omit<SubscriptionInfo, "stream" | "peer"> {
     const now = this.#consumer.environment.context.clock.monotonic();
-    const uptimeMs = now - (this.#since ?? now);
-    const [items, bytes, dropped] = [this.#items, this.#bytes, this.#dropped];
-    return { items, bytes, dropped, filtered: this.#filtered, uptimeMs };
+    return {
+      items: this.#items,
+      bytes: this.#bytes,
+      dropped: this.#dropped,
+      filtered: this.#filtered,
+      uptimeMs: now - (this.#since ?? now),
+    };
   }
 
   /** Ends the attempt or the subscription. Idempotent. */
@@ -352,7 +351,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#timer.cancel();
     if (this.#assignments !== undefined) this.#credit.release(this.waiting); // a member drops what it has
     this.#abort.abort();
-    this.#link?.close(closeReasons[reason] ?? "done");
+    this.#link?.close(reason === "unreachable" ? "timeout" : "done");
     this.#events.onEnd(this, reason);
   }
 
@@ -390,41 +389,56 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#consumer.log.warn(message, { producer: this.peer, error });
   }
 
-  countFiltered(): void {
-    this.#filtered++;
-    this.#consumer.stats.filtered++;
+  countFiltered(items = 1): void {
+    this.#filtered += items;
+    this.#consumer.stats.filtered += items;
   }
 
   message(message: StreamMessage): void {
+    if (!this.#handle(message)) this.#closeAsViolation();
+  }
+
+  /** Returns false if the producer may not send this message now. */
+  #handle(message: StreamMessage): boolean {
     if (message.kind === "load" && this.#consumer.asksLoad) {
       this.#events.onLoad(message.consumers, this.subscribed);
       if (!this.#hasRequested) this.#sendRequest();
-    } else if (message.kind === "accepted" && !this.subscribed) {
-      this.#filters = message.filters === true;
-      this.#traces = message.traces === true;
-      if (message.window !== undefined) this.#credit.narrow(message.window);
-      this.#version = message.version ?? this.#version;
+      return true;
+    }
+    if (message.kind === "accepted" && !this.subscribed) {
       this.#start(message);
-    } else if (message.kind === "caught-up" && this.#hasBacklog) {
+      return true;
+    }
+    if (message.kind === "caught-up" && this.#hasBacklog) {
       this.#catchUp();
-    } else if (this.#state !== undefined) {
-      this.#closeAsViolation();
-    } else if (message.kind === "gap" && this.subscribed) {
-      this.omitted(0, message.count);
-    } else if (message.kind === "lost-keys" && this.subscribed) {
-      this.#expectLostKeys(message.count);
-    } else if (message.kind === "runs" && this.subscribed && this.#runs?.begin(message.runs))
-      return;
-    else if (message.kind === "assign" && this.subscribed && this.#assignments?.begin(message))
-      return;
-    else if (message.kind === "missed" && this.subscribed && this.#consumer.member) {
-      this.#reportGap(message.count);
-      this.#send({ ...message, kind: "noted" });
-    } else if (message.kind === "end" && this.subscribed) {
-      // A member gets `end` only when its group has finished every item, so the next run is no reason for a gap.
-      if (this.#assignments !== undefined) this.#tracker.finishRun();
-      this.close("not-found");
-    } else this.#closeAsViolation();
+      return true;
+    }
+    // All other messages concern numbered items, and the items of a state have no numbers.
+    if (!this.subscribed || this.#state !== undefined) return false;
+    switch (message.kind) {
+      case "gap":
+        this.omitted(0, message.count);
+        return true;
+      case "lost-keys":
+        this.#expectLostKeys(message.count);
+        return true;
+      case "runs":
+        return this.#runs?.begin(message.runs) ?? false;
+      case "assign":
+        return this.#assignments?.begin(message) ?? false;
+      case "missed":
+        if (this.#assignments === undefined) return false;
+        this.#reportGap(message.count);
+        this.#send({ ...message, kind: "noted" });
+        return true;
+      case "end":
+        // A member gets `end` only when its group has finished every item, so the next run is no reason for a gap.
+        if (this.#assignments !== undefined) this.#tracker.finishRun();
+        this.close("not-found");
+        return true;
+      default:
+        return false;
+    }
   }
 
   data(frames: Uint8Array, count: number): void {
@@ -496,8 +510,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   }
 
   omitted(filtered: number, dropped: number): void {
-    this.#filtered += filtered;
-    this.#consumer.stats.filtered += filtered;
+    this.countFiltered(filtered);
     this.#tracker.advance(filtered + dropped);
     this.#tracker.countSelected(dropped);
     if (dropped === 0) return;
@@ -539,6 +552,10 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   }
 
   #start(accepted: Accepted): void {
+    this.#filters = accepted.filters === true;
+    this.#traces = accepted.traces === true;
+    if (accepted.window !== undefined) this.#credit.narrow(accepted.window);
+    this.#version = accepted.version ?? this.#version;
     this.#incarnation = encodeHex(accepted.incarnation);
     this.#hasBacklog = accepted.backlog !== undefined;
     if (accepted.backlog === "state") {
@@ -564,8 +581,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     }
     if (backlog === "state" && missed !== "unknown") missed = 0; // the state stands for these items
     const filtered = this.#tracker.select(selection, missed === "unknown" ? 0 : missed);
-    this.#filtered += filtered;
-    this.#consumer.stats.filtered += filtered;
+    this.countFiltered(filtered);
     if (missed === "unknown") this.#reportGap(undefined);
     else if (missed > filtered) this.#reportGap(missed - filtered);
     return true;
@@ -617,11 +633,6 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#link?.close("protocol-violation");
   }
 }
-
-/** The reasons that the producer is given when the consumer closes the link. Default: `done`. */
-const closeReasons: Partial<Record<RefusalReason, CommonReason>> = {
-  unreachable: "timeout",
-};
 
 function reasonOfClose(reason: CloseReason): RefusalReason {
   switch (reason.name) {

@@ -172,9 +172,8 @@ export class RawConsumer {
   #isClosed = false;
   /** True once the application has caught up with any producer. */
   #hasCaughtUp = false;
-  #wasTooSlow = false;
-  #hasLackedRoom = false;
-  #hasLackedState = false;
+  /** Each refusal is a warning only once, because the consumer tries again and again. */
+  readonly #warnedOf = new Set<RefusalReason>();
   /** Timer of the next measurement of the producers' load. */
   #measuring: Timer | undefined;
 
@@ -320,8 +319,8 @@ export class RawConsumer {
   }
 
   /**
-   * Evaluates `peers` again for all producers. This happens automatically when the catalog changes,
-   * and twice a second.
+   * Brings the subscriptions in line with the catalog, and evaluates the rules again for all
+   * producers. It is called when the catalog changes, and twice a second if there is a rule.
    */
   review(): void {
     if (this.#isClosed) return;
@@ -348,7 +347,7 @@ export class RawConsumer {
       if (subscription?.stream && !this.#consumer.matchesPeers(subscription.info))
         subscription.close();
       else subscription?.withdraw();
-      this.#settled(peer);
+      this.#clearProblem(peer);
     }
     this.#forgetOldest();
     this.#updateConnected();
@@ -366,7 +365,7 @@ export class RawConsumer {
     this.sampler.close();
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
-    for (const peer of [...this.#problems.keys()]) this.#settled(peer);
+    for (const peer of [...this.#problems.keys()]) this.#clearProblem(peer);
     this.#updateConnected();
     this.#connected.close();
     this.#consumer.listener.onClose?.();
@@ -403,7 +402,7 @@ export class RawConsumer {
     const { listener, log } = this.#consumer;
     listener.onSubscribed?.(stream);
     log.debug("subscribed", { producer: peer });
-    this.#settled(peer);
+    this.#clearProblem(peer);
     this.#emit("stream.connected", { producer: peer });
     this.#slotFreed();
   }
@@ -414,38 +413,32 @@ export class RawConsumer {
     if (stream.subscribed) listener.onUnsubscribed?.(stream);
     else this.#attempts--;
     if (refusal === "incompatible" && !stream.subscribed) {
-      const message = "a producer has another codec or version of this stream";
-      const text = `${message}: use the same definition on both nodes`;
+      const text =
+        "a producer has another codec or version of this stream: use the same definition on both nodes";
       log.warn(text, { producer: peer });
-      this.#settled(peer);
+      this.#clearProblem(peer);
       const facts = { stream: this.definition.name, producer: peer };
       const { diagnostics } = this.#consumer.environment.context;
       this.#problems.set(peer, diagnostics.addProblem("stream.incompatible", text, facts));
-    } else if (refusal === "too-slow" && !this.#wasTooSlow) {
-      this.#wasTooSlow = true; // one warning: it may happen again and again
-      const text =
-        "the consumer was too slow, and items are lost: read faster, or use another lag policy";
-      log.warn(text, { producer: peer });
-    } else if (refusal === "state-failed" && !this.#hasLackedState) {
-      this.#hasLackedState = true; // one warning: the consumer tries again and again
-      const text =
-        "a producer cannot provide its initial state, so the consumer gets no items from it yet: see the producer's log";
-      log.warn(text, { producer: peer });
-    } else if (refusal === "no-capacity" && !this.#hasLackedRoom) {
-      this.#hasLackedRoom = true; // one warning: the consumer tries again and again
-      const { group } = this.#consumer.request;
-      const text = group
-        ? "a producer has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream"
-        : "a producer has no room for this consumer or its filter, so the consumer gets no items from it yet: use fewer consumers or smaller filters, or increase maxConsumers or maxConsumersPerPeer of the producer";
-      log.warn(text, { producer: peer, ...(group && { group: group.name }) });
-    } else log.debug("not subscribed", { producer: peer, reason: refusal });
+    } else this.#logEnd(peer, refusal);
     const reason = refusal === undefined ? {} : { reason: refusal };
     this.#emit("stream.disconnected", { producer: peer, ...reason });
     this.#slotFreed();
   }
 
+  #logEnd(producer: PeerId, reason: RefusalReason | undefined): void {
+    const { log, request } = this.#consumer;
+    const group = request.group?.name;
+    const warning = warningAbout(reason, group !== undefined);
+    if (reason === undefined || warning === undefined || this.#warnedOf.has(reason)) {
+      return log.debug("not subscribed", { producer, reason });
+    }
+    this.#warnedOf.add(reason);
+    log.warn(warning, { producer, ...(group !== undefined && { group }) });
+  }
+
   /** Removes a producer's problem from the node's status, if there is one. */
-  #settled(peer: PeerId): void {
+  #clearProblem(peer: PeerId): void {
     this.#problems.get(peer)?.[Symbol.dispose]();
     this.#problems.delete(peer);
   }
@@ -505,5 +498,21 @@ export class RawConsumer {
     const { joined } = this.#consumer.environment.discovery;
     const isBehind = [...this.#subscriptions.values()].some((each) => each.isBehind);
     if (!this.#isClosed) this.caughtUp.set(this.#hasCaughtUp && joined.value && !isBehind);
+  }
+}
+
+/** Returns the warning about a refusal, or `undefined` if the refusal needs none. */
+function warningAbout(reason: RefusalReason | undefined, isMember: boolean): string | undefined {
+  switch (reason) {
+    case "too-slow":
+      return "the consumer was too slow, and items are lost: read faster, or use another lag policy";
+    case "state-failed":
+      return "a producer cannot provide its initial state, so the consumer gets no items from it yet: see the producer's log";
+    case "no-capacity":
+      return isMember
+        ? "a producer has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream"
+        : "a producer has no room for this consumer or its filter, so the consumer gets no items from it yet: use fewer consumers or smaller filters, or increase maxConsumers or maxConsumersPerPeer of the producer";
+    default:
+      return undefined;
   }
 }

@@ -3,8 +3,8 @@ import type { Clock, PeerId } from "@mosaik/primitives";
 import type { CloseReason, Gate, LinkListener } from "@mosaik/transport";
 import { pendingLinksMax, subscribeTimeoutMs } from "../config.ts";
 import { type Holds, isRestricted, judge, type StreamRights } from "../rights.ts";
-import { SharedPlaces } from "../shared-places.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
+import { SharedSlots } from "./shared-slots.ts";
 
 /** The listener of a link that was accepted; `undefined` if the link was closed. */
 type Accepted = LinkListener<StreamMessage> | undefined;
@@ -17,7 +17,7 @@ export class SubscribeAcceptor {
   readonly #clock: Clock;
   readonly #subscribe: SubscribeHandler;
   readonly #countConsumers: (stream: Uint8Array) => number;
-  readonly #pending = new SharedPlaces(pendingLinksMax);
+  readonly #pending = new SharedSlots(pendingLinksMax);
 
   /** @param countConsumers - Returns how many consumers the producer of a stream has. */
   constructor(

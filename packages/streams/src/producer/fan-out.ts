@@ -13,7 +13,7 @@ import {
   turnItemsMax,
 } from "../config.ts";
 import { ConnectedPeers, type SubscriptionInfo } from "../connected-peers.ts";
-import type { StreamDefinition, StreamIdentity, Translation } from "../define-stream.ts";
+import type { StreamDefinition, Translation } from "../define-stream.ts";
 import type { ProducedStream } from "../diagnostics.ts";
 import { PendingCalls } from "../pending-calls.ts";
 import { Sampler } from "../sampler.ts";
@@ -49,7 +49,7 @@ const noStreams: ReadonlySet<OutgoingStream> = new Set();
  * the event loop.
  */
 export class FanOut {
-  readonly definition: StreamIdentity;
+  readonly definition: StreamDefinition<unknown, never>;
   readonly connected: ConnectedPeers;
   #sampler: Sampler | undefined;
   /** Called when {@link outcome} has become `sent` or `closed`: pending sends can be settled. */
@@ -255,7 +255,8 @@ export class FanOut {
 
   #count(bytes: number): void {
     const isLeft = this.#budget.spend(frameHeaderBytes + bytes);
-    const isUrgent = !this.#isTurnOpen && this.#budget.isSparse; // it does not wait for others
+    // If items come one at a time, waiting for the end of the turn would only add latency.
+    const isUrgent = !this.#isTurnOpen && this.#budget.isSparse;
     this.#sequence++;
     if (!this.#isTurnOpen) {
       this.#isTurnOpen = true;

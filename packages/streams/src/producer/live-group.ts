@@ -93,8 +93,10 @@ export class LiveGroup implements MemberOwner {
       const { items, bytes } = this.queue.waiting;
       return items > itemsMax || (items > 1 && bytes > bytesMax);
     };
-    this.queue.drop(isTooMuch, () => this.lose(1));
-    return before - this.queue.waiting.items;
+    this.queue.drop(isTooMuch);
+    const dropped = before - this.queue.waiting.items;
+    this.lose(dropped);
+    return dropped;
   }
 
   /** Adds a member. {@link share} sends it the first items. */

@@ -31,7 +31,7 @@ export class LiveGroups {
   readonly #init: LiveGroupsInit;
   readonly #groups = new Map<string, LiveGroup>();
   /** The peer whose member has started each group. */
-  readonly #founders = new Map<LiveGroup, PeerId>();
+  readonly #startedBy = new Map<LiveGroup, PeerId>();
   /** The groups without members, each with the timer that ends it. */
   readonly #idle = new Map<LiveGroup, Timer>();
   /**
@@ -77,8 +77,8 @@ export class LiveGroups {
    */
   hasRoomFor(name: string, peer: PeerId): boolean {
     if (this.#groups.has(name)) return true;
-    const founded = [...this.#founders.values()].filter((founder) => founder === peer);
-    return this.#groups.size < groupsMax && founded.length < groupsPerPeerMax;
+    const started = [...this.#startedBy.values()].filter((starter) => starter === peer);
+    return this.#groups.size < groupsMax && started.length < groupsPerPeerMax;
   }
 
   /** The groups for diagnostics. */
@@ -132,7 +132,6 @@ export class LiveGroups {
    * each item's key.
    */
   push(batch: EncodedBatch, sequence: number, keys: readonly number[]): void {
-    if (this.size === 0) return;
     const { definition, lag, stats } = this.#init;
     const shared = {
       sequence,
@@ -197,12 +196,12 @@ export class LiveGroups {
     for (const group of this.all) {
       const unfinished = group.queue.waiting.items + group.unacknowledged;
       this.#forget(group);
-      if (unfinished > 0) group.lose(unfinished);
+      group.lose(unfinished);
       group.share();
     }
   }
 
-  #create(name: string, founder: PeerId): LiveGroup {
+  #create(name: string, starter: PeerId): LiveGroup {
     const { context, definition, stats, onLeave } = this.#init;
     const group: LiveGroup = new LiveGroup({
       context,
@@ -219,14 +218,14 @@ export class LiveGroups {
       },
     });
     this.#groups.set(name, group);
-    this.#founders.set(group, founder);
+    this.#startedBy.set(group, starter);
     return group;
   }
 
   /** Gives up a group with the items that it still has. Its members must be closed separately. */
   #forget(group: LiveGroup): void {
     this.#idle.get(group)?.cancel();
-    this.#founders.delete(group);
+    this.#startedBy.delete(group);
     this.#idle.delete(group);
     this.#groups.delete(group.name);
     group.close();

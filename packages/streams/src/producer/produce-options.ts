@@ -243,7 +243,11 @@ function isLowPriority(priority: string = "normal"): boolean {
 }
 
 function checkedLag(options: LagOptions): Lag {
-  const { policy, itemsMax, bytesMax } = { ...lagDefaults, ...options };
+  const {
+    policy = lagDefaults.policy,
+    itemsMax = lagDefaults.itemsMax,
+    bytesMax = lagDefaults.bytesMax,
+  } = options;
   checkInteger("lag.itemsMax", itemsMax, 1);
   checkInteger("lag.bytesMax", bytesMax, 1);
   if (!["disconnect", "drop-oldest", "wait"].includes(policy)) {

@@ -1,4 +1,4 @@
-import { type Counter, OncePerTurn, type PeerId } from "@mosaik/primitives";
+import { type Counter, type LogFacts, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { refusedMax, stateErrorIntervalMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
@@ -17,10 +17,9 @@ export class ProducerStats {
   /** The most recently refused consumers, each with the wall-clock time and the reason. */
   readonly #refused = new Map<PeerId, { readonly at: number; readonly reason: string }>();
   #measurement: OncePerTurn | undefined;
-  #hasWarned = false;
-  #hasWarnedOfKeys = false;
+  /** The warnings that are logged only once, and have been. */
+  readonly #warned = new Set<string>();
   #stateFailedAtMs = Number.NEGATIVE_INFINITY;
-  #hasWarnedOfOverrun = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
   readonly #lostByMinute = new Map<number, number>();
@@ -81,20 +80,16 @@ export class ProducerStats {
   countOverrun(group: string, items: number): void {
     if (items === 0) return;
     this.countLost(items);
-    if (this.#hasWarnedOfOverrun) return;
-    this.#hasWarnedOfOverrun = true;
     const message =
       "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for groups with lag.allowWait or an allow.work rule, or use an event log";
-    this.#context.log.child(this.#stream).warn(message, { group });
+    this.#warnOnce(message, { group });
   }
 
   /** Warns once that the producer is waiting for a consumer. */
   warnOfStall(consumer: PeerId): void {
-    if (this.#hasWarned) return;
-    this.#hasWarned = true;
     const message =
       "the producer waits for a consumer that hardly reads: read faster, or use another lag policy";
-    this.#context.log.child(this.#stream).warn(message, { consumer });
+    this.#warnOnce(message, { consumer });
   }
 
   /**
@@ -102,11 +97,9 @@ export class ProducerStats {
    * `latestBy`.
    */
   warnOfLostKeys(consumer: PeerId): void {
-    if (this.#hasWarnedOfKeys) return;
-    this.#hasWarnedOfKeys = true;
     const message =
       "data loss: a consumer with latestBy has more keys waiting than its queue holds, and the oldest are dropped: increase lag.itemsMax or lag.bytesMax";
-    this.#context.log.child(this.#stream).warn(message, { consumer });
+    this.#warnOnce(message, { consumer });
   }
 
   /** Logs why a consumer did not get an initial state, unless such an error was logged recently. */
@@ -156,6 +149,12 @@ export class ProducerStats {
     if (reason !== "incompatible") return;
     const message = "a consumer cannot decode this stream: use the same definition on both nodes";
     this.#context.log.child(this.#stream).warn(message, { consumer });
+  }
+
+  #warnOnce(message: string, facts: LogFacts): void {
+    if (this.#warned.has(message)) return;
+    this.#warned.add(message);
+    this.#context.log.child(this.#stream).warn(message, facts);
   }
 
   #emit(name: string, facts: Readonly<Record<string, string>>): void {

@@ -3,7 +3,6 @@ import {
   inSpan,
   MosaikError,
   messagingSpan,
-  type OptionNames,
   type PreparedValue,
   type Span,
   type SpanDescription,
@@ -27,8 +26,6 @@ export interface SendOptions {
   /** Stops waiting when it aborts. The item is then not sent. */
   readonly signal?: AbortSignal;
 }
-
-const sendOptions: OptionNames<SendOptions> = { signal: true };
 
 /** A `send()` call that waits, with its original, validated and encoded item. */
 interface PendingSend<Item> {
@@ -121,7 +118,7 @@ export class Producer<Item, Input = Item> {
     trace: TraceContext | undefined,
   ): Promise<void> {
     try {
-      checkOptions("send()", options, sendOptions);
+      checkOptions("send()", options, waitOptions);
       const signal = options?.signal;
       signal?.throwIfAborted();
       if (this.#fanOut.outcome === "closed") throw closedError(item);

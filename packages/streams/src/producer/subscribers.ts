@@ -320,7 +320,7 @@ export class Subscribers {
     bulk: BulkWindow | undefined,
     backlog: StreamBacklog | undefined,
   ): OutgoingStream {
-    const { definition, environment, settings, stats } = this.#producer;
+    const { definition, environment, settings } = this.#producer;
     const selection = choice && this.selections.join(choice);
     const policy = policyFor(message.lag, selection, settings);
     const isLatest = policy === "latest";
@@ -360,7 +360,6 @@ export class Subscribers {
       onProgress: () => this.#producer.progressed(),
       onEnd: (ended, reason) => {
         if (queued !== undefined) environment.backlogs.release(queued.queue);
-        if (reason.name === "incompatible") stats.refuse(link.peer, reason.name);
         this.#remove(ended, reason.by === "transport" || reason.name === "too-slow");
       },
     });

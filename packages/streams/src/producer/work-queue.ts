@@ -159,8 +159,8 @@ export class WorkQueue {
     if (lane.state === "held") this.#offer(lane, "first"); // otherwise its items were dropped meanwhile
   }
 
-  /** Drops the oldest items that no member has, while `isTooMuch` says so. Calls `onDrop` with each. */
-  drop(isTooMuch: () => boolean, onDrop: (item: GroupItem) => void): void {
+  /** Drops the oldest items that no member has, while `isTooMuch` says so. */
+  drop(isTooMuch: () => boolean): void {
     for (let item = this.#items.first; item !== undefined && isTooMuch(); ) {
       const { lane, after } = item;
       if (!item.isAssigned) {
@@ -173,7 +173,6 @@ export class WorkQueue {
           this.#withdraw(lane);
           this.#offer(lane, "first");
         }
-        onDrop(item);
       }
       item = after;
     }

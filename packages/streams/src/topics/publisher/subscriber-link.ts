@@ -39,8 +39,6 @@ interface LinkOwner {
 export class SubscriberLink implements LinkListener<LinkMessage> {
   /** The number of the last message that matched, so that a message which matches several patterns is sent once. */
   lastMessage = 0;
-  /** True once the subscriber has told all patterns that it had when it opened the link. */
-  isAttached = false;
   /** The list of links for all patterns that only this link has. Sharing it saves memory and cache misses. */
   readonly alone: readonly SubscriberLink[] = [this];
   readonly #publisher: LinkOwner;
@@ -54,6 +52,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   /** The subscriber's patterns, and for each whether it has the right to it. */
   readonly #patterns = new Map<string, boolean>();
   #interestBytes = 0;
+  /** True once the subscriber has told all patterns that it had when it opened the link. */
+  #isAttached = false;
   /** True while the subscriber has the right to all subjects, so that its patterns need no checks of their own. */
   #mayReadAll: boolean;
   /** How many messages were dropped for each pattern since the last notice. */
@@ -233,8 +233,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     if (this.#link.closed) return;
     this.#tellRefused(refused);
     this.#notify({ kind: "applied", ...this.#publisher.idleTime() });
-    if (more || this.isAttached) return;
-    this.isAttached = true;
+    if (more || this.#isAttached) return;
+    this.#isAttached = true;
     this.#publisher.attached(this.peer);
   }
 

@@ -5,12 +5,12 @@ import { invariant, type PeerId } from "@mosaik/primitives";
  * while it holds fewer slots than are still free. A single peer therefore takes at most half of
  * them, and a peer without a slot can get the last one.
  */
-export class SharedPlaces {
+export class SharedSlots {
   readonly #byPeer = new Map<PeerId, number>();
   #free: number;
 
-  constructor(places: number) {
-    this.#free = places;
+  constructor(slots: number) {
+    this.#free = slots;
   }
 
   /** Takes a slot for a peer. Returns false if the peer already has its share. */
@@ -25,7 +25,7 @@ export class SharedPlaces {
   /** Frees a slot that {@link take} has given to a peer. */
   release(peer: PeerId): void {
     const taken = this.#byPeer.get(peer) ?? 0;
-    invariant(taken > 0, "a peer releases only places that it has taken");
+    invariant(taken > 0, "a peer releases only slots that it has taken");
     if (taken === 1) this.#byPeer.delete(peer);
     else this.#byPeer.set(peer, taken - 1);
     this.#free++;
