@@ -28,12 +28,7 @@ export {
 export type { DrainOptions } from "./operations/serve/drain.ts";
 export type { HandlerOptions } from "./operations/serve/handlers.ts";
 export type { ProbedNode, ServeHealthOptions } from "./operations/serve/health.ts";
-export {
-  type HttpRequest,
-  type HttpResponse,
-  listenOn,
-  serveHttp,
-} from "./operations/serve/http.ts";
+export { listenOn } from "./operations/serve/http.ts";
 export type {
   MeasuredNode,
   ServeMetricsOptions,

@@ -214,11 +214,8 @@ function networkOf(
   });
   const seeds = [...invites, ...(listed ?? [])];
   const invite = seeds.find(isInvite);
-  const network = isNamed
-    ? given
-    : invite === undefined
-      ? defaultName
-      : parseInvite(invite).network;
+  const invitedTo = invite === undefined ? undefined : parseInvite(invite).network;
+  const network = isNamed ? given : (invitedTo ?? defaultName);
   if (network === undefined) {
     throw invalid(
       'MOSAIK_NETWORK is not set: set it to a name or an invite, or pass a default, as in optionsFromEnv({ network: "shop" })',

@@ -1,2 +1,2 @@
-/** The version of this package, as its `package.json` has it: inspectors are told. */
+/** The version in `package.json`, shown by diagnostics. */
 export const version = "0.0.0";

@@ -71,7 +71,9 @@ export class Rendezvous {
   }
 
   /**
-   * Starts the rendezvous. @throws `TypeError` if the package `bittorrent-dht` is not installed.
+   * Starts the rendezvous.
+   *
+   * @throws `TypeError` if the package `bittorrent-dht` is not installed.
    */
   static async open(init: { node: NodeHandle; secret: string; log: Logger }): Promise<Rendezvous> {
     const Dht = await loadDht();

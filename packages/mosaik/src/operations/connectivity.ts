@@ -89,19 +89,15 @@ export function explainDisconnect(
   checkOptions("explainDisconnect()", options, optionNames);
   const stream = options?.stream;
   const connected = connectionBetween(one, two);
-  const directions = [
-    [one, two],
-    [two, one],
-  ] as const;
-  const found = [
-    ...(connected === undefined ? directions.flatMap(([from, to]) => absence(from, to)) : []),
-    ...(connected === undefined ? directions.flatMap(([from, to]) => admission(from, to)) : []),
-    ...(connected === undefined
-      ? []
-      : directions.flatMap(([from, to]) => connectedClocks(from, to))),
-    ...directions.flatMap(([from, to]) => explainNoSubscription(from, to, stream)),
-    ...(connected === undefined ? directions.flatMap(([from, to]) => reachability(from, to)) : []),
+  const bothWays = (find: (from: NodeReport, to: NodeReport) => ConnectivityCause[]) => [
+    ...find(one, two),
+    ...find(two, one),
   ];
+  const ofStreams = bothWays((from, to) => explainNoSubscription(from, to, stream));
+  const found =
+    connected === undefined
+      ? [...bothWays(absence), ...bothWays(admission), ...ofStreams, ...bothWays(reachability)]
+      : [...bothWays(connectedClocks), ...ofStreams];
   const last = connected ?? lostConnection(one, two) ?? noOtherCause(one, two);
   const all = found.length === 0 || connected !== undefined ? [...found, last] : found;
   const distinct = new Map(all.map((cause) => [`${cause.kind} ${cause.text}`, cause]));

@@ -1,4 +1,4 @@
-import { detached } from "@mosaik/primitives";
+import { detached, isPromise } from "@mosaik/primitives";
 import type { Outlook } from "@mosaik/store";
 import { skipping, ticksPerPatience, waitLimitsMs } from "./config.ts";
 import { everyRealMs, RealWork, RealWorkWatch, tellAuthor } from "./real-work.ts";
@@ -189,7 +189,7 @@ export class Driver {
     let isPending = false;
     try {
       const result = this.#watch.run(run, call);
-      if (!isThenable(result)) return result;
+      if (!isPromise(result)) return result;
       isPending = true;
       this.acted();
       if (!lasts) this.#hold(run);
@@ -414,10 +414,6 @@ export class Driver {
       ].join("\n  "),
     );
   }
-}
-
-export function isThenable(value: unknown): value is PromiseLike<unknown> {
-  return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
 }
 
 /** A duration in the largest unit that fits it twice. */

@@ -1,4 +1,5 @@
-import { type CallKind, type Driver, isThenable, type Life } from "./driver.ts";
+import { isPromise } from "@mosaik/primitives";
+import type { CallKind, Driver, Life } from "./driver.ts";
 
 /** The methods that are not awaited like an ordinary call, by their own name or by their path. */
 const kinds: Readonly<Record<string, CallKind>> = {
@@ -111,7 +112,7 @@ export class Handles {
         return this.#proxy(value, `${path}(${Reflect.get(Object(args[0]), "name") ?? args[0]})`);
       return isHandle(value) ? this.#proxy(value, what) : value;
     };
-    if (!isPromise(result)) return returned(result);
+    if (!isRealPromise(result)) return returned(result);
     if (steps.test(path)) return this.#step(what, result);
     const promise = this.awaitable(what, kind, result.then(returned));
     // As on a real node, an election that the node's close ends is no unhandled rejection.
@@ -196,7 +197,8 @@ function tagOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice(8, -1);
 }
 
-function isPromise(value: unknown): value is Promise<unknown> {
+/** Unlike `isPromise`, this is false for other objects with a `then` method, such as conditions. */
+function isRealPromise(value: unknown): value is Promise<unknown> {
   return tagOf(value) === "Promise";
 }
 
@@ -218,9 +220,9 @@ function methodsOf(value: object): [string, Method][] {
 
 /** Tells a handle from data of the application, which may be an instance of a class but has nothing to close or await. */
 function isHandle(value: unknown): value is object {
-  if (typeof value !== "object" || value === null || isPromise(value)) return false;
+  if (typeof value !== "object" || value === null || isRealPromise(value)) return false;
   if (Symbol.asyncIterator in value) return true;
   if (tagOf(value) !== "Object") return false;
-  if (Symbol.asyncDispose in value || Symbol.dispose in value || isThenable(value)) return true;
+  if (Symbol.asyncDispose in value || Symbol.dispose in value || isPromise(value)) return true;
   return isPlain(value) && methodsOf(value).length > 0;
 }

@@ -1,6 +1,6 @@
-import { checkOptions, checkType } from "@mosaik/primitives";
+import { checkOptions, checkType, isPromise } from "@mosaik/primitives";
 import { waitLimitsMs } from "./config.ts";
-import { type Driver, describeMs, isThenable } from "./driver.ts";
+import { type Driver, describeMs } from "./driver.ts";
 
 /** Options of {@link TestTime.advanceUntil}. */
 export interface AdvanceUntilOptions {
@@ -75,7 +75,7 @@ export function testTime(driver: Driver): TestTime {
     checkOptions(what, options, { withinMs: true });
     const { withinMs = waitLimitsMs.long } = options ?? {};
     checkDuration("withinMs", withinMs);
-    const isValid = typeof goal === "function" || isThenable(goal);
+    const isValid = typeof goal === "function" || isPromise(goal);
     checkType(`the argument of ${what}`, "a promise or a function", goal, isValid);
     checkOpen(driver, what);
     const late = (problem: string): Error =>
@@ -89,7 +89,7 @@ export function testTime(driver: Driver): TestTime {
     let isMet = false;
     await driver.advance(what, withinMs, () => {
       const answer: unknown = goal();
-      if (isThenable(answer)) {
+      if (isPromise(answer)) {
         throw new TypeError(
           `the condition of ${what} must be synchronous: pass the promise itself, or call advance() in a loop`,
         );

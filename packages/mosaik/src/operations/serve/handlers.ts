@@ -12,7 +12,7 @@ interface NodeRequest {
 interface NodeResponse {
   readonly headersSent: boolean;
   writeHead(status: number, headers: Record<string, string>): unknown;
-  end(body?: string | Uint8Array): unknown;
+  end(body?: string): unknown;
 }
 
 /** Endpoints for your own server, as a request listener or middleware, and as a fetch-style handler. */
@@ -59,7 +59,7 @@ export function handlerOf(all: Endpoints, { basePath = "" }: HandlerOptions = {}
   };
   const fetch = async ({ method, url }: Request): Promise<Response> => {
     const { status, headers, body } = await answer(method, new URL(url).pathname);
-    const content = method === "HEAD" || typeof body !== "string" ? null : body;
+    const content = method === "HEAD" ? null : body;
     return new Response(content, { status, headers: { ...defaultHeaders, ...headers } });
   };
   return Object.assign(listener, { fetch });

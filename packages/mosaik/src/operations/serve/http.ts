@@ -26,13 +26,13 @@ export interface HttpRequest {
 export interface HttpResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
-  readonly body?: string | Uint8Array;
+  readonly body?: string;
 }
 
 /**
- * Starts the small HTTP server on which `serveHealth` and `serveMetrics` are built. It is meant for
- * tools; applications should use a web framework. If `answer` throws, or returns a response that
- * cannot be sent, that request gets status 500 and the server keeps running.
+ * Starts the small HTTP server on which `serveHealth` and `serveMetrics` are built. If `answer`
+ * throws, or returns a response that cannot be sent, that request gets status 500 and the server
+ * keeps running.
  *
  * @param listen - `host:port`, or `:port` for this machine only. Port 0 picks a free port.
  * @throws `INVALID_CONFIG` if `listen` is not such an address, and `LISTEN_FAILED` if the port is

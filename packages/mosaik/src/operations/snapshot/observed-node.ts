@@ -32,6 +32,7 @@ const refusals: ReadonlySet<string> = new Set<ErrorCode>([
 export function accessAfter(code: string): "refused" | "silent" {
   return refusals.has(code) ? "refused" : "silent";
 }
+
 /** How far a node's clock is ahead of the reader's clock, in milliseconds. */
 export function clockAheadMs({
   node,

@@ -192,6 +192,12 @@ function remedyFor(
   return "fix the cause, then restart the node";
 }
 
+/** The remedies for the kinds of alarms that concern a disk. */
+const diskRemedies: ReadonlyMap<string, string> = new Map([
+  ["low-space", "free up disk space: the member stops when its disk is full"],
+  ["slow-disk", "use a faster or dedicated disk, because writes may be waiting for it"],
+]);
+
 /** Alarms that members raise about themselves, such as an almost full or a slow disk. */
 function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
   const raised = new Map<
@@ -213,20 +219,15 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
     }
   }
   return [...raised].map(([key, { peer, kind, reason, group }]) => {
-    const isDisk = kind === "low-space" || kind === "slow-disk";
+    const diskRemedy = diskRemedies.get(kind);
     return found({
       ...about("alarm", group, "warning"),
       id: `alarm ${key}`,
-      title: isDisk
+      title: diskRemedy
         ? `The disk of ${snapshot.nameOf(peer)} needs attention`
         : `${snapshot.nameOf(peer)} raises an alarm`,
       evidence: reason,
-      remedy:
-        kind === "low-space"
-          ? "free up disk space: the member stops when its disk is full"
-          : isDisk
-            ? "use a faster or dedicated disk, because writes may be waiting for it"
-            : "check the node's log",
+      remedy: diskRemedy ?? "check the node's log",
     });
   });
 }
