@@ -1,19 +1,20 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Trace } from "./trace.ts";
+import { Trace, type TraceRecord } from "./trace.ts";
 import { World } from "./world.ts";
 
 async function hashOf(seed: number): Promise<string> {
   const world = new World({ seed });
   const random = world.random("test");
   const clock = world.clock();
+  let steps = 0;
   const step = (): void => {
     world.trace.record("step", "a", "b", random.bytes(10));
-    if (world.trace.count < 100) clock.after(random.next() * 10, step);
+    if (++steps < 100) clock.after(random.next() * 10, step);
   };
   step();
   await world.run(2000);
-  expect(world.trace.count).toBe(100);
+  expect(steps).toBe(100);
   return world.trace.hash;
 }
 
@@ -52,12 +53,10 @@ describe("a trace", () => {
     );
   });
 
-  it("keeps the last records, and tells of each", () => {
-    const told: string[] = [];
-    const trace = new Trace({ now: () => 1.5, keep: 3, onRecord: ({ kind }) => told.push(kind) });
-    for (let index = 0; index < 20; index++) trace.record(`${index}`, "a", "b");
-    expect(trace.tail.map(({ kind }) => kind)).toEqual(["17", "18", "19"]);
-    expect([trace.count, told.length]).toEqual([20, 20]);
-    expect(`${trace}`.split("\n")[2]).toBe("1.500 ms  19  a -> b  0 bytes");
+  it("passes each record to its listener", () => {
+    const records: TraceRecord[] = [];
+    const trace = new Trace({ now: () => 1.5, onRecord: (record) => records.push(record) });
+    trace.record("data", "a", "b", new Uint8Array(3));
+    expect(records).toEqual([{ at: 1.5, kind: "data", from: "a", to: "b", bytes: 3 }]);
   });
 });

@@ -18,42 +18,25 @@ export interface TraceRecord {
 export interface TraceOptions {
   /** Returns the current time, in milliseconds. */
   now(): number;
-  /** How many of the most recent records are kept. Default: 256. */
-  readonly keep?: number;
   /** Called with every record. */
   readonly onRecord?: (record: TraceRecord) => void;
 }
 
 /**
- * The trace of a run, which consists of a running hash and the most recent records. The same seed
- * gives the same hash. If two runs have different hashes, something in them depends on more than
- * the seed.
+ * A running hash of everything that happens in a run. The same seed gives the same hash. If two runs
+ * have different hashes, something in them depends on more than the seed.
  */
 export class Trace {
   readonly #options: TraceOptions;
-  readonly #keep: number;
-  readonly #tail: TraceRecord[] = [];
   readonly #time = new Float64Array(1);
   readonly #timeBytes = new Uint8Array(this.#time.buffer);
   #low = 0xdeadbeef;
   #high = 0x41c6ce57;
   /** A cache of the hashes of strings, because all records use the same few strings. */
   readonly #texts = new Map<string, number>();
-  #count = 0;
 
   constructor(options: TraceOptions) {
     this.#options = options;
-    this.#keep = options.keep ?? 256;
-  }
-
-  /** The number of records so far. */
-  get count(): number {
-    return this.#count;
-  }
-
-  /** The most recent records, oldest first. */
-  get tail(): readonly TraceRecord[] {
-    return this.#tail.slice(-this.#keep);
   }
 
   /**
@@ -67,8 +50,8 @@ export class Trace {
   }
 
   /**
-   * Adds a record with the current time. The payload in `bytes` is hashed, but only its size is
-   * kept.
+   * Adds a record with the current time. The payload in `bytes` is hashed, and `onRecord` gets
+   * its size.
    *
    * @example
    * ```ts
@@ -78,24 +61,12 @@ export class Trace {
    */
   record(kind: string, from = "", to = "", bytes: Uint8Array = nothing): void {
     const at = this.#options.now();
-    this.#count++;
     this.#time[0] = at;
     this.#addBytes(this.#timeBytes);
     for (const text of [kind, from, to]) this.#addText(text);
     this.#add(bytes.byteLength);
     this.#addBytes(bytes);
-    this.#remember({ at, kind, from, to, bytes: bytes.byteLength });
-  }
-
-  /** Formats the most recent records, one per line. */
-  toString(): string {
-    return this.tail.map(formatRecord).join("\n");
-  }
-
-  #remember(record: TraceRecord): void {
-    this.#options.onRecord?.(record);
-    this.#tail.push(record);
-    if (this.#tail.length >= 2 * this.#keep) this.#tail.splice(0, this.#tail.length - this.#keep);
+    this.#options.onRecord?.({ at, kind, from, to, bytes: bytes.byteLength });
   }
 
   #addText(text: string): void {
@@ -131,10 +102,6 @@ export class Trace {
 const nothing = new Uint8Array(0);
 /** The maximum number of strings whose hashes are cached. */
 const textsMax = 10_000;
-
-function formatRecord({ at, kind, from, to, bytes }: TraceRecord): string {
-  return `${at.toFixed(3)} ms  ${kind}  ${from.slice(0, 8)} -> ${to.slice(0, 8)}  ${bytes} bytes`;
-}
 
 function mix(lane: number): number {
   return Math.imul(lane ^ (lane >>> 16), 0x85ebca6b);

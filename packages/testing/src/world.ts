@@ -13,7 +13,7 @@ import { macrotask } from "./macrotask.ts";
 import { Trace, type TraceOptions } from "./trace.ts";
 
 /** Options of a {@link World}. */
-export interface WorldOptions extends Pick<TraceOptions, "keep" | "onRecord"> {
+export interface WorldOptions extends Pick<TraceOptions, "onRecord"> {
   /** The integer from which all randomness is derived. */
   readonly seed: number;
   /** Called whenever an event is scheduled, so that a driver which has stopped can continue. Default: nothing. */
@@ -22,7 +22,6 @@ export interface WorldOptions extends Pick<TraceOptions, "keep" | "onRecord"> {
 
 const worldOptionNames: OptionNames<WorldOptions> = {
   seed: true,
-  keep: true,
   onRecord: true,
   onScheduled: true,
 };

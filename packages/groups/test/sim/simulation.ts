@@ -102,7 +102,7 @@ export class Simulation {
 
   constructor(options: SimOptions) {
     this.#options = options;
-    const world = new World({ seed: options.seed, keep: 0 });
+    const world = new World({ seed: options.seed });
     this.world = world;
     const drawn = drawSwarm(world.random("swarm"));
     this.swarm = reduced(options.swarm?.(drawn) ?? drawn, options);
