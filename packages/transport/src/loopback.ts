@@ -1,4 +1,4 @@
-import { type Clock, MosaikError, OncePerTurn, type PeerId } from "@mosaik/primitives";
+import { type Clock, type Logger, MosaikError, OncePerTurn, type PeerId } from "@mosaik/primitives";
 import { frameHeaderBytes, frameKind, frameKinds, frameLength } from "./framing.ts";
 import {
   type CloseReason,
@@ -10,16 +10,21 @@ import {
   versionOf,
 } from "./protocol.ts";
 
-/** The links from a node to itself. */
+/** The node at both ends of a loopback link. */
+interface LoopbackNode {
+  readonly local: PeerId;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** The links from a node to itself. Each end receives what the other sends, in order, a turn later. */
 export class Loopbacks {
-  readonly #peer: PeerId;
-  readonly #clock: Clock;
+  readonly #node: LoopbackNode;
   /** The handlers by protocol id. Each handler gets only links of its own protocol. */
   readonly #served = new Map<string, (link: unknown) => void>();
 
-  constructor(peer: PeerId, clock: Clock) {
-    this.#peer = peer;
-    this.#clock = clock;
+  constructor(node: LoopbackNode) {
+    this.#node = node;
   }
 
   /** Serves a protocol. */
@@ -41,23 +46,13 @@ export class Loopbacks {
       const message = `this node does not serve ${protocol.id}`;
       throw new MosaikError("UNSUPPORTED", message, { detail: "protocol" });
     }
-    const { near, far } = createLoopback(protocol, this.#peer, this.#clock);
+    const near = new LoopbackEnd(protocol, "outbound", this.#node);
+    const far = new LoopbackEnd(protocol, "inbound", this.#node);
+    near.other = far;
+    far.other = near;
     accept(far);
     return near;
   }
-}
-
-/** Creates both ends of a link: each receives what the other sends, in order, a turn later. */
-function createLoopback<Value, Reasons extends ReasonTable>(
-  protocol: Protocol<Value, Reasons>,
-  peer: PeerId,
-  clock: Clock,
-): { readonly near: Link<Value, Reasons>; readonly far: Link<Value, Reasons> } {
-  const near = new LoopbackEnd<Value, Reasons>(protocol, peer, "outbound", clock);
-  const far = new LoopbackEnd<Value, Reasons>(protocol, peer, "inbound", clock);
-  near.other = far;
-  far.other = near;
-  return { near, far };
 }
 
 type Call<Value> = (listener: LinkListener<Value>) => void;
@@ -74,6 +69,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   readonly full = false;
   other: LoopbackEnd<Value, Reasons> | undefined;
   readonly #protocol: Protocol<Value, Reasons>;
+  readonly #log: Logger;
   #listener: LinkListener<Value> | undefined;
   #reason: CloseReason | undefined;
   #waiting: Call<Value>[] = [];
@@ -81,13 +77,13 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
 
   constructor(
     protocol: Protocol<Value, Reasons>,
-    peer: PeerId,
     direction: "inbound" | "outbound",
-    clock: Clock,
+    { local, clock, log }: LoopbackNode,
   ) {
+    this.#log = log;
     this.#protocol = protocol;
     this.version = versionOf(protocol.id);
-    this.peer = peer;
+    this.peer = local;
     this.direction = direction;
     this.#delivery = new OncePerTurn(clock, () => this.#deliverWaiting());
   }
@@ -135,7 +131,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
     if (this.closed) return;
     this.#reason = reason;
     this.#waiting = [];
-    this.#listener?.closed(reason);
+    this.#tell((listener) => listener.closed(reason));
   }
 
   #message(bytes: Uint8Array, listener: LinkListener<Value>): void {
@@ -164,10 +160,22 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   }
 
   #deliverWaiting(): void {
-    const listener = this.#listener;
-    if (listener === undefined) return;
     const calls = this.#waiting;
     this.#waiting = [];
-    for (const call of calls) if (!this.closed) call(listener);
+    for (const call of calls) if (!this.closed) this.#tell(call);
+  }
+
+  /** Calls the listener. As on a link to another node, an error of the listener ends only this link. */
+  #tell(call: Call<Value>): void {
+    if (this.#listener === undefined) return;
+    try {
+      call(this.#listener);
+    } catch (error) {
+      this.#log.error("the listener of a link threw an error: the link is closed", {
+        protocol: this.#protocol.id,
+        error,
+      });
+      this.close("internal");
+    }
   }
 }

@@ -57,6 +57,20 @@ describe("a link from a node to itself", () => {
     expect(link.peer).toBe(node.peer);
   });
 
+  it("is closed if its listener throws, as a link to another node is", async () => {
+    const { world, node, context } = await rig();
+    const broken = (): never => {
+      throw new Error("broken");
+    };
+    context.serve(Here, (link) => link.listen({ message: broken, closed: broken }));
+    const near = new Noted();
+    const link = await context.open(Here, node.peer);
+    link.listen(near);
+    link.send("one");
+    await world.run(1);
+    expect(near.events).toEqual(["internal by remote"]);
+  });
+
   it("is refused where the node does not serve the protocol", async () => {
     const { node, context } = await rig();
     const code = "UNSUPPORTED";

@@ -143,7 +143,7 @@ export class ConnectionManager {
       },
   ) {
     this.#transport = transport;
-    this.#loopbacks = new Loopbacks(environment.local, environment.clock);
+    this.#loopbacks = new Loopbacks(environment);
     this.#migrations = new LinkMigrations(environment.clock);
     this.#tickets = environment.ownTickets;
     const revocations = new Revocations(environment);
