@@ -602,6 +602,9 @@ async function startNode<const M extends ServiceFactories>(
   }
   const closing = new AbortController();
   const closed = Promise.withResolvers<void>();
+  // For a shutdown that nobody waits for, whose error would otherwise end the process.
+  const logFailure = (error: unknown): void =>
+    log.child("node").error("the node failed to close", { error });
   const close = async (options?: CloseOptions): Promise<void> => {
     const timeoutMs = closeTimeoutOf("close()", options);
     // The node waits for its handlers, so a handler cannot wait for the node.
@@ -613,8 +616,9 @@ async function startNode<const M extends ServiceFactories>(
       });
     }
     if (mustWait) await closed.promise;
+    else closed.promise.catch(logFailure);
   };
-  const aborting = onAbort(init.signal, () => void close());
+  const aborting = onAbort(init.signal, () => void close().catch(logFailure));
   cleanup.add(() => aborting[Symbol.dispose]());
   const handle: NodeHandle = {
     name: init.network,
