@@ -208,6 +208,8 @@ export const diagnosticsLimits = {
    * sees little.
    */
   eventsMax: 4_096,
+  /** The maximum length of a text among the facts of an event, in characters. Longer texts are cut. */
+  factLengthMax: 512,
   /** The maximum number of problems in a node's status. The oldest problems are dropped. */
   problemsMax: 64,
   /** Events in one message. */

@@ -301,6 +301,23 @@ describe("an inspection", () => {
     expect(last?.value).toMatchObject({ facts: { n: diagnosticsLimits.eventsMax + extra - 1 } });
   });
 
+  it("cuts a long text in an event, and goes on with the next event", async () => {
+    const { world, two, inspection } = await inspected();
+    const { diagnostics: own } = two.tally.context;
+    own.emit("long", { reason: "x".repeat(2_000) });
+    own.emit("short");
+    const events = inspection.events({ after: 1 })[Symbol.asyncIterator]();
+    const facts = { reason: "x".repeat(512) };
+    expect((await world.settle(events.next())).value).toMatchObject({ name: "long", facts });
+    expect((await world.settle(events.next())).value).toMatchObject({ name: "short" });
+  });
+
+  it("tells no events to a reader whose signal has already aborted", async () => {
+    const { inspection } = await inspected();
+    const events = inspection.events({ signal: AbortSignal.abort() })[Symbol.asyncIterator]();
+    expect((await events.next()).done).toBe(true);
+  });
+
   it("acts for an operator until its ticket expires", async () => {
     const nodes = new Nodes();
     const { world } = nodes;

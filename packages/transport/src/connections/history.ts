@@ -78,12 +78,7 @@ export class ConnectionHistory {
         const { code = "", detail = code, reason = "" } = outcome;
         this.#meter.counter(transportMetrics.dialsFailed, detail).add();
         if (this.#names.isTool(target)) return;
-        this.#diagnostics.emit("dial.failed", {
-          target: target.slice(0, 512),
-          code,
-          detail,
-          reason,
-        });
+        this.#diagnostics.emit("dial.failed", { target, code, detail, reason });
       },
     );
   }

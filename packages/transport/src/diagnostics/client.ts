@@ -231,13 +231,17 @@ export class DiagnosticsClient implements AsyncDisposable {
   ): AsyncIterable<DiagnosticEvent | MissedEvents> {
     checkOptions("events()", options, { after: true, signal: true });
     const { after = 0, signal } = options;
+    // The stream needs the id first, because it ends at once if the signal has already aborted.
+    const id = this.#nextId++;
     const stream = new EventStream<DiagnosticEvent | MissedEvents>({
       backlogMax: diagnosticsLimits.eventsMax,
       lagged: (count) => ({ kind: "missed", count }),
       onEnd: () => this.#stop(id),
       signal,
     });
-    const id = this.#listen({
+    if (this.closed) stream.end();
+    if (stream.ended) return stream;
+    this.#pending.set(id, {
       message(message) {
         if (message.kind !== "happened") return stream.end();
         if (message.missed > 0) stream.push({ kind: "missed", count: message.missed });
@@ -245,8 +249,7 @@ export class DiagnosticsClient implements AsyncDisposable {
       },
       ended: () => stream.end(),
     });
-    if (this.closed) stream.end();
-    else this.#send({ kind: "events", id, after });
+    this.#send({ kind: "events", id, after });
     return stream;
   }
 

@@ -77,7 +77,10 @@ export interface Diagnostics {
     act: (input: Input) => Output | Promise<Output>,
     isRestricted?: (input: Input) => boolean,
   ): Disposable;
-  /** Emits an event. Use events for rare things, because only the newest 4,096 are kept. */
+  /**
+   * Emits an event. Use events for rare things, because only the newest 4,096 are kept. Texts among
+   * the facts are cut to 512 characters.
+   */
   emit(name: string, facts?: DiagnosticEvent["facts"]): void;
   /**
    * Shows a problem in `node.status` until you dispose of the result. Add a problem once per cause

@@ -113,7 +113,7 @@ export class DiagnosticsRegistry implements Diagnostics {
   }
 
   emit(name: string, facts: DiagnosticEvent["facts"] = {}): void {
-    this.events.add({ at: this.#clock.now(), name, facts });
+    this.events.add({ at: this.#clock.now(), name, facts: shortened(facts) });
     for (const listener of this.#listeners) listener();
   }
 
@@ -399,6 +399,15 @@ function add<Item>(items: Map<string, Item>, name: string, item: Item): Disposab
       if (items.get(name) === item) items.delete(name);
     },
   };
+}
+
+/** Cuts long texts, because a client would refuse the event, and with it all later events. */
+function shortened(facts: DiagnosticEvent["facts"]): DiagnosticEvent["facts"] {
+  const cut = { ...facts };
+  for (const [name, fact] of Object.entries(facts)) {
+    if (typeof fact === "string") cut[name] = fact.slice(0, diagnosticsLimits.factLengthMax);
+  }
+  return cut;
 }
 
 function listed({ name, version }: { name: string; version: number }) {

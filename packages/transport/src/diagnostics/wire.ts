@@ -26,11 +26,12 @@ const delta: v.GenericSchema<unknown, Delta> = v.union([
     ),
   }),
 ]);
+const factText = v.pipe(v.string(), v.maxLength(diagnosticsLimits.factLengthMax));
 const event = v.object({
   sequence: count,
   at: v.number(),
   name,
-  facts: v.record(name, v.union([text, v.number(), v.boolean()])),
+  facts: v.record(name, v.union([factText, v.number(), v.boolean()])),
 });
 
 /** The reasons for which requests fail. */
