@@ -422,7 +422,7 @@ export class CatalogStore implements ReplicatedCatalog {
   /** Removes expired peers, and a duplicate of this node that is gone. */
   sweep(): void {
     const silentMs = this.#context.clock.monotonic() - this.#duplicateAtMs;
-    if (silentMs > duplicateForgottenMs) this.duplicate.set(undefined);
+    if (silentMs > duplicateForgottenMs) this.#forgetDuplicate();
     const { events, forgotten } = this.#state.sweep(this.#moment());
     for (const peer of forgotten) {
       if (!this.catalog.peers.has(peer)) this.#context.setAddresses(peer, []);
@@ -482,24 +482,32 @@ export class CatalogStore implements ReplicatedCatalog {
       const message = "replacing an entry of this node that it did not sign in this run";
       log.info(message, { version: entry.version });
       this.#duplicateOffers.add(entry);
-      if (this.#own.hasDuplicate) this.#setDuplicate(gone ? undefined : entry.addresses);
+      if (this.#own.hasDuplicate) {
+        if (gone) this.#forgetDuplicate();
+        else this.#setDuplicate(entry.addresses);
+      }
       this.#setOwnEntry();
       this.#listener.superseded();
     }
     return this.#refused(idOf(entry), "own", "stale");
   }
 
-  #setDuplicate(otherAddresses: readonly string[] | undefined): void {
+  #forgetDuplicate(): void {
+    this.#duplicateProblem?.[Symbol.dispose]();
+    this.#duplicateProblem = undefined;
+    this.duplicate.set(undefined);
+  }
+
+  #setDuplicate(otherAddresses: readonly string[]): void {
     const { clock, log } = this.#context;
     const known = this.duplicate.value;
     this.#duplicateAtMs = clock.monotonic();
     const otherOffers = this.#duplicateOffers.all;
-    if (otherAddresses?.join() === known?.otherAddresses.join()) {
-      if (known && known.otherOffers !== otherOffers) this.duplicate.set({ ...known, otherOffers });
+    if (known !== undefined && otherAddresses.join() === known.otherAddresses.join()) {
+      if (known.otherOffers !== otherOffers) this.duplicate.set({ ...known, otherOffers });
       return;
     }
     this.#duplicateProblem?.[Symbol.dispose]();
-    if (otherAddresses === undefined) return this.duplicate.set(undefined);
     const { addresses } = this.#own.entry;
     this.duplicate.set({ addresses, otherAddresses, otherOffers });
     const message =

@@ -450,6 +450,21 @@ test("two nodes that run with one key both know the addresses of the other, unti
   await cluster.close();
 });
 
+test("the status of a node stops showing a duplicate that has vanished without a word", async () => {
+  const { cluster, nodes, world } = await running(29, 3);
+  const [, first] = nodes as [ClusterNode, ClusterNode];
+  const problems = () => first.network.status.value.problems.map(({ name }) => name);
+  const second = await cluster.start("n1\0"); // the same key, another address
+  await world.run(10_000);
+  expect(problems()).toContain("node.duplicate");
+  second.clock.pause();
+  await world.run(80_000);
+  expect(first.discovery.duplicate.value).toBeUndefined();
+  expect(problems()).not.toContain("node.duplicate");
+  second.clock.resume();
+  await cluster.close();
+});
+
 test("a node that is killed and started again has no duplicate, also if its clock was set back", async () => {
   const { cluster, nodes, world } = await running(30, 4);
   for (const skewMs of [0, -5_000, -9_000, 0]) {
