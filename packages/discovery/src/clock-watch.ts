@@ -13,8 +13,8 @@ export class ClockWatch {
   readonly #driftMs: number;
   readonly #steps: ClockSteps;
   /**
-   * The number of checks in which the clock of each peer differed. This node's own id counts the
-   * checks in which most clocks differed.
+   * The number of consecutive checks in which the clock of each peer differed. This node's own id
+   * counts the checks in which most clocks differed.
    */
   readonly #checks = new Map<PeerId, number>();
   readonly #problems = new Map<PeerId, Disposable>();
@@ -67,14 +67,15 @@ export class ClockWatch {
   warn(): void {
     const { log, peer: own } = this.#context;
     const { aheadMs = 0, compared, differing } = this.status;
-    if (compared > 0 && differing.size === 0) this.#checks.clear();
     const isOwn = compared > 1 && differing.size * 2 > compared;
-    for (const [peer, problem] of this.#problems) {
-      if (isOwn ? peer === own : differing.has(peer)) continue;
-      problem[Symbol.dispose]();
+    const wrong = isOwn ? new Map([[own, -aheadMs]]) : differing;
+    for (const peer of this.#checks.keys()) {
+      if (wrong.has(peer)) continue;
+      this.#checks.delete(peer);
+      this.#problems.get(peer)?.[Symbol.dispose]();
       this.#problems.delete(peer);
     }
-    for (const [peer, ms] of isOwn ? [[own, -aheadMs] as const] : differing) {
+    for (const [peer, ms] of wrong) {
       // A tool reports its wrong clock to its own user.
       if (!isOwn && this.#context.names.isTool(peer)) continue;
       const checks = (this.#checks.get(peer) ?? 0) + 1;

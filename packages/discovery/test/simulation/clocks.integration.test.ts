@@ -111,6 +111,20 @@ test("a node with a wrong clock and those that refuse it warn of that once", asy
   await cluster.close();
 });
 
+test("a clock that still differs after a lost connection is shown as a problem again", async () => {
+  const cluster = new Cluster({ seed: 47 });
+  const seed = await cluster.start("seed");
+  const wrong = await cluster.start("wrong", { skewMs: -hourMs });
+  const isShown = (): boolean =>
+    wrong.network.status.value.problems.some(({ name }) => name === "clock.differs");
+  await cluster.world.runUntil(isShown, { withinMs: 10_000 });
+  cluster.memory.stall(seed.peer, wrong.peer);
+  await cluster.world.runUntil(() => !isShown(), { withinMs: 20_000 });
+  cluster.memory.heal();
+  await cluster.world.runUntil(isShown, { withinMs: 30_000 });
+  await cluster.close();
+});
+
 test("clocks that are corrected at different moments cause no warning", async () => {
   const cluster = new Cluster({ seed: 46 });
   const { log, lines } = warnings();
