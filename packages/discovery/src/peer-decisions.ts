@@ -97,8 +97,15 @@ export function allRules(...given: readonly (PeerRule | undefined)[]): PeerRule 
   const rules = given.filter((rule) => rule !== undefined);
   if (rules.length < 2) return rules[0];
   const rule: PeerRule = (peer, now) => {
-    // What one rule stores with `enterWith()` must not reach the next.
-    const answers = rules.map((each) => detached(() => each(peer, now)));
+    const answers: unknown[] = [];
+    try {
+      // What one rule stores with `enterWith()` must not reach the next.
+      for (const each of rules) answers.push(detached(() => each(peer, now)));
+    } catch (error) {
+      // Nobody waits for the earlier rules any more, and a rejection would end the process.
+      void Promise.allSettled(answers);
+      throw error;
+    }
     return answers.some(isPromise) ? Promise.all(answers).then(earliest) : earliest(answers);
   };
   const warnings = rules.flatMap(({ warning }) => warning ?? []);

@@ -1,0 +1,22 @@
+import { expect, it } from "vitest";
+import { testEntry, testPeer } from "../test/entries.ts";
+import { allRules } from "./peer-decisions.ts";
+
+it("a rule that throws leaves no rejection of an earlier rule unhandled", async () => {
+  let isHandled = false;
+  const pending: PromiseLike<boolean> = {
+    // biome-ignore lint/suspicious/noThenProperty: it notes whether anybody handles its rejection
+    then(resolved, rejected) {
+      isHandled = rejected !== undefined;
+      return Promise.resolve(true).then(resolved, rejected);
+    },
+  };
+  const broken = (): never => {
+    throw new Error("broken");
+  };
+  const rule = allRules(() => pending, broken);
+  const peer = { ...testEntry({ peer: testPeer(0) }), rttMs: 0 };
+  expect(() => rule?.(peer, 0)).toThrow("broken");
+  await Promise.resolve();
+  expect(isHandled).toBe(true);
+});
