@@ -119,10 +119,7 @@ export const openLinksMax = 32;
  */
 export const dialsAtOnce = 2;
 
-/**
- * How long a caller keeps a link without calls open, in milliseconds. The transport uses the same
- * time for connections.
- */
+/** How long a caller keeps a link without calls open, in milliseconds. */
 export const idleLinkMs = 60_000;
 
 /** The delays between attempts to open a link to a handler. */

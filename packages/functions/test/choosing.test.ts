@@ -279,3 +279,18 @@ describe("a function whose definition says who may serve and call", () => {
       await expect(cluster.within(5_000, refused)).rejects.toThrow("not-allowed: 1");
     }));
 });
+
+it("a link stays open while it has calls, however short they are", () =>
+  inCluster(
+    async (cluster) => {
+      const { caller } = await start(cluster, 1, Where);
+      await caller.functions.call(Where, "");
+      for (let count = 0; count < 30; count++) {
+        await cluster.sleep(7_000);
+        const startedMs = caller.clock.monotonic();
+        await caller.functions.call(Where, "");
+        expect(caller.clock.monotonic() - startedMs).toBeCloseTo(10); // one round trip
+      }
+    },
+    { latencyMs: [5, 5] },
+  ));

@@ -1,6 +1,6 @@
 import { LinkSupervisor } from "@mosaik/discovery";
 import { invariant, type PeerId } from "@mosaik/primitives";
-import { type FunctionsEnvironment, idleLinkMs, linkBackoff } from "../config.ts";
+import { type FunctionsEnvironment, linkBackoff } from "../config.ts";
 import { type FunctionLink, type FunctionMessage, FunctionProtocol } from "../wire.ts";
 import { OpenLink } from "./open-link.ts";
 
@@ -15,7 +15,6 @@ export class HandlerLink {
   readonly #supervisor: LinkSupervisor<FunctionMessage>;
   #link: OpenLink | undefined;
   #dialledAt = 0;
-  #usedAt = 0;
 
   /** `onChange` is called when the link has opened or ended, or may be opened again. */
   constructor(environment: FunctionsEnvironment, peer: PeerId, onChange: () => void) {
@@ -90,16 +89,9 @@ export class HandlerLink {
     this.#supervisor.retryNow();
   }
 
-  /** Closes the link if it had no call for a minute. Called once a minute. */
+  /** See {@link OpenLink.closeIfIdle}. */
   closeIfIdle(now: number): void {
-    const link = this.#link;
-    if (link === undefined) return;
-    if (link.pending > 0) {
-      this.#usedAt = now;
-      // A streaming call can keep a link open for days, without any new call that would ask for the
-      // clock.
-      link.refreshClock(now);
-    } else if (now - this.#usedAt >= idleLinkMs) link.close("idle");
+    this.#link?.closeIfIdle(now);
   }
 
   /** Ends the link and its calls permanently. */
@@ -122,7 +114,6 @@ export class HandlerLink {
       },
     });
     this.#link = link;
-    this.#usedAt = this.#environment.context.clock.monotonic();
     link.greet();
   }
 

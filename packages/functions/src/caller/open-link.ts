@@ -5,6 +5,7 @@ import {
   clockReadIntervalMs,
   type FunctionsEnvironment,
   functionsPerLinkMax,
+  idleLinkMs,
   silenceMaxMs,
 } from "../config.ts";
 import type { FunctionId, FunctionIdentity } from "../define-function.ts";
@@ -72,6 +73,8 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   #state: "greeting" | "ready" | "leaving" = "greeting";
   /** When the handler's clock was last requested. Opening the link counts as the first request. */
   #askedAt: number;
+  /** The last time at which the link was known to have a call. */
+  #usedAt: number;
   #lastCall = 0;
 
   /** @param requestedAt - The monotonic time at which this node began to open the link. */
@@ -84,6 +87,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     this.#environment = environment;
     this.#link = link;
     this.#askedAt = requestedAt;
+    this.#usedAt = environment.context.clock.monotonic();
     this.#owner = owner;
     this.#writer = new FrameWriter(link, environment.context.clock);
   }
@@ -127,13 +131,9 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     const deadline = this.#handlerClock.translate(call.deadline, now);
     const frame = { kind: "call", call: number, slot, timeoutMs, deadline, trace, value } as const;
     this.#calls.set(number, { call, frame: this.#writer.push(frame, this.#calls.size) });
-    this.refreshClock(now);
+    this.#usedAt = now;
+    this.#refreshClock(now);
     return number;
-  }
-
-  /** Asks for the handler's clock unless the last reading is recent. */
-  refreshClock(now: number): void {
-    if (now - this.#askedAt >= clockReadIntervalMs) this.#askForClock(now);
   }
 
   /** Passes what arrives about a call to another receiver from now on. */
@@ -160,9 +160,14 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     return isUnsent;
   }
 
-  /** Ends the link and its calls. */
-  close(reason: "idle" | "going-away"): void {
-    this.#link.close(reason);
+  /** Closes the link if it had no call for a minute. Called once a minute. */
+  closeIfIdle(now: number): void {
+    if (this.#calls.size > 0) {
+      this.#usedAt = now;
+      // A streaming call can keep a link open for days, without any new call that would ask for the
+      // clock.
+      this.#refreshClock(now);
+    } else if (now - this.#usedAt >= idleLinkMs) this.#link.close("idle");
   }
 
   message(message: FunctionMessage): void {
@@ -215,6 +220,11 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     if (isDelayed && askedAt === undefined) return this.#askForClock(now);
     this.#state = "ready";
     this.#owner.changed();
+  }
+
+  /** Asks for the handler's clock unless the last reading is recent. */
+  #refreshClock(now: number): void {
+    if (now - this.#askedAt >= clockReadIntervalMs) this.#askForClock(now);
   }
 
   #askForClock(now: number): void {
