@@ -294,3 +294,15 @@ it("a link stays open while it has calls, however short they are", () =>
     },
     { latencyMs: [5, 5] },
   ));
+
+it("a call whose `peers` throws at the deadline fails with that error", () =>
+  inCluster(async (cluster) => {
+    const { caller } = await start(cluster, 1, Where);
+    const brokenAtMs = caller.clock.monotonic() + 90;
+    const peers = (): boolean => {
+      if (caller.clock.monotonic() > brokenAtMs) throw new Error("broken");
+      return false;
+    };
+    const call = caller.functions.call(Where, "", { peers, timeoutMs: 100 });
+    await expect(cluster.within(200, call)).rejects.toThrow("broken");
+  }));

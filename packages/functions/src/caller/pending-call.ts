@@ -464,11 +464,16 @@ export class PendingCall implements OutgoingCall {
     return new MosaikError(refusal.code, message, { detail: refusal.detail });
   }
 
-  /** Creates the error for a call that no handler has taken. */
-  #unavailable(isLate: boolean): MosaikError {
+  /** Returns the error for a call that no handler has taken. */
+  #unavailable(isLate: boolean): unknown {
     const { definition, timeoutMs } = this.request;
     if (this.#lost !== undefined) return this.#lostError();
-    const refusals = this.#refusals();
+    let refusals: ReadonlyMap<PeerId, HandlerRefusal>;
+    try {
+      refusals = this.#refusals();
+    } catch (error) {
+      return error; // of the `peers` rule, which is asked again for the reasons
+    }
     const within = isLate ? ` within ${timeoutMs} ms` : "";
     const { whyAlone } = this.#context.discovery;
     const alone = whyAlone === undefined ? "" : `. This node is alone, because ${whyAlone}`;
