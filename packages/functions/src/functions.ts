@@ -243,7 +243,8 @@ export class Functions implements Service {
    * not make the promise reject.
    * @throws `INVALID_VALUE` or `TOO_LARGE` for a bad input, `TypeError` for a streamed input, and
    * `CLOSED` if the node is closed. `UNAVAILABLE` if this node has to ask other peers for the
-   * handlers, as it does with a partial catalog, and they do not answer in time.
+   * handlers, as it does with a partial catalog, and they do not answer in time, or if `peers`
+   * does not decide in time.
    * @example
    * ```ts
    * for (const result of await node.functions.callAll(Evict, "user:ann")) {

@@ -306,3 +306,15 @@ it("a call whose `peers` throws at the deadline fails with that error", () =>
     const call = caller.functions.call(Where, "", { peers, timeoutMs: 100 });
     await expect(cluster.within(200, call)).rejects.toThrow("broken");
   }));
+
+it("a call to all handlers keeps to its deadline and its signal while `peers` decides", () =>
+  inCluster(async (cluster) => {
+    const { caller } = await start(cluster, 1, Where);
+    const peers = () => cluster.sleep(5_000).then(() => true);
+    const late = caller.functions.callAll(Where, "", { peers, timeoutMs: 100 });
+    await expect(cluster.within(200, late)).rejects.toMatchObject({ code: "UNAVAILABLE" });
+    const stop = new AbortController();
+    const aborted = caller.functions.callAll(Where, "", { peers, signal: stop.signal });
+    stop.abort(new Error("enough"));
+    await expect(cluster.within(100, aborted)).rejects.toThrow("enough");
+  }));

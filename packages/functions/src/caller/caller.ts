@@ -1,5 +1,6 @@
 import { allRules, checkRule, type PeerPreference, type PeerRule } from "@mosaik/discovery";
 import {
+  abortable,
   checkDefinition,
   checkOptions,
   condition,
@@ -159,15 +160,22 @@ export class Caller implements CallerContext {
       );
     }
     if (this.#environment.discovery.isAsking(handlerOffer, definition.id)) {
-      request = await this.#awaitHandlers(request);
+      const late = `peers did not say in time which nodes serve "${definition.name}"`;
+      request = await this.#prepare(request, late, (signal) =>
+        this.#awaitHandlers(definition, signal),
+      );
     }
     const { handlers } = this.#calledOf(definition);
     let unwanted = handlers.refusals(request);
     const deciding = handlers.pending(request);
     if (deciding.length > 0) {
-      await Promise.all(deciding);
+      const late = `\`peers\` did not decide in time about the nodes that serve "${definition.name}"`;
+      request = await this.#prepare(request, late, (signal) =>
+        abortable(Promise.all(deciding), signal),
+      );
       unwanted = handlers.refusals(request);
     }
+    request.signal?.throwIfAborted();
     const wanted = handlers.all.filter(({ peer }) => unwanted.get(peer) !== "not-wanted");
     const results = wanted.map(async ({ peer }): Promise<PeerResult<unknown>> => {
       try {
@@ -180,28 +188,33 @@ export class Caller implements CallerContext {
   }
 
   /**
-   * Waits until peers have said which nodes serve a function. Returns the request with its
-   * remaining timeout.
+   * Waits for something that `callAll` needs before it can call any node, and returns the request
+   * with its remaining timeout. `late` explains the error if the deadline comes first.
    */
-  async #awaitHandlers(request: CallRequest): Promise<CallRequest> {
-    const { definition, timeoutMs } = request;
-    const { discovery, context } = this.#environment;
-    const startedMs = context.clock.monotonic();
-    const message = `peers did not say in time which nodes serve "${definition.name}": no node was called`;
-    using deadline = new Deadline(context.clock, Math.min(timeoutMs, timeoutMsMax), {
-      signal: request.signal,
-      reason: () => new MosaikError("UNAVAILABLE", message),
+  async #prepare(
+    request: CallRequest,
+    late: string,
+    wait: (signal: AbortSignal) => Promise<unknown>,
+  ): Promise<CallRequest> {
+    const { timeoutMs, signal } = request;
+    const startedMs = this.monotonic();
+    using deadline = new Deadline(this.#environment.context.clock, timeoutMs, {
+      signal,
+      reason: () => new MosaikError("UNAVAILABLE", `${late}: no node was called`),
     });
-    const { signal } = deadline;
-    const isAnswered = (): boolean => !discovery.isAsking(handlerOffer, definition.id);
+    await wait(deadline.signal);
+    return { ...request, timeoutMs: Math.max(1, timeoutMs - (this.monotonic() - startedMs)) };
+  }
+
+  /** Waits until peers have said which nodes serve a function. */
+  async #awaitHandlers({ id }: AnyFunction, signal: AbortSignal): Promise<void> {
+    const { discovery } = this.#environment;
     try {
-      await condition(discovery.catalog, isAnswered, { signal });
+      await condition(discovery.catalog, () => !discovery.isAsking(handlerOffer, id), { signal });
     } catch (error) {
       if (signal.aborted) throw error;
       throw new MosaikError("CLOSED", "the functions service is closed");
     }
-    const leftMs = timeoutMs - (context.clock.monotonic() - startedMs);
-    return { ...request, timeoutMs: Math.max(1, leftMs) };
   }
 
   /** The functions that this node has called, by id, for diagnostics. */
