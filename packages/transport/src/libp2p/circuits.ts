@@ -51,7 +51,7 @@ export class Circuits {
   readonly #asked = new WeakSet<LibConnection>();
   readonly #upgradable = new WeakSet<LibConnection>();
   /** The reservations by relay. A listener without addresses currently has no reservation. */
-  readonly #places = new Map<string, Listener>();
+  readonly #reservations = new Map<string, Listener>();
 
   constructor(init: CircuitsInit) {
     const { components } = init.node;
@@ -67,7 +67,7 @@ export class Circuits {
   get addresses(): readonly string[] {
     const { peerId } = this.#init.node.libp2p;
     const ways = this.#webrtc === undefined ? [""] : ["/webrtc", ""];
-    return [...this.#places.values()].flatMap((listener) => {
+    return [...this.#reservations.values()].flatMap((listener) => {
       const relayed = best(listener.getAddrs().map(String));
       return ways.flatMap((way) => relayed.map((address) => `${address}${way}/p2p/${peerId}`));
     });
@@ -82,8 +82,8 @@ export class Circuits {
   }
 
   /** True if this node has a reservation at the relay at the other end of a connection. */
-  hasPlace(connection: LibConnection): boolean {
-    const listener = this.#places.get(connection.remotePeer.toString());
+  hasReservation(connection: LibConnection): boolean {
+    const listener = this.#reservations.get(connection.remotePeer.toString());
     return listener !== undefined && listener.getAddrs().length > 0;
   }
 
@@ -94,15 +94,17 @@ export class Circuits {
 
   /** Requests a reservation from the peer at the other end, if more are needed and it is a relay. */
   async ask(connection: LibConnection): Promise<void> {
-    const had = [...this.#places.values()].filter((place) => place.getAddrs().length > 0);
-    if (had.length >= relaysMax || this.#asked.has(connection)) return;
+    const held = [...this.#reservations.values()].filter(
+      (listener) => listener.getAddrs().length > 0,
+    );
+    if (held.length >= relaysMax || this.#asked.has(connection)) return;
     this.#asked.add(connection);
     const relay = connection.remotePeer.toString();
-    const listener = this.#places.get(relay) ?? this.#listener();
+    const listener = this.#reservations.get(relay) ?? this.#listener();
     const address = withoutPeer(connection.remoteAddr.toString());
     try {
       await listener.listen(multiaddr(`${address}/p2p/${relay}/p2p-circuit`));
-      this.#places.set(relay, listener);
+      this.#reservations.set(relay, listener);
       this.#init.changed();
     } catch (error) {
       this.#init.log.debug("no reservation at a peer: it may not be a relay", { relay, error });

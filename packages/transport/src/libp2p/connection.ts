@@ -23,7 +23,7 @@ export interface Libp2pConnectionInit {
   readonly channelsMax: number;
   readonly isFromHere: boolean;
   /** True if this node has a reservation at the relay at the other end. */
-  readonly hasPlace: () => boolean;
+  readonly hasReservation: () => boolean;
   /** True for a relayed connection that WebRTC may replace later. */
   readonly isUpgradable: () => boolean;
   /** Called once, when the peer was admitted. */
@@ -69,9 +69,9 @@ export class Libp2pConnection implements Connection {
   }
 
   get inUse(): boolean {
-    const { hasPlace } = this.#init;
+    const { hasReservation } = this.#init;
     return (
-      hasPlace() || this.#connection.streams.some(({ protocol }) => protocol.startsWith(circuits))
+      hasReservation() || this.#connection.streams.some(({ protocol }) => protocol.startsWith(circuits))
     );
   }
 

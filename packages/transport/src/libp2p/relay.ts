@@ -65,7 +65,7 @@ export class Relay {
   }
 
   /** True for a peer that has a reservation here. */
-  hasPlaceFor(peer: LibPeerId): boolean {
+  hasReservationFor(peer: LibPeerId): boolean {
     return this.#server.reservations.has(peer);
   }
 

@@ -104,9 +104,9 @@ export class Relaying {
   }
 
   /** True if one end of a connection has a reservation at the other end. */
-  hasPlace(connection: LibConnection): boolean {
-    if (this.#relay?.hasPlaceFor(connection.remotePeer)) return true;
-    return this.#circuits?.hasPlace(connection) ?? false;
+  hasReservation(connection: LibConnection): boolean {
+    if (this.#relay?.hasReservationFor(connection.remotePeer)) return true;
+    return this.#circuits?.hasReservation(connection) ?? false;
   }
 
   /** True for relayed connections that WebRTC may replace later. */

@@ -103,7 +103,7 @@ class Libp2pTransport implements Transport {
       clock,
       candidates: () => this.#candidates(),
       isAdmitted: (peer) => this.isAdmitted(fromLibPeer(peer)),
-      changed: () => this.#placesChanged(),
+      changed: () => this.#reservationsChanged(),
       createRelay: platform.createRelay,
     });
     node.libp2p.addEventListener("connection:open", (event) => this.#connected(event.detail));
@@ -336,11 +336,11 @@ class Libp2pTransport implements Transport {
       log,
       channelsMax,
       isFromHere: isSameHost(connection.remoteAddr.toString(), this.#platform.hosts()),
-      hasPlace: () => this.#relaying.hasPlace(connection),
+      hasReservation: () => this.#relaying.hasReservation(connection),
       isUpgradable: () => this.#relaying.isUpgradable(connection),
       onAdmitted: () => {
         this.#limited.get(connection)?.();
-        this.#askForPlaces();
+        this.#askForReservations();
       },
     });
     this.#connections.set(connection, adopted);
@@ -354,7 +354,7 @@ class Libp2pTransport implements Transport {
     return connections.some((one) => one.peer === peer && one.isAdmitted && one.path !== "relay");
   }
 
-  #askForPlaces(): void {
+  #askForReservations(): void {
     this.#relaying.ask().catch((error) => this.#unexpected(error));
   }
 
@@ -366,10 +366,10 @@ class Libp2pTransport implements Transport {
     });
   }
 
-  #placesChanged(): void {
+  #reservationsChanged(): void {
     if (this.#closed.signal.aborted) return;
     this.#refreshAddresses();
-    this.#askForPlaces();
+    this.#askForReservations();
   }
 
   #throwIfFull(): void {
