@@ -1,4 +1,4 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 
 /**
  * An address whose dial has failed. The error of a dial lists all such addresses in
@@ -16,10 +16,21 @@ export interface FailedDial {
   readonly outcome: "refused" | "silent" | "self" | "other";
 }
 
+/** Creates the error of a dial whose addresses all failed. */
+export function unreachable(failures: readonly FailedDial[]): MosaikError {
+  const listed = failures
+    .map(({ address, reason }) => `${formatAddress(address)}: ${reason}`)
+    .join("; ");
+  return new MosaikError("UNAVAILABLE", `no address answered (${listed || "none given"})`, {
+    detail: "unreachable",
+    data: { attempts: failures },
+  });
+}
+
 /** Returns the addresses that a failed dial has tried, or an empty list for any other error. */
 export function failedDials(error: unknown): readonly FailedDial[] {
   if (!isMosaikError(error, "UNAVAILABLE", "unreachable")) return [];
-  return (error.data["attempts"] as readonly FailedDial[] | undefined) ?? []; // as every transport reports them
+  return (error.data["attempts"] as readonly FailedDial[] | undefined) ?? []; // see `unreachable`
 }
 
 /**

@@ -87,8 +87,8 @@ export interface ComposeNodeOptions<M = object> {
   readonly admit?: TicketRule;
   /**
    * The grants that peers have without a ticket, by peer id. The key `"*"` applies to every
-   * admitted peer, as in `{ "*": ["read:collection:prices"], [db]: ["keep:data"]
-   * }`. Use this option if `admit` reads no grants from tickets, and give all nodes the same value.
+   * admitted peer, as in `{ "*": ["read:collection:prices"], [db]: ["keep:data"] }`.
+   * Use this option if `admit` reads no grants from tickets, and give all nodes the same value.
    * Once a node has `admit` or `grants`, peers may do only what is granted. Default: none.
    */
   readonly grants?: ConfiguredGrants;
@@ -727,11 +727,10 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
   checkType("admit", "a rule", init.admit, ["undefined", "function"].includes(typeof init.admit));
   checkConfiguredGrants(init.grants);
   checkStrings("tickets", init.tickets);
-  const { countMax, bytesMax } = ticketLimits;
-  if ((init.tickets ?? []).filter(({ length }) => length <= bytesMax).length > countMax) {
-    throw new RangeError(
-      `tickets has ${init.tickets?.length} tickets: expected at most ${countMax}`,
-    );
+  const { tickets = [] } = init;
+  const { countMax } = ticketLimits;
+  if (tickets.length > countMax) {
+    throw new RangeError(`tickets has ${tickets.length} tickets: expected at most ${countMax}`);
   }
   if (typeof secret !== "string") checkStrings("secret", secret);
   if (!(joinWithinMs > 0))
@@ -789,12 +788,12 @@ export function buildOrder(
 }
 
 /** Adds the diagnostics section that describes the node itself. */
-export function addNodeSection(node: {
+function addNodeSection(node: {
   readonly diagnostics: Diagnostics;
   readonly clock: Clock;
   readonly peer: PeerId;
   readonly network: string;
-  readonly tags?: readonly string[];
+  readonly tags: readonly string[];
   readonly seeds: readonly string[];
   readonly addresses: Watch<readonly string[]>;
   readonly services: ServiceFactories;
@@ -807,7 +806,7 @@ export function addNodeSection(node: {
   node.diagnostics.addSection(NodeSection, () => ({
     network: node.network,
     peer: node.peer,
-    tags: [...(node.tags ?? [])],
+    tags: [...node.tags],
     seeds: [...node.seeds],
     addresses: [...node.addresses.value],
     services: [...node.order],

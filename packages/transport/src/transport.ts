@@ -54,7 +54,7 @@ export interface Transport {
    *
    * @throws `UNAVAILABLE` with the detail `unreachable` if nobody answers, or a peer other than
    * `target.peer` does. `data.attempts` lists the `address`, the `reason` and the `outcome`
-   * (`refused`, `silent` or `other`) of each attempt.
+   * (`refused`, `silent`, `self` or `other`) of each attempt.
    * @throws `INVALID_CONFIG` if no address has a known form.
    * @throws `CLOSED` if the transport is closed, or the reason of `signal` if it aborts.
    */

@@ -54,7 +54,7 @@ export function operatorUntil(ticket: string, peer: PeerId, trusted: Authorities
 
 function decodePart(part: string): unknown {
   try {
-    return JSON.parse(decodeUtf8(fromBase64Url(part) ?? new Uint8Array()) ?? "");
+    return JSON.parse(decodeUtf8(fromBase64Url(part) ?? new Uint8Array()));
   } catch {
     return undefined; // Tickets for other rules need not be JWTs.
   }

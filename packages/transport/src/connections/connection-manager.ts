@@ -188,9 +188,6 @@ export class ConnectionManager {
       admitted: () => this.#all(),
     });
     this.#unreachable = new UnreachablePeers(environment);
-    const { signal: closing } = environment;
-    const within = (signal: AbortSignal | undefined): AbortSignal =>
-      signal === undefined ? closing : AbortSignal.any([closing, signal]);
     this.context = {
       connections: this.#open,
       coordinates,
@@ -227,12 +224,12 @@ export class ConnectionManager {
       serve: (protocol, accept) => this.#serveProtocol(protocol, accept),
       open: async (protocol, peer, options) => {
         checkOptions("open()", options, waitOptions);
-        return await this.#openLink(protocol, peer, within(options?.signal));
+        return await this.#openLink(protocol, peer, this.#orClosing(options?.signal));
       },
       connect: async (address, options) => {
         checkOptions("connect()", options, waitOptions);
         try {
-          return await this.#connect(address, within(options?.signal));
+          return await this.#connect(address, this.#orClosing(options?.signal));
         } catch (error) {
           if (reachedSelf(error)) return environment.local;
           throw error;
@@ -277,9 +274,18 @@ export class ConnectionManager {
     this.#environment.log.warn(message, { count });
   }
 
-  /** Dials a target, without admission. @throws the errors of `Transport.dial`. */
-  dialOnly(target: DialTarget): Promise<Connection> {
-    return dialWithTimeout(this.#transport, target, this.#environment);
+  /**
+   * Dials a target with the timeout of the node, without admission.
+   *
+   * @throws the errors of `Transport.dial`.
+   */
+  async dialOnly(target: DialTarget): Promise<Connection> {
+    const { clock, options, signal } = this.#environment;
+    using deadline = new Deadline(clock, options.dialTimeoutMs, {
+      signal,
+      reason: () => new MosaikError("UNAVAILABLE", "no answer in time", { detail: "unreachable" }),
+    });
+    return await this.#transport.dial(target, { signal: deadline.signal });
   }
 
   /** Starts the transport. */
@@ -347,8 +353,7 @@ export class ConnectionManager {
    * @throws the error of `ServiceContext.connect` for the last address.
    */
   async connectToSeed(addresses: readonly string[], given?: AbortSignal): Promise<PeerId> {
-    const { signal: closing } = this.#environment;
-    const signal = given === undefined ? closing : AbortSignal.any([closing, given]);
+    const signal = this.#orClosing(given);
     let failure: unknown;
     for (const seed of addresses) {
       try {
@@ -362,6 +367,12 @@ export class ConnectionManager {
       }
     }
     throw failure;
+  }
+
+  /** Returns a signal that also aborts when the node closes. */
+  #orClosing(signal: AbortSignal | undefined): AbortSignal {
+    const { signal: closing } = this.#environment;
+    return signal === undefined ? closing : AbortSignal.any([closing, signal]);
   }
 
   async #connectToAny(addresses: readonly string[], signal: AbortSignal): Promise<PeerId> {
@@ -389,7 +400,7 @@ export class ConnectionManager {
   }
 
   /** Closes all connections, then the transport. */
-  async close(withinMs = Number.POSITIVE_INFINITY): Promise<void> {
+  async close(withinMs: number): Promise<void> {
     this.#closing = true;
     for (const managed of [...this.#retired]) managed.abort();
     const open = [...this.#connections.values()];
@@ -489,9 +500,7 @@ export class ConnectionManager {
     const accepted = await this.#awaitSimultaneousDial(target.peer);
     if (accepted !== undefined) return accepted;
     try {
-      const managed = this.#manage(
-        await dialWithTimeout(this.#transport, target, this.#environment),
-      );
+      const managed = this.#manage(await this.dialOnly(target));
       await managed.admitted;
       return managed;
     } catch (error) {
@@ -518,13 +527,11 @@ export class ConnectionManager {
     if (isDirect || addresses === undefined || this.#closing) return isDirect;
     const target = { peer, addresses, isUpgrade: true };
     try {
-      const connection = await dialWithTimeout(this.#transport, target, this.#environment).catch(
-        async (error) => {
-          const punched = this.#direct(peer) ? undefined : await this.punch(peer);
-          if (punched === undefined) throw error;
-          return punched;
-        },
-      );
+      const connection = await this.dialOnly(target).catch(async (error) => {
+        const punched = this.#direct(peer) ? undefined : await this.punch(peer);
+        if (punched === undefined) throw error;
+        return punched;
+      });
       if (connection.upgradable) {
         connection.abort();
         return false;
@@ -657,23 +664,6 @@ export class ConnectionManager {
       channel.abort();
     }
   }
-}
-
-/**
- * Dials with the timeout from the node's options.
- *
- * @throws the errors of `Transport.dial`.
- */
-async function dialWithTimeout(
-  transport: Transport,
-  target: DialTarget,
-  { clock, options, signal }: ConnectionEnvironment,
-): Promise<Connection> {
-  using deadline = new Deadline(clock, options.dialTimeoutMs, {
-    signal,
-    reason: () => new MosaikError("UNAVAILABLE", "no answer in time", { detail: "unreachable" }),
-  });
-  return await transport.dial(target, { signal: deadline.signal });
 }
 
 /**

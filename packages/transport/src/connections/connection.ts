@@ -62,8 +62,9 @@ export class ManagedConnection implements LinkOwner {
   readonly connection: Connection;
   /** True for a connection through a relay. */
   readonly isRelayed: boolean;
+  readonly #admission = Promise.withResolvers<void>();
   /** Resolves when the peer is admitted, rejects when it is refused or the connection ends before. */
-  readonly admitted: Promise<void>;
+  readonly admitted: Promise<void> = this.#admission.promise;
   readonly #environment: ConnectionEnvironment;
   readonly #roundTrip = new RoundTrip();
   readonly #peerClock: PeerClock;
@@ -102,8 +103,6 @@ export class ManagedConnection implements LinkOwner {
   #undecided: ControlMessage[] | undefined;
   /** Called with the answers to revocations, in their order. */
   readonly #confirmations: ((count: number) => void)[] = [];
-  #admit: () => void = () => {};
-  #refuse: (error: MosaikError) => void = () => {};
 
   constructor(connection: Connection, environment: ConnectionEnvironment) {
     this.connection = connection;
@@ -127,10 +126,6 @@ export class ManagedConnection implements LinkOwner {
         this.#shownTickets = environment.tickets();
         return this.#shownTickets;
       },
-    });
-    this.admitted = new Promise((resolve, reject) => {
-      this.#admit = resolve;
-      this.#refuse = reject;
     });
     this.admitted.catch(() => {}); // an inbound connection has no caller that handles it
     this.#deadline = clock.after(options.handshakeTimeoutMs, () => {
@@ -480,7 +475,7 @@ export class ManagedConnection implements LinkOwner {
     this.connection.admitted();
     this.showTickets(); // they may have changed during the handshake
     this.#environment.admitted(this);
-    this.#admit();
+    this.#admission.resolve();
     this.#tick(); // the first ping measures the peer's clock
     for (const channel of this.#waiting.splice(0)) this.#environment.serve(this, channel);
   }
@@ -592,7 +587,7 @@ export class ManagedConnection implements LinkOwner {
     this.#timer?.cancel();
     for (const channel of this.#waiting.splice(0)) channel.abort();
     for (const confirm of this.#confirmations.splice(0)) confirm(0);
-    this.#refuse(admissionError(reason));
+    this.#admission.reject(admissionError(reason));
     finish();
     this.#environment.ended(this, reason, wasAdmitted);
   }
@@ -619,7 +614,7 @@ export interface ConnectionEnvironment {
   readonly gate: NodeGate;
   readonly names: PeerNames;
   /** The peer passes revocations on. Returns how many of them are in force here. */
-  revoked(session: ManagedConnection, revocations: readonly Uint8Array[]): number;
+  revoked(managed: ManagedConnection, revocations: readonly Uint8Array[]): number;
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
@@ -627,18 +622,18 @@ export interface ConnectionEnvironment {
   readonly meter: Meter;
   readonly options: Required<ConnectionTuning>;
   readonly coordinates: CoordinateEstimator;
-  /** Aborts when the network closes. */
+  /** Aborts when the node closes. */
   readonly signal: AbortSignal;
   /** True if another peer can be admitted. An unused connection may be closed to make room. */
   makeRoom(): boolean;
   /** A monotonic time on the schedule of pings that a new connection joins. */
   pingSchedule(): number;
   /** The peer was admitted. */
-  admitted(session: ManagedConnection): void;
+  admitted(managed: ManagedConnection): void;
   /** The admitted connection to a peer that needs no relay, if any. */
   direct(peer: PeerId): ManagedConnection | undefined;
   /** The other end of an admitted connection has opened a channel. */
-  serve(session: ManagedConnection, channel: Channel): void;
+  serve(managed: ManagedConnection, channel: Channel): void;
   /** See {@link LinkOwner.awaitMigration}. */
   awaitMigration(
     peer: PeerId,
@@ -646,13 +641,13 @@ export interface ConnectionEnvironment {
     take: (channel?: Channel, home?: LinkOwner) => void,
   ): void;
   /** A ping was answered after `roundTripMs`. */
-  measured(session: ManagedConnection, roundTripMs: number): void;
+  measured(managed: ManagedConnection, roundTripMs: number): void;
   /** The peer of an admitted connection has become silent, or answers again. */
   changed(): void;
   /** An admitted connection counts as lost, but stays open for some of its links. `ended` follows. */
-  retired(session: ManagedConnection, reason: CloseReason): void;
+  retired(managed: ManagedConnection, reason: CloseReason): void;
   /** The connection has ended. */
-  ended(session: ManagedConnection, reason: CloseReason, wasAdmitted: boolean): void;
+  ended(managed: ManagedConnection, reason: CloseReason, wasAdmitted: boolean): void;
 }
 
 /**

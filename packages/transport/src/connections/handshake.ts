@@ -44,7 +44,7 @@ export class Handshake {
     const { role, network, nonce } = this.#init;
     switch (message.kind) {
       case "hello": {
-        if (role !== "acceptor" || this.#state !== "idle") return outOfOrder(message);
+        if (role !== "acceptor" || this.#state !== "idle") return outOfOrder;
         if (!this.#sameNetwork(message.network)) return { refuse: "different-network" };
         this.#remoteNonce = message.nonce;
         this.#state = "awaiting-proof";
@@ -52,7 +52,7 @@ export class Handshake {
         return { send: { kind: "challenge", network: encodeId(network), nonce } };
       }
       case "challenge": {
-        if (this.#state !== "awaiting-challenge") return outOfOrder(message);
+        if (this.#state !== "awaiting-challenge") return outOfOrder;
         if (!this.#sameNetwork(message.network)) return { refuse: "different-network" };
         this.#remoteNonce = message.nonce;
         this.#state = "awaiting-welcome";
@@ -60,7 +60,7 @@ export class Handshake {
         return { send: { kind: "proof", ...proof, ...(this.#init.isTool && { tool: true }) } };
       }
       case "proof": {
-        if (this.#state !== "awaiting-proof") return outOfOrder(message);
+        if (this.#state !== "awaiting-proof") return outOfOrder;
         if (!this.#isProven("dialler", message.proof)) return { refuse: "wrong-secret" };
         this.#state = "over";
         const welcome = { proof: this.#proof("acceptor"), ...this.#tickets() };
@@ -71,12 +71,12 @@ export class Handshake {
         };
       }
       case "welcome":
-        if (this.#state !== "awaiting-welcome") return outOfOrder(message);
+        if (this.#state !== "awaiting-welcome") return outOfOrder;
         if (!this.#isProven("acceptor", message.proof)) return { refuse: "wrong-secret" };
         this.#state = "over";
         return { admitted: message.tickets ?? [] };
       default:
-        return outOfOrder(message);
+        return outOfOrder;
     }
   }
 
@@ -143,6 +143,4 @@ export interface HandshakeStep {
   readonly refuse?: "different-network" | "wrong-secret" | "protocol-violation";
 }
 
-function outOfOrder(_message: ControlMessage): HandshakeStep {
-  return { refuse: "protocol-violation" };
-}
+const outOfOrder: HandshakeStep = { refuse: "protocol-violation" };

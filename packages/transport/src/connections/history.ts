@@ -14,7 +14,7 @@ import {
   DialsSection,
   RefusalsSection,
 } from "../diagnostics/sections.ts";
-import { reachedSelf } from "../failed-dials.ts";
+import { failedDials, reachedSelf } from "../failed-dials.ts";
 import { transportMetrics } from "../metrics.ts";
 import type { PeerNames } from "../peer-names.ts";
 import type { CloseReason } from "../protocol.ts";
@@ -146,9 +146,8 @@ function described(
 function failed(error: unknown): Omit<DialAttempt, "at" | "tookMs"> {
   const reason = (error instanceof Error ? error.message : String(error)).slice(0, 512);
   if (!isMosaikError(error)) return { ok: false, reason };
-  const { attempts = [] } = error.data as { attempts?: { address: string; reason: string }[] };
   const { code, detail } = error;
-  const tried = attempts.map((one) => ({
+  const tried = failedDials(error).map((one) => ({
     address: one.address.slice(0, 512),
     reason: one.reason.slice(0, 512),
   }));

@@ -1,3 +1,5 @@
+import { equalBytes } from "@mosaik/primitives";
+
 /** Plain data, the content of sections. A property that is `undefined` counts as absent. */
 export type Plain =
   | string
@@ -78,10 +80,7 @@ function partsOf(record: PlainRecord): [string, Plain][] {
 }
 
 function isEqual(a: Plain, b: Plain): boolean {
-  if (a instanceof Uint8Array || b instanceof Uint8Array) {
-    if (!(a instanceof Uint8Array) || !(b instanceof Uint8Array)) return false;
-    return a.byteLength === b.byteLength && a.every((byte, at) => byte === b[at]);
-  }
+  if (a instanceof Uint8Array && b instanceof Uint8Array) return equalBytes(a, b);
   if (!Array.isArray(a) || !Array.isArray(b) || a.length !== b.length) return false;
   return a.every((item, at) => difference(item, b[at]) === undefined);
 }

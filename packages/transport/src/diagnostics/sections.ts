@@ -122,8 +122,9 @@ export const ReachabilitySection = defineSection("reachability", {
     state: v.picklist(["unknown", "direct", "hidden"]),
     /** True if the node has a reservation at a relay, through which all peers can reach it. */
     viaRelays: v.boolean(),
-    /** How many peers reached the node, and how many could not. */
+    /** How many peers reached the node. */
     reachedBy: count,
+    /** The peers that could not reach it. */
     failedBy: v.array(text),
   }),
 });

@@ -71,7 +71,8 @@ export class Libp2pConnection implements Connection {
   get inUse(): boolean {
     const { hasReservation } = this.#init;
     return (
-      hasReservation() || this.#connection.streams.some(({ protocol }) => protocol.startsWith(circuits))
+      hasReservation() ||
+      this.#connection.streams.some(({ protocol }) => protocol.startsWith(circuits))
     );
   }
 
@@ -194,7 +195,7 @@ function isDirect(stream: Stream): stream is Stream & DirectStream {
 }
 
 /** Options of a {@link Libp2pChannel}. */
-export interface Libp2pChannelInit {
+interface Libp2pChannelInit {
   readonly stream: Stream;
   readonly clock: Clock;
   readonly log: Logger;
@@ -206,7 +207,7 @@ export interface Libp2pChannelInit {
  * A channel over a libp2p stream, which is paused until the channel has a listener. Bytes for which it
  * has no room wait here, as libp2p's own queue slows down as it grows.
  */
-export class Libp2pChannel implements Channel {
+class Libp2pChannel implements Channel {
   readonly protocol: string;
   readonly #init: Libp2pChannelInit;
   readonly #stream: Stream;

@@ -1,5 +1,5 @@
 import { type Clock, Deadline, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
-import { type FailedDial, formatAddress } from "../failed-dials.ts";
+import { type FailedDial, formatAddress, unreachable } from "../failed-dials.ts";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
 import { dialAddressesMax, dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
@@ -145,17 +145,6 @@ const dialReasons: readonly (readonly [RegExp, string])[] = [
   ],
   [/UnsupportedProtocol|Protocol selection failed/, "not a mosaik node"],
 ];
-
-/** Creates the error of a dial whose addresses all failed. */
-export function unreachable(failures: readonly FailedDial[]): MosaikError {
-  const listed = failures
-    .map(({ address, reason }) => `${formatAddress(address)}: ${reason}`)
-    .join("; ");
-  return new MosaikError("UNAVAILABLE", `no address answered (${listed || "none given"})`, {
-    detail: "unreachable",
-    data: { attempts: failures },
-  });
-}
 
 /** Creates the error of a protocol that must not run through a relay with limits. */
 function limitedFailure(protocol: string, cause: unknown): MosaikError {

@@ -203,7 +203,7 @@ class Libp2pTransport implements Transport {
     const limits = {
       maxInboundStreams: channelsMax,
       maxOutboundStreams: channelsMax,
-      runOnLimitedConnection: runOnLimitedConnection,
+      runOnLimitedConnection,
     };
     const { libp2p } = this.#node;
     const opened = (stream: Stream, connection: LibConnection) => this.#opened(stream, connection);

@@ -224,7 +224,7 @@ export class MemoryConnection implements Connection {
 }
 
 /** The connection of a {@link ChannelTable}, as the table uses it. */
-export interface ChannelHost extends Omit<ChannelCarrier, "release"> {
+interface ChannelHost extends Omit<ChannelCarrier, "release"> {
   /** True for protocols that are served. */
   serves(protocol: string): boolean;
   /** The other end opened a channel. */
@@ -232,7 +232,7 @@ export interface ChannelHost extends Omit<ChannelCarrier, "release"> {
 }
 
 /** The channels of one end of a connection. */
-export class ChannelTable {
+class ChannelTable {
   readonly #host: ChannelHost;
   readonly #carrier: ChannelCarrier;
   readonly #channels = new Map<number, MemoryChannel>();

@@ -1,5 +1,5 @@
 import { MosaikError, type PeerId, type Watch, WatchSource } from "@mosaik/primitives";
-import type { FailedDial } from "../failed-dials.ts";
+import { type FailedDial, unreachable } from "../failed-dials.ts";
 import type {
   Connection,
   DialTarget,
@@ -210,14 +210,9 @@ function invalidAddress(address: string): MosaikError {
 function dialFailed(attempts: readonly FailedDial[]): MosaikError {
   const [first] = attempts;
   if (first !== undefined && attempts.every(({ reason }) => reason === badAddress)) {
-    const { address } = first;
-    return invalidAddress(address);
+    return invalidAddress(first.address);
   }
-  const reasons = attempts.map(({ address, reason }) => `${address}: ${reason}`).join("; ");
-  return new MosaikError("UNAVAILABLE", `no address answered (${reasons})`, {
-    detail: "unreachable",
-    data: { attempts },
-  });
+  return unreachable(attempts);
 }
 
 function transportClosed(): MosaikError {
