@@ -5,7 +5,7 @@ import {
   isMosaikError,
   type MosaikError,
   type PeerId,
-  type Random,
+  sample,
   type Timer,
   type Watch,
   WatchSource,
@@ -359,7 +359,10 @@ export class Bootstrap {
       contact.attempts = 0;
       contact.isResolved = true;
       contact.nextAtMs = clock.monotonic() + bootstrapLimits.resolveMs;
-      this.#replaceSeeds(name, sample(found, bootstrapLimits.addressesPerNameMax, random));
+      // A random sample spreads the nodes over all the addresses of a large service.
+      const { addressesPerNameMax } = bootstrapLimits;
+      const areMany = found.length > addressesPerNameMax;
+      this.#replaceSeeds(name, areMany ? sample(random, found, addressesPerNameMax) : found);
       this.#lookAtSeeds();
     }
     this.review();
@@ -471,17 +474,6 @@ function isRefusal(error: unknown): error is MosaikError {
 
 function isSeed({ origin }: Contact): boolean {
   return origin === "seed" || origin === "name";
-}
-
-/**
- * Picks up to `count` addresses at random, so that nodes spread over all the addresses of a large
- * service.
- */
-function sample(addresses: readonly string[], count: number, random: Random): readonly string[] {
-  if (addresses.length <= count) return addresses;
-  const ranked = addresses.map((address) => ({ address, rank: random.next() }));
-  ranked.sort((left, right) => left.rank - right.rank);
-  return ranked.slice(0, count).map(({ address }) => address);
 }
 
 /** The remedies for a seed that refuses this node, by the detail of the error. */

@@ -1,6 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
 import { disappearedLimits } from "./config.ts";
-import type { DiscoveryEvent, PeerEntry } from "./discovery.ts";
+import type { CatalogChange, PeerEntry } from "./discovery.ts";
 
 /** A peer that disappeared. */
 interface DisappearedPeer {
@@ -28,7 +28,7 @@ export class DisappearedPeers {
   }
 
   /** Applies an event that happened at a wall-clock time. */
-  apply(event: Extract<DiscoveryEvent, { kind: "discovered" | "departed" }>, at: number): void {
+  apply(event: Extract<CatalogChange, { kind: "discovered" | "departed" }>, at: number): void {
     const { entry } = event;
     this.#peers.delete(entry.peer);
     if (event.kind === "discovered") return;

@@ -115,6 +115,9 @@ export type DiscoveryEvent =
   /** The reader was too slow, and `missed` events were dropped. Read the catalog to catch up. */
   | { readonly kind: "lagged"; readonly missed: number };
 
+/** An event that the catalog itself causes. Only the stream of a slow reader adds `lagged`. */
+export type CatalogChange = Exclude<DiscoveryEvent, { readonly kind: "lagged" }>;
+
 /**
  * Why a peer was removed from the catalog:
  *

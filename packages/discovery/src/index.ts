@@ -10,7 +10,7 @@
 
 export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
-export { type DiscoveryTuning, entryLimits } from "./config.ts";
+export type { DiscoveryTuning } from "./config.ts";
 export {
   type CatalogEntry,
   CatalogEntrySection,

@@ -2,7 +2,6 @@ import {
   concatBytes,
   Deadline,
   type Digest,
-  decodeId,
   defineMessage,
   encodeId,
   type Infer,
@@ -12,8 +11,9 @@ import {
 import { defineProtocol, type ServiceContext } from "@mosaik/transport";
 import { replyOf } from "@mosaik/transport/advanced";
 import * as v from "valibot";
+import { splitIds } from "./catalog/entry.ts";
 import { offerQueryLimits } from "./config.ts";
-import type { DiscoveryEvent, PeerEntry } from "./discovery.ts";
+import type { CatalogChange, PeerEntry } from "./discovery.ts";
 import { isLabel } from "./wire.ts";
 
 const idsSchema = v.pipe(
@@ -92,7 +92,9 @@ export class OfferQueries {
       link.listen({
         message: (message) => {
           if (message.kind !== "ask") return link.close("protocol-violation");
-          const offered = split(message.ids).filter((id) => init.isOffered(message.offers, id));
+          const offered = [...splitIds(message.ids)].filter((id) =>
+            init.isOffered(message.offers, id),
+          );
           link.send({ kind: "answer", ids: concatBytes(...offered.map(encodeId)) });
         },
         closed: () => {},
@@ -120,7 +122,7 @@ export class OfferQueries {
   }
 
   /** Handles an event of the catalog. */
-  apply(event: Exclude<DiscoveryEvent, { kind: "lagged" }>): void {
+  apply(event: CatalogChange): void {
     const { entry } = event;
     const more = event.kind === "departed" ? undefined : entry.more;
     const known = this.#peers.get(entry.peer);
@@ -206,16 +208,15 @@ export class OfferQueries {
     const answer: OffersMessage = await replyOf(link, question, signal);
     link.close(answer.kind === "answer" ? "done" : "protocol-violation");
     if (answer.kind !== "answer") throw new Error("the peer asked instead of answering");
-    return new Set(split(answer.ids));
+    return splitIds(answer.ids);
   }
 
-  #after(ms: number, run: () => void): Timer {
+  #after(ms: number, run: () => void): void {
     const timer = this.#context.clock.after(ms, () => {
       this.#timers.delete(timer);
       run();
     });
     this.#timers.add(timer);
-    return timer;
   }
 }
 
@@ -223,9 +224,4 @@ function add(sets: Map<string, Set<Digest>>, kind: string, id: Digest): void {
   const ids = sets.get(kind);
   if (ids === undefined) sets.set(kind, new Set([id]));
   else ids.add(id);
-}
-
-function split(ids: Uint8Array): Digest[] {
-  const count = ids.byteLength / 32;
-  return Array.from({ length: count }, (_, at) => decodeId(ids.subarray(at * 32, at * 32 + 32)));
 }

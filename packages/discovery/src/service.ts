@@ -1,4 +1,5 @@
 import {
+  abortable,
   Cleanup,
   type Condition,
   checkOptions,
@@ -45,6 +46,7 @@ import {
 import { DisappearedPeers } from "./disappeared.ts";
 import type {
   Catalog,
+  CatalogChange,
   Discovery,
   DiscoveryEvent,
   EntryRefusal,
@@ -294,7 +296,7 @@ class RunningDiscovery implements Discovery {
     return events;
   }
 
-  offer(kind: string, id: Parameters<Discovery["offer"]>[1]): Disposable {
+  offer(kind: string, id: Digest): Disposable {
     this.#store.change((own) => own.addOffer(kind, id));
     return once(() => this.#store.change((own) => own.removeOffer(kind, id)));
   }
@@ -331,14 +333,7 @@ class RunningDiscovery implements Discovery {
       throw new MosaikError("CLOSED", "the discovery service is closed");
     }
     if (this.#watcher?.hasSource === true) await this.find(peer, options);
-    const aborted = Promise.withResolvers<never>();
-    const abort = (): void => aborted.reject(signal?.reason);
-    signal?.addEventListener("abort", abort, { once: true });
-    try {
-      await Promise.race([this.#replication.sync(peer), aborted.promise]);
-    } finally {
-      signal?.removeEventListener("abort", abort);
-    }
+    await abortable(this.#replication.sync(peer), signal);
   }
 
   close(): Promise<void> {
@@ -461,14 +456,13 @@ class RunningDiscovery implements Discovery {
     this.#bootstrap.hurry();
   }
 
-  #report(event: DiscoveryEvent): void {
+  #report(event: CatalogChange): void {
     this.#note(event);
     if (event.kind === "discovered") this.#replication.resetBackoff(event.entry.peer);
     for (const stream of [...this.#streams]) stream.push(event);
   }
 
-  #note(event: DiscoveryEvent): void {
-    if (event.kind === "lagged") return;
+  #note(event: CatalogChange): void {
     if (event.kind !== "departed") this.#context.names.learn(event.entry.peer, event.entry.tags);
     this.#offers.apply(event);
     this.#server?.changed(event.entry.peer);
@@ -492,7 +486,7 @@ class RunningDiscovery implements Discovery {
 }
 
 /** Returns a disposable that calls a function the first time that it is disposed of. */
-export function once(undo: () => void): Disposable {
+function once(undo: () => void): Disposable {
   let isDone = false;
   return {
     [Symbol.dispose]: () => {

@@ -260,7 +260,6 @@ test("the events, told from the beginning, are the catalog", () => {
         const outcome = merge(catalog, entry);
         if (outcome.kind === "refused") continue;
         for (const event of outcome.events) {
-          if (event.kind === "lagged") continue;
           if (event.kind === "departed") expect(told.delete(event.entry.peer)).toBe(true);
           else {
             expect(told.has(event.entry.peer)).toBe(event.kind === "updated");

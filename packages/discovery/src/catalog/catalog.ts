@@ -9,8 +9,8 @@ import {
 import type { NetworkCoordinate } from "@mosaik/transport/advanced";
 import { bucketCount, failureDetectorLimits, lifeIntervals, summaryRowBytes } from "../config.ts";
 import type {
+  CatalogChange,
   DepartureReason,
-  DiscoveryEvent,
   EntryRefusal,
   EntryVersion,
   PeerEntry,
@@ -29,7 +29,7 @@ export interface Moment {
 /** The outcome of merging an entry. */
 export type MergeOutcome =
   /** The entry was newer. If there are no events, its content was unchanged. */
-  | { readonly kind: "merged"; readonly events: readonly DiscoveryEvent[] }
+  | { readonly kind: "merged"; readonly events: readonly CatalogChange[] }
   | {
       readonly kind: "refused";
       readonly reason: EntryRefusal;
@@ -191,7 +191,7 @@ export class CatalogState {
   }
 
   /** Removes a living peer that is silent or cannot be reached. */
-  depart(peer: PeerId, reason: "unreachable" | "expired", now: Moment): DiscoveryEvent | undefined {
+  depart(peer: PeerId, reason: "unreachable" | "expired", now: Moment): CatalogChange | undefined {
     const living = this.#living.get(peer);
     if (living === undefined) return undefined;
     this.#remove(peer);
@@ -203,7 +203,7 @@ export class CatalogState {
    * Removes a living peer without recording a departure, so that the same entry would be accepted
    * again.
    */
-  drop(peer: PeerId): readonly DiscoveryEvent[] {
+  drop(peer: PeerId): readonly CatalogChange[] {
     const living = this.#living.get(peer);
     this.#remove(peer);
     return living === undefined
@@ -212,7 +212,7 @@ export class CatalogState {
   }
 
   /** Notes that a peer was reached, and restores it if it had been removed as unreachable. */
-  revive(peer: PeerId, now: Moment): readonly DiscoveryEvent[] {
+  revive(peer: PeerId, now: Moment): readonly CatalogChange[] {
     const living = this.#living.get(peer);
     if (living !== undefined) this.#store({ ...living, heardAtMs: now.monotonicMs });
     const departed = this.#departed.get(peer);
@@ -227,8 +227,8 @@ export class CatalogState {
   }
 
   /** Removes revoked tickets from the entries of living peers. */
-  withdrawTickets(isRevoked: (ticket: string) => boolean): readonly DiscoveryEvent[] {
-    const events: DiscoveryEvent[] = [];
+  withdrawTickets(isRevoked: (ticket: string) => boolean): readonly CatalogChange[] {
+    const events: CatalogChange[] = [];
     for (const living of this.#living.values()) {
       const before = living.entry;
       const tickets = before.tickets.filter((ticket) => !isRevoked(ticket));
@@ -242,8 +242,8 @@ export class CatalogState {
   }
 
   /** Removes expired peers, and departures that no acceptable entry could undo any more. */
-  sweep(now: Moment): { readonly events: DiscoveryEvent[]; readonly forgotten: PeerId[] } {
-    const events: DiscoveryEvent[] = [];
+  sweep(now: Moment): { readonly events: CatalogChange[]; readonly forgotten: PeerId[] } {
+    const events: CatalogChange[] = [];
     const forgotten: PeerId[] = [];
     if (now.monotonicMs < this.#sweepAtMs) return { events, forgotten };
     this.#sweepAtMs = Number.POSITIVE_INFINITY;
@@ -314,7 +314,7 @@ export class CatalogState {
       now,
     );
     this.summary.set(peer, version);
-    const events: DiscoveryEvent[] = [{ kind: "departed", entry, reason: "left" }];
+    const events: CatalogChange[] = [{ kind: "departed", entry, reason: "left" }];
     return { kind: "merged", events: living === undefined ? [] : events };
   }
 
@@ -344,7 +344,7 @@ export class CatalogState {
     }
     this.#store({ entry, version, bytes, ...news });
     this.#snapshot = this.#snapshot.with(entry);
-    const event: DiscoveryEvent =
+    const event: CatalogChange =
       before === undefined
         ? { kind: "discovered", entry }
         : { kind: "updated", entry, before: before.entry };
@@ -352,7 +352,7 @@ export class CatalogState {
   }
 
   /** Makes room for a peer that came from `source`, if necessary by evicting another. */
-  #makeRoom(source: PeerId): readonly DiscoveryEvent[] | "full" {
+  #makeRoom(source: PeerId): readonly CatalogChange[] | "full" {
     if (this.#living.size < this.#init.peersMax) return [];
     const evicted = this.#sources.toEvict(source, (peer) => !this.#init.isConnected(peer));
     return evicted === undefined ? "full" : this.drop(evicted);

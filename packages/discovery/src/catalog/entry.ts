@@ -205,7 +205,8 @@ function fromWire(peer: PeerId, wire: WireEntry): PeerEntry {
   };
 }
 
-function splitIds(bytes: Uint8Array): Set<Digest> {
+/** Decodes ids of 32 bytes that lie one after the other. */
+export function splitIds(bytes: Uint8Array): Set<Digest> {
   const ids = new Set<Digest>();
   for (let offset = 0; offset < bytes.byteLength; offset += 32) {
     ids.add(decodeId(bytes.subarray(offset, offset + 32)));
@@ -350,12 +351,11 @@ export class OwnEntry {
    */
   refute(version: EntryVersion): boolean {
     if (this.#fresh || compareVersions(version, this.#entry.version) !== 0) return false;
-    this.#advance();
-    this.#fresh = true;
+    this.renew();
     return true;
   }
 
-  /** Makes the next announcement a new version, although nothing but the coordinate changed. */
+  /** Makes the next announcement a new version. */
   renew(): void {
     if (!this.#fresh) this.#advance();
     this.#fresh = true;
@@ -379,8 +379,9 @@ export class OwnEntry {
   }
 
   /**
-   * Adds an offer of an id, and returns true if it is the first offer of that id. @throws
-   * `RangeError`, `TOO_LARGE`
+   * Adds an offer of an id, and returns true if it is the first offer of that id.
+   *
+   * @throws `RangeError`, `TOO_LARGE`
    */
   addOffer(kind: string, id: Digest): boolean {
     if (!isLabel(kind))
@@ -488,8 +489,7 @@ export class OwnEntry {
     const misfits = misfit(changed);
     if (misfits !== undefined) throw misfits;
     this.#entry = changed;
-    if (!this.#fresh) this.#advance();
-    this.#fresh = true;
+    this.renew();
     return true;
   }
 

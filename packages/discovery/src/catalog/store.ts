@@ -19,7 +19,7 @@ import {
 import { discoveryMetrics } from "../diagnostics.ts";
 import type {
   Catalog,
-  DiscoveryEvent,
+  CatalogChange,
   DuplicateNode,
   EntryRefusal,
   PeerEntry,
@@ -29,6 +29,7 @@ import { CatalogState, type MergeOutcome, type Moment } from "./catalog.ts";
 import { DuplicateOffers } from "./duplicate-offers.ts";
 import {
   claimedSigner,
+  compareVersions,
   type EntryId,
   OwnEntry,
   openEntry,
@@ -106,7 +107,7 @@ export interface CatalogListener {
    */
   superseded(): void;
   /** A peer was discovered, changed or departed. */
-  event(event: DiscoveryEvent): void;
+  event(event: CatalogChange): void;
   /** A peer or this node has a newer signed entry, whether or not its content has changed. */
   renewed(peer: PeerId): void;
   /** True if the clock of this node differs too much from the clocks of most peers. */
@@ -203,7 +204,6 @@ export class CatalogStore implements ReplicatedCatalog {
     return this.sign().bytes;
   }
 
-  /** The id of the local peer, and the version of its signed entry. */
   get ownId(): EntryId {
     const { peer, version } = this.sign().entry;
     return { peer, version };
@@ -213,7 +213,6 @@ export class CatalogStore implements ReplicatedCatalog {
     return peer === this.#context.peer ? this.own : this.#state.bytesOf(peer);
   }
 
-  /** The newest known version of a peer, even if the peer has departed. */
   versionOf(peer: PeerId): EntryId["version"] | undefined {
     return this.#state.versionOf(peer);
   }
@@ -241,7 +240,6 @@ export class CatalogStore implements ReplicatedCatalog {
     return this.catalog.peers.get(peer)?.addresses.length === 0;
   }
 
-  /** The peers that were removed as unreachable. */
   unreachable(): PeerId[] {
     return this.#state.unreachable();
   }
@@ -335,7 +333,6 @@ export class CatalogStore implements ReplicatedCatalog {
     return this.#signed;
   }
 
-  /** Signs the leave message of the local peer. */
   signLeave(): SignedEntry {
     const entry = this.#own.next(this.#context.clock.now());
     const repeatMs = Math.max(this.repeatMs, this.#signed?.repeatMs ?? 0);
@@ -351,7 +348,6 @@ export class CatalogStore implements ReplicatedCatalog {
     this.#listener.changed();
   }
 
-  /** Refutes a suspicion about a version of this node's entry by announcing a newer version. */
   refute(version: EntryId["version"]): void {
     if (!this.#own.refute(version)) return;
     this.#context.log.info("another node took this one for dead: announcing a newer entry", {
@@ -382,26 +378,21 @@ export class CatalogStore implements ReplicatedCatalog {
 
   /** Merges entries that came from `source`, and updates the watched catalog once. */
   ingest(all: readonly Uint8Array[], source: PeerId): Ingested[] {
-    const events: DiscoveryEvent[] = [];
+    const events: CatalogChange[] = [];
     const ingested = all.map((bytes) => this.#ingestOne(bytes, source, events));
     this.#report(events);
     return ingested;
   }
 
-  /**
-   * Removes a peer that cannot be reached. Returns `false` if it has announced a newer version in
-   * the meantime.
-   */
   lose(peer: PeerId, version: EntryId["version"]): boolean {
     const known = this.#state.versionOf(peer);
-    if (known?.epoch !== version.epoch || known.sequence !== version.sequence) return false;
+    if (known === undefined || compareVersions(known, version) !== 0) return false;
     const event = this.#state.depart(peer, "unreachable", this.#moment());
     if (event === undefined) return false;
     this.#report([event]);
     return true;
   }
 
-  /** Notes that a peer was reached, and restores it if it had been removed as unreachable. */
   revive(peer: PeerId): void {
     this.#report(this.#state.revive(peer, this.#moment()));
   }
@@ -447,8 +438,8 @@ export class CatalogStore implements ReplicatedCatalog {
     this.#watch.close();
   }
 
-  #ingestOne(bytes: Uint8Array, source: PeerId, events: DiscoveryEvent[]): Ingested {
-    const known = this.#duplicate(bytes);
+  #ingestOne(bytes: Uint8Array, source: PeerId, events: CatalogChange[]): Ingested {
+    const known = this.#recognise(bytes);
     if (known !== undefined) return known;
     const opened = openEntry(Uint8Array.from(bytes), this.#context.ed25519);
     if (!opened.ok) return this.#refused(undefined, "forged", opened.error);
@@ -466,12 +457,12 @@ export class CatalogStore implements ReplicatedCatalog {
   }
 
   /** A known entry is recognised by its bytes, without verifying the signature again. */
-  #duplicate(bytes: Uint8Array): Ingested | undefined {
+  #recognise(bytes: Uint8Array): Ingested | undefined {
     const signer = claimedSigner(bytes);
-    const held = signer === undefined ? undefined : this.#state.bytesOf(signer);
-    const version = signer === undefined ? undefined : this.#state.versionOf(signer);
-    if (signer === undefined || held === undefined || version === undefined) return undefined;
-    if (!equalBytes(held, bytes)) return undefined;
+    if (signer === undefined) return undefined;
+    const held = this.#state.bytesOf(signer);
+    const version = this.#state.versionOf(signer);
+    if (held === undefined || version === undefined || !equalBytes(held, bytes)) return undefined;
     const result = fail("stale" as const);
     return { id: { peer: signer, version }, outcome: "duplicate", result };
   }
@@ -539,9 +530,8 @@ export class CatalogStore implements ReplicatedCatalog {
    * Updates the addresses, then the catalog, and then emits the events, so that each step can rely
    * on the earlier steps.
    */
-  #report(events: readonly DiscoveryEvent[]): void {
+  #report(events: readonly CatalogChange[]): void {
     for (const event of events) {
-      if (event.kind === "lagged") continue;
       const { peer, addresses } = event.entry;
       if (event.kind === "updated" && sameTexts(addresses, event.before.addresses)) continue;
       if (event.kind !== "departed") this.#context.setAddresses(peer, addresses);

@@ -214,7 +214,8 @@ export class Broadcast {
         }
         missing.dueAtMs = nowMs + gossipLimits.graftRetryMs;
         const ids = wanted.get(holder) ?? [];
-        if (ids.push({ peer, version: missing.version }) === 1) wanted.set(holder, ids);
+        ids.push({ peer, version: missing.version });
+        wanted.set(holder, ids);
       }
       this.#graftAtMs = Math.min(this.#graftAtMs, missing.dueAtMs);
     }

@@ -129,10 +129,7 @@ export class Gossip implements Dissemination {
   }
 
   #up(peer: PeerId, ours: boolean): void {
-    const { perSecond, burst } = {
-      perSecond: gossipLimits.messagesPerSecond,
-      burst: gossipLimits.messagesBurst,
-    };
+    const { messagesPerSecond: perSecond, messagesBurst: burst } = gossipLimits;
     this.#limits.set(peer, new TokenBucket({ perSecond, burst, nowMs: this.#now() }));
     this.#broadcast.neighbourUp(peer);
     this.#countNeighbours();
@@ -190,7 +187,8 @@ export class Gossip implements Dissemination {
   }
 
   #lacking(from: PeerId, ids: readonly EntryId[]): void {
-    const [unknown, older]: [EntryId[], EntryId[]] = [[], []];
+    const unknown: EntryId[] = [];
+    const older: EntryId[] = [];
     for (const id of ids) {
       // Asking for our own entry would reshape the tree after each announcement. A newer version of
       // it is fetched, because it comes from an earlier run or from a node with the same key.

@@ -144,10 +144,12 @@ export class WatchServer {
     if (watcher.selectors.size > 2 * watchLimits.selectorsMax) {
       return watcher.link.close("protocol-violation", "too many selectors");
     }
-    const { me, peers } = this.#store.catalog;
-    for (const entry of others.size === 0 ? [] : [me, ...peers.values()]) {
-      if (isSelected(entry, others) && entry.peer !== watcher.link.peer)
-        watcher.due.add(entry.peer);
+    if (others.size > 0) {
+      const { me, peers } = this.#store.catalog;
+      for (const entry of [me, ...peers.values()]) {
+        if (entry.peer === watcher.link.peer) continue;
+        if (isSelected(entry, others)) watcher.due.add(entry.peer);
+      }
     }
     watcher.unanswered += 1;
     this.#send(watcher);
@@ -208,7 +210,8 @@ export class WatchServer {
    */
   #takeDue(watcher: Watcher): { readonly entries: Uint8Array[]; readonly gone: EntryId[] } {
     const { link, due, told, announced } = watcher;
-    const [entries, gone]: [Uint8Array[], EntryId[]] = [[], []];
+    const entries: Uint8Array[] = [];
+    const gone: EntryId[] = [];
     let bytes = 0;
     for (const peer of due) {
       if (bytes > syncLimits.entriesBytes || gone.length === watchLimits.goneMax) break;
@@ -222,8 +225,8 @@ export class WatchServer {
       if (entry !== undefined && isSelected(entry, watcher.selectors)) told.add(peer);
       else if (signed !== undefined) told.delete(peer); // one that is unreachable may still say that it left
     }
-    for (const peer of gone.length === 0 ? [] : told) {
-      if (this.#store.versionOf(peer) === undefined) told.delete(peer);
+    if (gone.length > 0) {
+      for (const peer of told) if (this.#store.versionOf(peer) === undefined) told.delete(peer);
     }
     return { entries, gone };
   }

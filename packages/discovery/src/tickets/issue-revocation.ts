@@ -64,7 +64,8 @@ const dayMs = 86_400_000;
  */
 export function issueRevocation(content: RevocationContent): string {
   checkOptions("issueRevocation()", content, contentNames);
-  if ("peer" in content === "ticket" in content) {
+  const subjects = ["peer", "ticket"].filter((name) => name in content);
+  if (subjects.length !== 1) {
     throw new TypeError('issueRevocation() takes either "peer" or "ticket": revoke one at a time');
   }
   const { secretKey, network, lifetimeMs, lift = false } = content;
