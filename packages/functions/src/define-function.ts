@@ -27,7 +27,7 @@ export type FunctionId = Digest & { readonly __id: "function" };
  * Returns the id of a function. Each version has its own id, so versions can be served side by
  * side.
  */
-export function functionId(name: string, version: number): FunctionId {
+function functionId(name: string, version: number): FunctionId {
   return digest("mosaik/function", name, String(version)) as FunctionId; // branded by its domain
 }
 

@@ -25,7 +25,7 @@ export const refusals = [
  * The reasons why a call that has started ends without an answer, in the order of their numbers on
  * the wire.
  */
-export const callFailures = [
+const callFailures = [
   /** The handler threw an error that the function does not declare. */
   "threw",
   /** Its output, an item or the data of a declared error is above the size limit. */

@@ -55,7 +55,7 @@ export class CircuitBreaker {
     const wasOpen = this.isOpen;
     if (++this.#failures < failures || (wasOpen && !this.#isTrying)) return false;
     this.#isTrying = false;
-    // Each caller sends a single trial call, and the application has chosen these times, so they are exact.
+    // Each caller sends a single trial call, so the times need no jitter.
     this.#openUntil = now + backoffMs(this.#options, ++this.#openings, "no-jitter");
     return !wasOpen;
   }

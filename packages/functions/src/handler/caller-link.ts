@@ -29,7 +29,7 @@ interface UsedFunction {
 export class CallerLink implements LinkListener<FunctionMessage> {
   readonly link: FunctionLink;
   readonly #node: ServingNode;
-  readonly #onClose: (link: CallerLink) => void;
+  readonly #onClose: () => void;
   readonly #writer: FrameWriter;
   readonly #slots = new Map<number, UsedFunction>();
   readonly #running = new Map<number, RunningCall>();
@@ -41,7 +41,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   #latestDeadline = Number.NEGATIVE_INFINITY;
   #clockToldAt = Number.NEGATIVE_INFINITY;
 
-  constructor(node: ServingNode, link: FunctionLink, onClose: (link: CallerLink) => void) {
+  constructor(node: ServingNode, link: FunctionLink, onClose: () => void) {
     this.link = link;
     this.#node = node;
     this.#onClose = onClose;
@@ -102,7 +102,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   closed(): void {
     for (const call of this.#running.values()) call.abort("the connection to its caller was lost");
     this.#running.clear();
-    this.#onClose(this);
+    this.#onClose();
   }
 
   #tellClock(askedAt?: number): void {

@@ -108,6 +108,9 @@ export interface ServedFunction extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+/** Sends a frame about one call to its caller. */
+type Send = (frame: HandlerFrame) => void;
+
 /** The handler of a function with the calls that it runs. */
 export class FunctionServer implements ServedFunction {
   readonly definition: AnyFunction;
@@ -125,7 +128,7 @@ export class FunctionServer implements ServedFunction {
   readonly #offer: Disposable;
   readonly #onClose: (closing: Promise<void>) => void;
   /** The calls that run, each with the function that sends its answer. */
-  readonly #running = new Map<RunningCall, (frame: HandlerFrame) => void>();
+  readonly #running = new Map<RunningCall, Send>();
   readonly #metrics: ReturnType<typeof metersOf>;
   readonly #span: SpanDescription;
   readonly #figures = { calls: 0, failed: 0, refused: 0, totalMs: 0 };
@@ -174,10 +177,11 @@ export class FunctionServer implements ServedFunction {
       rule: allRules(definition.allow?.call, options.allow),
       log: { error: (message, facts = {}) => this.#report(message, facts) },
     };
-    this.#reviews = environment.context.gate.onReview(() => this.#endRefused());
     this.#metrics = metersOf(environment.context.meter, definition.name);
     this.#span = callSpan("server", definition.name);
     this.#offer = environment.discovery.offer(handlerOffer, definition.id);
+    // This comes last, so that nothing is left behind if there is no room for the offer.
+    this.#reviews = environment.context.gate.onReview(() => this.#endRefused());
   }
 
   get running(): number {
@@ -219,11 +223,7 @@ export class FunctionServer implements ServedFunction {
    * Runs a call and sends its answer, or returns the reason why it does not run. Returns a promise if `allow` has not
    * decided about the caller: try again when it resolves.
    */
-  run(
-    call: RunningCall,
-    value: Uint8Array,
-    send: (frame: HandlerFrame) => void,
-  ): CallRefusal | Promise<void> | undefined {
+  run(call: RunningCall, value: Uint8Array, send: Send): CallRefusal | Promise<void> | undefined {
     if (this.#closing !== undefined) return this.#refuse("not-found");
     if (this.#isDraining && call.peer !== this.#environment.context.peer) {
       return this.#refuse("not-found");
@@ -241,11 +241,7 @@ export class FunctionServer implements ServedFunction {
     return detached(() => this.#start(call, value, send));
   }
 
-  #start(
-    call: RunningCall,
-    value: Uint8Array,
-    send: (frame: HandlerFrame) => void,
-  ): CallRefusal | undefined {
+  #start(call: RunningCall, value: Uint8Array, send: Send): CallRefusal | undefined {
     let input: unknown;
     try {
       input = this.#input(call, value, send);
@@ -269,7 +265,7 @@ export class FunctionServer implements ServedFunction {
     return undefined;
   }
 
-  #invoke(call: RunningCall, input: unknown, send: (frame: HandlerFrame) => void): void {
+  #invoke(call: RunningCall, input: unknown, send: Send): void {
     const fail = (error: unknown): void => this.#end(call, send, this.#error(call, error));
     try {
       const output = this.#handler(input, call);
@@ -357,7 +353,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   /** The input of a call: the value, or the items that the caller sends from now on. */
-  #input(call: RunningCall, value: Uint8Array, send: (frame: HandlerFrame) => void): unknown {
+  #input(call: RunningCall, value: Uint8Array, send: Send): unknown {
     const { definition } = this;
     const code = "INVALID_VALUE";
     const items = itemSchemaOf(definition.input);
@@ -380,7 +376,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   /** Counts the present size of a streamed input, and ends its call if there is no room for it. */
-  #countInput(call: RunningCall, bytes: number, send: (frame: HandlerFrame) => void): void {
+  #countInput(call: RunningCall, bytes: number, send: Send): void {
     if (bytes === call.inputBytes || !this.#running.has(call)) return;
     this.#occupancy.resize(call.peer, bytes - call.inputBytes);
     call.inputBytes = bytes;
@@ -392,7 +388,7 @@ export class FunctionServer implements ServedFunction {
     call.abort("too much streamed input is waiting to be read");
   }
 
-  #answer(call: RunningCall, output: unknown, send: (frame: HandlerFrame) => void): void {
+  #answer(call: RunningCall, output: unknown, send: Send): void {
     const { definition } = this;
     const code = "UNREADABLE_VALUE";
     const items = itemSchemaOf(definition.output);
@@ -438,7 +434,7 @@ export class FunctionServer implements ServedFunction {
    * Ends an aborted streaming call and frees its slot at once. Its generator may be waiting for something that never
    * happens, and nothing can interrupt that from outside, so it is counted separately until it ends.
    */
-  #abandon(call: RunningCall, send: (frame: HandlerFrame) => void, sender: ItemSender): void {
+  #abandon(call: RunningCall, send: Send, sender: ItemSender): void {
     this.#end(call, send, lastFrameOfAborted(call));
     this.#occupancy.take(call.peer, "abandoned");
     const timer = this.#environment.context.clock.after(abandonedReportMs, () => {
@@ -499,7 +495,7 @@ export class FunctionServer implements ServedFunction {
     this.#log[level](message, { ...facts, ...omitted });
   }
 
-  #end(call: RunningCall, send: (frame: HandlerFrame) => void, last: HandlerFrame): void {
+  #end(call: RunningCall, send: Send, last: HandlerFrame): void {
     if (!this.#running.delete(call)) return; // it was ended before its handler returned
     this.#occupancy.release(call.peer, "running", call.inputBytes);
     call.end();
