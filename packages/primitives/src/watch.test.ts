@@ -40,6 +40,17 @@ describe("WatchSource", () => {
     expect(seen).toEqual(["first"]);
   });
 
+  it("tells all listeners of changes in order, also if one of them sets another value", () => {
+    const source = new WatchSource(0);
+    const seen: number[] = [];
+    source.subscribe((value) => {
+      if (value === 1) source.set(2);
+    });
+    source.subscribe((value) => seen.push(value));
+    source.set(1);
+    expect(seen).toEqual([1, 2]);
+  });
+
   it("keeps two subscriptions of one function apart", () => {
     const source = new WatchSource(0);
     let calls = 0;

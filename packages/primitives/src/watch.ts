@@ -41,6 +41,13 @@ interface Subscription<Value> {
   readonly closed: (() => void) | undefined;
 }
 
+/** A change that is being announced. */
+interface Change<Value> {
+  readonly value: Value;
+  /** The subscriptions that have not been told of it yet. */
+  readonly remaining: Iterator<Subscription<Value>, undefined>;
+}
+
 /**
  * The writable side of a {@link Watch}. An error in a listener affects neither the owner nor the
  * other listeners: it becomes an uncaught exception.
@@ -51,6 +58,8 @@ export class WatchSource<Value> implements Watch<Value> {
   #make: ((before: Value) => Value) | undefined;
   #closed = false;
   readonly #subscriptions = new Set<Subscription<Value>>();
+  /** Oldest first. There are several if a listener has set another value. */
+  readonly #changes: Change<Value>[] = [];
 
   constructor(value: Value) {
     this.#value = value;
@@ -70,8 +79,21 @@ export class WatchSource<Value> implements Watch<Value> {
     this.#make = undefined;
     if (Object.is(value, this.#value)) return;
     this.#value = value;
-    for (const subscription of [...this.#subscriptions]) {
-      if (this.#subscriptions.has(subscription)) report(() => subscription.changed(value));
+    if (this.#subscriptions.size === 0) return;
+    this.#changes.push({ value, remaining: [...this.#subscriptions].values() });
+    this.#announce();
+  }
+
+  /**
+   * Calls the listeners. If one of them sets another value, the nested call first finishes the earlier
+   * change. Otherwise the other listeners would get the earlier value last, and take it for the current one.
+   */
+  #announce(): void {
+    while (this.#changes[0] !== undefined) {
+      const { value, remaining } = this.#changes[0];
+      const subscription = remaining.next().value;
+      if (subscription === undefined) this.#changes.shift();
+      else if (this.#subscriptions.has(subscription)) report(() => subscription.changed(value));
     }
   }
 
