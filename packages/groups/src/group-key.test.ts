@@ -17,6 +17,13 @@ describe("a group key", () => {
     expect(formatGroupKey(parseGroupKey(` ${formatGroupKey(one)}\n`))).toBe(formatGroupKey(one));
   });
 
+  it("stays the same if the Buffer that it was made from is wiped", () => {
+    const secret = Buffer.alloc(16, 0xab);
+    const key = GroupKey.of(secret);
+    secret.fill(0);
+    expect(formatGroupKey(key)).toBe(`mosaik-key:${"ab".repeat(16)}`);
+  });
+
   it("is not shown by logs, JSON or console output", () => {
     const key = GroupKey.of(new Uint8Array(16).fill(0xab));
     const shown = [String(key), JSON.stringify({ key }), inspect(key, { showHidden: true })];

@@ -27,7 +27,7 @@ export class GroupKey {
   readonly #origin: Uint8Array;
 
   private constructor(bytes: Uint8Array, origin: Uint8Array | undefined) {
-    this.#bytes = bytes.slice();
+    this.#bytes = new Uint8Array(bytes); // `slice` would not copy a `Buffer`
     this.#origin = origin ?? originOf(bytes);
   }
 

@@ -86,6 +86,23 @@ it("a switch is not tried again after the state could not be migrated", () => {
   expect(machine.query("version")).toBe(1);
 });
 
+it("a migration keeps the state of a machine that reuses one Buffer for its chunks", () => {
+  const restored: Uint8Array[] = [];
+  const create = () => ({
+    apply: () => {},
+    query: () => {},
+    *snapshot() {
+      const buffer = Buffer.alloc(1);
+      for (const byte of [1, 2, 3]) yield buffer.fill(byte);
+    },
+    restore: (chunk: Uint8Array) => void restored.push(chunk),
+  });
+  const previous = defineMachine("bytes", { create });
+  const { switchTo } = createMachine(defineMachine("bytes", { version: 2, previous, create }));
+  expect(switchTo(2)).toThrow(Rejection);
+  expect(restored.map(([byte]) => byte)).toEqual([1, 2, 3]);
+});
+
 it("a leader forgets the version of a member that was away while a command was pending", () => {
   const { machine } = createMachine(versionOf(2, First));
   const upgrade = new MachineUpgrade();

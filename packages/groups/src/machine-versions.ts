@@ -200,7 +200,8 @@ export class VersionedMachine<Command, Result, Query, Answer>
 }
 
 function* copied(chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
-  for (const chunk of chunks) yield chunk.slice(); // it may be reused
+  // The machine may reuse a chunk, and `slice` would not copy a `Buffer`.
+  for (const chunk of chunks) yield new Uint8Array(chunk);
 }
 
 function* inTurn(head: Uint8Array, chunks: Iterable<Uint8Array>): Generator<Uint8Array> {

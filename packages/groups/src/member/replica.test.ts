@@ -195,6 +195,21 @@ describe("a replica", () => {
     expect(() => [...early]).toThrow("changes while it is read");
   });
 
+  it("takes a snapshot of a machine that reuses one Buffer for its chunks", () => {
+    const Thrifty = defineMachine("thrifty", {
+      create: () => ({
+        apply: () => {},
+        query: () => {},
+        *snapshot() {
+          const buffer = Buffer.alloc(1);
+          for (const byte of [1, 2, 3]) yield buffer.fill(byte);
+        },
+        restore: () => {},
+      }),
+    });
+    expect(chunksOf(new Replica(Thrifty, () => {}).snapshot())).toHaveLength(1);
+  });
+
   it("keeps its state if a snapshot is invalid or the machine refuses it", () => {
     const [one, two] = [replica(), replica()];
     one.apply(entry(1, 1, 5));

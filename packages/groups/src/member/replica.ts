@@ -354,7 +354,8 @@ function firstChunks(chunks: Iterable<Uint8Array>): Uint8Array[] {
   for (const chunk of chunks) {
     bytes += chunk.byteLength;
     if (bytes > comparedBytes) break;
-    first.push(chunk.slice()); // it may be reused
+    // The machine may reuse a chunk, and `slice` would not copy a `Buffer`.
+    first.push(new Uint8Array(chunk));
   }
   return first;
 }
