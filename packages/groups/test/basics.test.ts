@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { followersOf, inCluster, leaderOf } from "./cluster.ts";
+import { memoryStorage } from "../src/storage/memory/index.ts";
+import { Counter, followersOf, inCluster, leaderOf } from "./cluster.ts";
 
 it("a lone node leads and applies its commands", () =>
   inCluster(async (cluster) => {
@@ -31,4 +32,17 @@ it("three nodes agree on a leader, and each of them can execute commands", () =>
       await cluster.within(2_000, member.when.committed(applied));
       expect((await member.query("total")).value).toBe(total);
     }
+  }));
+
+it("a node can join again after its machine could not be created", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.node();
+    const storage = memoryStorage();
+    const create = () => {
+      throw new Error("not ready");
+    };
+    const failing = cluster.join(node, { storage, machine: { ...Counter, create } });
+    await expect(failing).rejects.toThrow("not ready");
+    const group = await cluster.join(node, { storage });
+    await cluster.within(11_000, group.when.isLeader());
   }));

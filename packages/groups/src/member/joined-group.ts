@@ -238,7 +238,16 @@ export class JoinedGroup {
         group,
       });
     }
-    const member = create(opened, predecessor, joinsOnly);
+    let member: AnyMember;
+    try {
+      member = create(opened, predecessor, joinsOnly);
+    } catch (error) {
+      // The machine's `create` may throw. A log that stayed open would be locked until the process ends.
+      await opened.stored?.folder.close();
+      await opened.crashNote?.close();
+      await opened.log.close().catch(() => {}); // report the first failure
+      throw error;
+    }
     member.onConflict = (conflict) => this.#met(member, conflict);
     member.onOutdated = () => this.#rejoin(member);
     member.onStopped = (cause, mayContinue) => this.#reopen(member, cause, mayContinue);
