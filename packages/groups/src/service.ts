@@ -302,27 +302,32 @@ const joinNames: OptionNames<JoinOptions<never, never, never, never>> = {
   grant: true,
   tuning: true,
 };
-const tuningNames: OptionNames<GroupTuning> = {
-  minVoters: true,
-  membersMax: true,
-  appendEntriesMax: true,
-  inflightMessagesMax: true,
-  snapshotEntries: true,
-  snapshotTrailing: true,
-  snapshotLogBytes: true,
-  logMemoryBytes: true,
-  heldLogBytes: true,
-  throttledBytesPerSecondMin: true,
-  applyBacklogBytes: true,
-  snapshotTimeoutMs: true,
-  peerFetchEntries: true,
+/** The lowest value of each limit that a member can work with. */
+const tuningMinima: Readonly<Record<keyof GroupTuning, number>> = {
+  minVoters: 1,
+  membersMax: 1,
+  appendEntriesMax: 1,
+  inflightMessagesMax: 1,
+  snapshotEntries: 1,
+  snapshotTrailing: 0,
+  snapshotLogBytes: 1,
+  logMemoryBytes: 0,
+  heldLogBytes: 0,
+  throttledBytesPerSecondMin: 0,
+  applyBacklogBytes: 0,
+  snapshotTimeoutMs: 1,
+  peerFetchEntries: 0,
 };
 const preferences: readonly Preference[] = ["normal", "reluctant", "observer", "witness"];
 
 function checkJoinOptions(options: AnyJoinOptions): void {
   checkOptions("join()", options, joinNames);
   checkOptions("timings", options.timings, groupTimings);
-  checkOptions("the tuning of a group", options.tuning, tuningNames);
+  checkOptions("the tuning of a group", options.tuning, tuningMinima);
+  for (const [name, min] of Object.entries(tuningMinima)) {
+    const value = options.tuning?.[name as keyof GroupTuning]; // a key of the table
+    if (value !== undefined && value !== Number.POSITIVE_INFINITY) checkInteger(name, value, min);
+  }
   const { preference } = options;
   // A misspelt "observer" would otherwise vote.
   if (preference !== undefined && !preferences.includes(preference)) {

@@ -268,6 +268,14 @@ describe("joining", () => {
       await expect(cluster.join(node, { tuning })).rejects.toThrow(RangeError);
     }));
 
+  it.each([{ inflightMessagesMax: 0 }, { snapshotEntries: 0 }, { logMemoryBytes: Number.NaN }])(
+    "with the tuning %o, which no member can work with, is refused",
+    (tuning) =>
+      inCluster(async (cluster) => {
+        await expect(cluster.join(await cluster.node(), { tuning })).rejects.toThrow(RangeError);
+      }),
+  );
+
   it("ends when the node closes, also while it is in progress", () =>
     inCluster(async (cluster) => {
       const node = await cluster.node();
