@@ -1,9 +1,13 @@
+import { type GroupId, InMemoryMeter, type PeerId } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
+import type { ServiceContext } from "@mosaik/transport";
 import { expect, it } from "vitest";
 import { instance, logOf, me, NodeFixture, one } from "../../test/raft/node-fixture.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import type { InstanceId } from "../raft/membership.ts";
-import { GroupStatusSource } from "./status.ts";
+import { GroupProblems } from "./group-problems.ts";
+import { groupsMetrics } from "./metrics.ts";
+import { GroupStatusSource, reportChanges } from "./status.ts";
 
 it("a member that continues the group is online, although it had not all that its former leader had", () => {
   const fixture = new NodeFixture(me, logOf(1, 1));
@@ -29,4 +33,23 @@ it("a member that continues the group is online, although it had not all that it
   fixture.advance(0);
   expect(isOnline()).toBe(true);
   expect(source.watch.value).toMatchObject({ role: "leader", instance: successor });
+});
+
+it("the end of an alarm is not counted as another alarm", () => {
+  const clock = new World({ seed: 1 }).clock();
+  const source = new GroupStatusSource({
+    me,
+    clock,
+    positionOf: () => undefined,
+    snapshotProgress: () => undefined,
+  });
+  const meter = new InMemoryMeter();
+  const context = { clock, meter, diagnostics: { emit: () => {} } } as unknown as ServiceContext; // no more is used
+  const group = "group" as GroupId;
+  const member = { id: me, overview: source.overview };
+  reportChanges(context, group, member, new GroupProblems(context, group));
+  source.raiseAlarm("peer" as PeerId, "slow-disk", "the disk is slow");
+  source.clearAlarm("slow-disk");
+  const alarms = meter.snapshots.find(({ metric }) => metric === groupsMetrics.alarms);
+  expect(alarms?.numbers.get(group)).toBe(1);
 });

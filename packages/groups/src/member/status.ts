@@ -450,7 +450,7 @@ function groupCounts(meter: ServiceContext["meter"], group: GroupId) {
   return (before: GroupStatus, now: GroupStatus, isLeader: boolean): void => {
     if (before.role !== "candidate" && now.role === "candidate") stood.add();
     if (before.leader !== now.leader) changed.add();
-    if (before.alarms !== now.alarms) alarmed.add();
+    if (newAlarm(before, now) !== undefined) alarmed.add();
     gauges.term.set(now.term);
     gauges.leads.set(isLeader ? 1 : 0);
     gauges.committed.set(now.commit);
@@ -507,11 +507,17 @@ function changes(before: GroupStatus, now: GroupStatus): Change[] {
     const voters = now.members.filter(({ voting }) => voting).length;
     found.push(["group.members-changed", { members: now.members.length, voters }]);
   }
-  const alarm = now.alarms.at(-1);
-  if (alarm !== undefined && !before.alarms.includes(alarm)) {
+  const alarm = newAlarm(before, now);
+  if (alarm !== undefined) {
     found.push(["group.alarm", { peer: alarm.peer, reason: alarm.reason }]);
   }
   return found;
+}
+
+/** The alarm that was raised between two statuses, if any. */
+function newAlarm(before: GroupStatus, now: GroupStatus): GroupAlarm | undefined {
+  const latest = now.alarms.at(-1);
+  return latest === undefined || before.alarms.includes(latest) ? undefined : latest;
 }
 
 /** True if members or their votes changed. */
