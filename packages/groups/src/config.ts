@@ -298,6 +298,11 @@ export const settleWaitMs = 10_000;
  * that remain, if enough of them do (R22).
  */
 export const orphanElections = 8;
+/**
+ * How many nodes a member remembers as having left the network. Beyond this it forgets the oldest, and
+ * then needs other evidence that such a voter has stopped (R22).
+ */
+export const departedNodesMax = 1_024;
 /** Alarms kept in the status: the latest ones. */
 export const alarmsMax = 16;
 

@@ -1,5 +1,6 @@
 import type { Discovery, DuplicateNode } from "@mosaik/discovery";
 import { type Clock, condition, type Digest, MosaikError, type PeerId } from "@mosaik/primitives";
+import { departedNodesMax } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import { hasReplaced, isMemoryInstance, isSuccessor, type MemberId } from "../raft/membership.ts";
@@ -117,6 +118,8 @@ export class DepartedNodes {
       if (event.kind === "discovered") this.#peers.delete(event.entry.peer);
       if (event.kind !== "departed" || event.reason !== "left") continue;
       this.#peers.add(event.entry.peer);
+      const [oldest] = this.#peers;
+      if (oldest !== undefined && this.#peers.size > departedNodesMax) this.#peers.delete(oldest);
     }
   }
 }
