@@ -332,9 +332,10 @@ export class PeerLinks {
       return bond.link.close("not-allowed", "it may not write: let it be an observer");
     }
     this.#incompatible.delete(peer);
-    this.#pending.delete(bond);
     const before = this.#bonds.get(peer);
+    // The link must still be pending when it is refused, so that `ended` plans another dial.
     if (before === undefined && !this.#hasSlot(bond)) return bond.link.close("overloaded");
+    this.#pending.delete(bond);
     if (before !== undefined) {
       this.#forget(before);
       before.link.close("duplicate");

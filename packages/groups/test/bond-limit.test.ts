@@ -1,0 +1,31 @@
+import { expect, it, onTestFinished } from "vitest";
+import { bondLimits } from "../src/config.ts";
+import { peerOf } from "../src/index.ts";
+import { at, type CounterGroup, inCluster, peersOf } from "./cluster.ts";
+
+it("a member that had no room for a bond makes it once there is room", () => {
+  const { bondsMax } = bondLimits;
+  Object.assign(bondLimits, { bondsMax: 1 });
+  onTestFinished(() => void Object.assign(bondLimits, { bondsMax }));
+  return inCluster(async (cluster) => {
+    // The node with the lowest id dials the two others, which accept only that node. No group begins.
+    const nodes = (await cluster.nodes(3)).sort((a, b) => (a.peer < b.peer ? -1 : 1));
+    const dialler = at(nodes, 0);
+    const others = await Promise.all(
+      nodes
+        .slice(1)
+        .map((node) =>
+          cluster.join(node, { founders: 3, allow: ({ peer }) => peer === dialler.peer }),
+        ),
+    );
+    await cluster.sleep(5_000);
+    const full = await cluster.join(dialler, { founders: 3 });
+    await cluster.sleep(5_000);
+    expect(full.status.value.bonds).toHaveLength(1);
+    const isBonded = ({ me }: CounterGroup): boolean =>
+      full.status.value.bonds.some((peer) => peer === peerOf(me));
+    const refused = others.filter((other) => !isBonded(other));
+    await others.find(isBonded)?.close();
+    await cluster.within(30_000, full.when.bonded({ peers: peersOf(refused) }));
+  });
+});
