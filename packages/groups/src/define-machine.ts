@@ -44,11 +44,6 @@ export interface MachineOptions<Command, Result, Query, Answer, Input = Command>
   /** Encodes results, which members keep in order to answer retries. Default: superjson. */
   readonly resultCodec?: Codec<Result>;
   /**
-   * Returns true if two results are equivalent. When two in-memory instances of a group merge, it
-   * is used to count the commands whose result changed. Default: compares the encoded bytes.
-   */
-  readonly sameResult?: (one: Result, other: Result) => boolean;
-  /**
    * Which of the peers that know the key may read and write the state, for example by
    * `jwtTickets()`. The `allow` rule of `join` applies as well. Default: every peer that knows the
    * key.
@@ -90,7 +85,6 @@ const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = 
   migrate: true,
   commandCodec: true,
   resultCodec: true,
-  sameResult: true,
   allow: true,
   authorOf: true,
   sharesPositions: "boolean",
@@ -148,7 +142,7 @@ export function defineMachine<Command, Result, Query, Answer, Input = Command>(
       previous?.signature ??
       digest("mosaik/machine", name, String(version), codec.id, resultCodec.id),
     command: { codec: withVersionCommands(codec), schema: options.command },
-    result: { codec: resultCodec, isSame: options.sameResult },
+    result: { codec: resultCodec },
     versions,
     ...(options.allow && { allow: options.allow }),
     ...(options.authorOf && { authorOf: options.authorOf }),

@@ -281,7 +281,8 @@ export class GroupHandle<Command, Result, Query, Answer>
       if (commands.length === 0 || commands.length > batchCommandsMax) {
         throw new RangeError(`a batch must have 1 to ${batchCommandsMax} commands`);
       }
-      const encoded = this.#encodeAll(commands);
+      const encoded = commands.map((command) => this.#encode(command));
+      this.#checkSize(encoded);
       const { definition, commandBytesMax } = this.#init;
       const first = encoded[0];
       if (definition.sharesPositions && first !== undefined && encoded.length === 1) {
@@ -289,16 +290,6 @@ export class GroupHandle<Command, Result, Query, Answer>
       } else this.#session.send(encoded, awaits(resolve, failed));
     });
     return signal === undefined || signal.aborted ? done : abortable(done, signal);
-  }
-
-  check(command: Command): void {
-    this.#encodeAll([command]);
-  }
-
-  #encodeAll(commands: readonly Command[]): readonly Uint8Array[] {
-    const encoded = commands.map((command) => this.#encode(command));
-    this.#checkSize(encoded);
-    return encoded;
   }
 
   #checkSize(encoded: readonly Uint8Array[]): void {

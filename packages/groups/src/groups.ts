@@ -409,12 +409,6 @@ export interface Group<Command, Result, Query, Answer> extends AsyncDisposable {
     options?: { readonly signal?: AbortSignal },
   ): Promise<Result[]>;
   /**
-   * Checks that a command matches the schema and is small enough, without sending it.
-   *
-   * @throws `INVALID_VALUE` or `TOO_LARGE`, as {@link Group.execute} would.
-   */
-  check(command: Command): void;
-  /**
    * Sends a command without waiting for its result. Resolves with its log position once a leader
    * has appended it, which is before it is committed. If that leader is lost, the command is sent
    * again and gets another position.

@@ -51,12 +51,8 @@ export interface MachineDefinition<
     readonly codec: Codec<Command>;
     readonly schema: Schema<Command> | undefined;
   };
-  /** How results are encoded and compared. */
-  readonly result: {
-    readonly codec: Codec<Result>;
-    /** Returns true if two results are equivalent, even if their bytes differ. */
-    readonly isSame?: ((one: Result, other: Result) => boolean) | undefined;
-  };
+  /** How results are encoded. */
+  readonly result: { readonly codec: Codec<Result> };
   /** The versions of the machine, oldest first. */
   readonly versions: readonly MachineVersion[];
   /** True if commands of one turn of the event loop can share a log position. */

@@ -166,10 +166,9 @@ function framesOf(
 function areSame(
   one: Outcome<unknown>,
   other: Outcome<unknown> | undefined,
-  { codec, isSame }: MachineDefinition["result"],
+  { codec }: MachineDefinition["result"],
 ): boolean {
   if (one.kind === "rejected" || other?.kind !== "result") return one.kind === other?.kind;
-  if (isSame) return isSame(one.result, other.result);
   if (one.result === undefined || other.result === undefined) return one.result === other.result;
   return equalBytes(codec.encode(one.result), codec.encode(other.result));
 }

@@ -304,7 +304,7 @@ export class JoinedGroup {
    */
   async #setAside(cause: unknown): Promise<void> {
     const { storage, context, group } = this.#init;
-    if (!isDamage(cause) || storage.archive === undefined || storage.repairs === false) throw cause;
+    if (!isDamage(cause) || storage.archive === undefined) throw cause;
     const archive = await storage.archive(group, damagedLabel);
     const remedy = `the member gets the data from others; delete the archive once the group is healthy; ${replacedArchive}`;
     context.log.warn("the log of a group is damaged", { error: cause, archive, remedy });

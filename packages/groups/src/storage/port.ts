@@ -39,11 +39,6 @@ export interface LogStorage {
   archive?(group: GroupId, label: string): Promise<string>;
   /** True if an archive of the group with this label exists. A storage with `archive` should have it too. */
   hasArchive?(group: GroupId, label: string): Promise<boolean>;
-  /**
-   * Whether a damaged log is archived, so that the member can fetch the data from the others. If
-   * false, the log stays in place and the group cannot be joined. Default: true.
-   */
-  readonly repairs?: boolean;
 }
 
 /** Options for opening a log. */

@@ -28,11 +28,6 @@ import { openWriteAheadLog } from "../write-ahead-log.ts";
 
 /** Options of {@link fileStorage}. */
 export interface FileStorageOptions {
-  /**
-   * Whether a damaged log is archived, so that the member can fetch the data from the others. If
-   * false, the log stays in place and `join` fails until an operator steps in. Default: `true`.
-   */
-  readonly repairs?: boolean;
   /** Settings for experts. The defaults suit most disks. */
   readonly tuning?: FileStorageTuning;
 }
@@ -43,20 +38,10 @@ interface FileStorageTuning {
    * new segment costs two extra syncs. Default: 8 MiB.
    */
   readonly segmentBytesMax?: number;
-  /**
-   * Whether small writes may block the event loop while the disk is fast. Such a write takes a few
-   * tenths of a millisecond, which is less than handing it to another thread. If the disk becomes
-   * slow, one write still blocks before the storage notices. Use `false` if the process must never
-   * wait for a disk. Default: `true`.
-   */
-  readonly allowBlockingWrites?: boolean;
 }
 
-const optionNames: OptionNames<FileStorageOptions> = { repairs: "boolean", tuning: true };
-const tuningNames: OptionNames<FileStorageTuning> = {
-  segmentBytesMax: true,
-  allowBlockingWrites: "boolean",
-};
+const optionNames: OptionNames<FileStorageOptions> = { tuning: true };
+const tuningNames: OptionNames<FileStorageTuning> = { segmentBytesMax: true };
 
 /**
  * Creates a durable storage in a directory, with one subdirectory for each group. It holds
@@ -80,16 +65,14 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
   checkOptions("fileStorage()", options, optionNames);
   checkOptions("the tuning of fileStorage()", options.tuning, tuningNames);
   const root = resolve(directory);
-  const { repairs = true, tuning = {} } = options;
-  const { segmentBytesMax = 8 * 1_024 * 1_024, allowBlockingWrites = true } = tuning;
+  const { segmentBytesMax = 8 * 1_024 * 1_024 } = options.tuning ?? {};
   const pathOf = (group: GroupId): string => join(root, group);
   return {
     durable: true,
-    repairs,
     open: (opening) =>
       orFail(async () => {
         const place = pathOf(opening.group);
-        const directory = await openDirectory(place, { allowBlockingWrites });
+        const directory = await openDirectory(place, { allowBlockingWrites: true });
         const backend = new FileLogBackend(directory, growthBytes);
         return openWriteAheadLog({
           ...opening,
