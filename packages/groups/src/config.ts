@@ -69,14 +69,12 @@ export const lanTimings: GroupTimings = {
 export const lowPriorityFactor = 3;
 
 /**
- * Time limit for a command, in election timeouts: enough for one election that fails and one that
- * succeeds, and never under `requestTimeoutMinMs`. A command that no leader accepted in time fails with
- * `NO_QUORUM`, one without a known outcome with `UNKNOWN_OUTCOME`. Strong queries have
- * the same limit.
+ * The time limit of a command or a strong query, in milliseconds. It is enough for one election that
+ * fails and one that succeeds, and at least 5 seconds as in etcd, because a busy machine needs that long.
  */
-export const requestTimeoutElections = 4;
-/** Lower limit for {@link requestTimeoutElections}: 5 s as in etcd, since a busy machine needs it. */
-export const requestTimeoutMinMs = 5_000;
+export function requestTimeoutMs({ electionMaxMs }: GroupTimings): number {
+  return Math.max(5_000, 4 * electionMaxMs);
+}
 
 /**
  * In-flight commands per handle. Too small: throughput is limited to this many per round trip; too

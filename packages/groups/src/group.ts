@@ -22,7 +22,7 @@ import type { JoinedGroup } from "./member/joined-group.ts";
 import type { Outcome } from "./member/replica.ts";
 import { commandFrameSize } from "./peers/frames.ts";
 import type { GroupSettings } from "./raft/limits.ts";
-import type { MemberId } from "./raft/membership.ts";
+import { type MemberId, peerOf } from "./raft/membership.ts";
 
 interface Wait {
   readonly signal?: AbortSignal;
@@ -366,7 +366,7 @@ function conditions(status: Watch<GroupStatus>): GroupConditions {
       return condition(status, isNew, options);
     },
     leaderIs: (peer, options) =>
-      condition(status, ({ leader }) => leader?.startsWith(`${peer}#`) === true, options),
+      condition(status, ({ leader }) => leader !== undefined && peerOf(leader) === peer, options),
     isLeader: (options) => condition(status, ({ role }) => role === "leader", options),
     isFollower: (options) =>
       condition(status, ({ role, leader }) => role === "follower" && leader !== undefined, options),

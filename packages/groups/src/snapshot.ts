@@ -19,7 +19,7 @@ import {
   encodeHead,
   extendChain,
   framed,
-  RecordSplitter,
+  RecordJoiner,
   type SnapshotHead,
 } from "./snapshots/snapshot-file.ts";
 import type { StateMachine } from "./state-machine.ts";
@@ -281,13 +281,13 @@ function checkMachine(head: SnapshotHead, { name, signature }: Signed): void {
 type Signed = Pick<MachineDefinition, "name" | "signature">;
 
 async function* framesOf(file: SnapshotFile): AsyncGenerator<Uint8Array> {
-  const cutter = new RecordSplitter();
+  const joiner = new RecordJoiner();
   for await (const part of file) {
-    const frames = cutter.take(part);
+    const frames = joiner.take(part);
     if (frames === undefined) throw bad("the file is damaged or not a snapshot of a group");
     yield* frames;
   }
-  if (!cutter.isEven) throw bad("the file is incomplete");
+  if (!joiner.isBetweenRecords) throw bad("the file is incomplete");
 }
 
 function bad(message: string): MosaikError {

@@ -12,8 +12,7 @@ import { ClientSessions } from "../client/client-sessions.ts";
 import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
 import {
   orphanElections,
-  requestTimeoutElections,
-  requestTimeoutMinMs,
+  requestTimeoutMs,
   retryHeartbeats,
   slowWriteMs,
 } from "../config.ts";
@@ -197,7 +196,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         },
       },
     });
-    const timeoutMs = Math.max(requestTimeoutMinMs, requestTimeoutElections * limits.electionMaxMs);
+    const timeoutMs = requestTimeoutMs(limits);
     const retryMs = retryHeartbeats * limits.heartbeatMs;
     const position = (): number => this.#queue.position;
     const recordDuration = commandTime(context.meter, identity.id);

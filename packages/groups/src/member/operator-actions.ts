@@ -11,14 +11,8 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSessions } from "../client/client-sessions.ts";
-import {
-  requestTimeoutElections,
-  requestTimeoutMinMs,
-  restorePositionStep,
-  retryHeartbeats,
-} from "../config.ts";
-import type { GroupStatus } from "../groups.ts";
-import { hasStopped } from "../groups.ts";
+import { requestTimeoutMs, restorePositionStep, retryHeartbeats } from "../config.ts";
+import { type GroupStatus, hasStopped } from "../groups.ts";
 import {
   type GroupSettings,
   positionMax,
@@ -103,7 +97,7 @@ export class OperatorActions {
       askLeader(wanted);
       timer = clock.after(retryHeartbeats * limits.heartbeatMs, ask); // bonds and leaders change
     };
-    const timeoutMs = Math.max(requestTimeoutMinMs, requestTimeoutElections * limits.electionMaxMs);
+    const timeoutMs = requestTimeoutMs(limits);
     using deadline = new Deadline(clock, timeoutMs, { reason: () => notConfigured(status.value) });
     ask();
     try {

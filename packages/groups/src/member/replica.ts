@@ -431,7 +431,8 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
 
   finish(): boolean {
     const position = this.#position;
-    if (position === undefined || this.#sessionsLeft > 0 || !this.#records.isEven) return false;
+    if (position === undefined || this.#sessionsLeft > 0 || !this.#records.isBetweenRecords)
+      return false;
     this.#adopt({ machine: this.#machine, sessions: this.#sessions, hash: this.#hash, position });
     return true;
   }

@@ -3,9 +3,9 @@ import {
   encodeId,
   equalBytes,
   type GroupId,
-  hmacSha256,
   type NetworkId,
   type PeerId,
+  proveKey,
 } from "@mosaik/primitives";
 import type { MemberKind } from "../raft/membership.ts";
 import type { BondMessage } from "../wire.ts";
@@ -105,17 +105,14 @@ export class PeerHandshake {
 
   #proof(prover: BondRole, key: Uint8Array = this.#init.keys[0]): Uint8Array {
     const { role, network, group, local, remote, nonce } = this.#init;
-    const dialler = role === "dialler";
-    return hmacSha256(
-      key,
-      Uint8Array.of(prover === "dialler" ? 1 : 2),
-      encodeId(network),
-      encodeId(group),
-      encodeId(dialler ? local : remote),
-      encodeId(dialler ? remote : local),
-      dialler ? nonce : this.#remoteNonce,
-      dialler ? this.#remoteNonce : nonce,
-    );
+    const isDialler = role === "dialler";
+    return proveKey(key, prover === "dialler" ? 1 : 2, {
+      scope: [network, group],
+      dialler: isDialler ? local : remote,
+      acceptor: isDialler ? remote : local,
+      diallerNonce: isDialler ? nonce : this.#remoteNonce,
+      acceptorNonce: isDialler ? this.#remoteNonce : nonce,
+    });
   }
 }
 

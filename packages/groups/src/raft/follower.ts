@@ -1,4 +1,4 @@
-import { type Log, type RaftEntry, rangeBytes, rangeDigest } from "./log.ts";
+import { type Log, type RaftEntry, rangeBytes, rangeDigest, withoutData } from "./log.ts";
 import type { MemberId } from "./membership.ts";
 import type {
   Append,
@@ -143,10 +143,6 @@ interface Reconciled {
   readonly truncateFrom: number | undefined;
   /** The entries to append afterwards. */
   readonly entries: readonly RaftEntry[];
-}
-
-function withoutData(entry: RaftEntry): RaftEntry {
-  return entry.data.byteLength === 0 ? entry : { ...entry, data: new Uint8Array(0) };
 }
 
 /** Handles a heartbeat and confirms its read round. */

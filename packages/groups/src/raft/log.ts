@@ -241,6 +241,11 @@ type EntryLimits = Pick<RaftLimits, "commandBytesMax" | "membersMax">;
 /** An empty byte array. */
 export const noData: Uint8Array = new Uint8Array(0);
 
+/** An entry as a witness keeps it. */
+export function withoutData(entry: RaftEntry): RaftEntry {
+  return entry.data.byteLength === 0 ? entry : { ...entry, data: noData };
+}
+
 /** The metadata of a snapshot, which contains the state after `index`. */
 export interface SnapshotMeta {
   readonly index: number;

@@ -1,7 +1,7 @@
 import { invariant } from "@mosaik/primitives";
 import type { LogRead } from "./effects.ts";
 import { observerMessageBytes, observerSendMs, observerWindowBytes } from "./limits.ts";
-import { entryBytes, noData, type RaftEntry } from "./log.ts";
+import { entryBytes, type RaftEntry, rangeBytes, withoutData } from "./log.ts";
 import { isMajority, type MemberId, reachedBy } from "./membership.ts";
 import type { CheckpointRange, Committed, Follow } from "./messages.ts";
 import { Progress } from "./progress.ts";
@@ -124,13 +124,7 @@ function sendAppend(
   });
   progress.sentCommit = core.commit;
   if (entries.length === 0 && progress.state !== "probe") return;
-  let bytes = 0;
-  for (const entry of entries) bytes += entryBytes(entry);
-  progress.sent(prevIndex + entries.length, bytes);
-}
-
-function withoutData(entry: RaftEntry): RaftEntry {
-  return entry.data.byteLength === 0 ? entry : { ...entry, data: noData };
+  progress.sent(prevIndex + entries.length, rangeBytes(entries));
 }
 
 export function sendHeartbeat(core: Core, leader: Leader, to: MemberId, progress: Progress): void {
@@ -437,8 +431,7 @@ function sendEntries(
     if (message === undefined) return;
     made.set(name, message);
     core.send(to, message);
-    const bytes = message.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
-    progress.sent(message.prevIndex + message.entries.length, bytes);
+    progress.sent(message.prevIndex + message.entries.length, rangeBytes(message.entries));
   }
 }
 

@@ -11,7 +11,7 @@ function join(chunks: Iterable<Uint8Array>): Uint8Array[] | undefined {
     if (ended === undefined) return undefined;
     records.push(...ended);
   }
-  return joiner.isEven ? records : undefined;
+  return joiner.isBetweenRecords ? records : undefined;
 }
 
 function chunksOf(records: Iterable<Uint8Array>, bytes: number): Uint8Array[] {

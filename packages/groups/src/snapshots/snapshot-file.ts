@@ -67,37 +67,7 @@ export function decodeHead(frame: Uint8Array): SnapshotHead | undefined {
 
 /** A frame: the bytes after their length. */
 export function framed(bytes: Uint8Array): Uint8Array {
-  const length = new Uint8Array(4);
-  new DataView(length.buffer).setUint32(0, bytes.byteLength);
-  return concatBytes(length, bytes);
-}
-
-/**
- * A splitter for the frames of a file that arrives in parts of any size; buffers one incomplete
- * frame at most.
- */
-export class RecordSplitter {
-  #rest: Uint8Array = new Uint8Array();
-
-  /** True if no frame is incomplete. */
-  get isEven(): boolean {
-    return this.#rest.byteLength === 0;
-  }
-
-  /** The frames that are complete with this part; `undefined` if the file is malformed. */
-  take(part: Uint8Array): Uint8Array[] | undefined {
-    this.#rest = concatBytes(this.#rest, part);
-    const frames: Uint8Array[] = [];
-    for (;;) {
-      const { byteLength, byteOffset, buffer } = this.#rest;
-      if (byteLength < 4) return frames;
-      const end = 4 + new DataView(buffer, byteOffset).getUint32(0);
-      if (end > 4 + stateChunkBytesMax) return undefined;
-      if (byteLength < end) return frames;
-      frames.push(this.#rest.subarray(4, end));
-      this.#rest = this.#rest.subarray(end);
-    }
-  }
+  return concatBytes(lengthOf(bytes), bytes);
 }
 
 /**
@@ -144,7 +114,10 @@ function lengthOf(record: Uint8Array): Uint8Array {
   return head;
 }
 
-/** Restores the records from chunks; buffers one incomplete record at most. Never throws. */
+/**
+ * Restores the records from the chunks of a snapshot, or the frames from the parts of a file. It buffers
+ * one incomplete record at most, and never throws.
+ */
 export class RecordJoiner {
   readonly #head = new Uint8Array(4);
   #headBytes = 0;
@@ -153,7 +126,7 @@ export class RecordJoiner {
   #filled = 0;
 
   /** True if no record is incomplete. */
-  get isEven(): boolean {
+  get isBetweenRecords(): boolean {
     return this.#headBytes === 0;
   }
 
