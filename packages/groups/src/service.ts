@@ -4,10 +4,8 @@ import {
   checkInteger,
   checkOptions,
   checkType,
-  type Digest,
   digest,
   encodeHex,
-  encodeId,
   type GroupId,
   MosaikError,
   type OptionNames,
@@ -240,11 +238,11 @@ class GroupsService implements Groups {
         }),
       over: () => {
         this.#memberships.delete(identity.id);
-        this.#announced.delete(announcedKey(identity.announced));
+        this.#announced.delete(identity.announced);
       },
     });
     this.#memberships.set(identity.id, membership);
-    this.#announced.set(announcedKey(identity.announced), membership);
+    this.#announced.set(identity.announced, membership);
     return membership;
   }
 
@@ -335,10 +333,6 @@ function checkJoinOptions(options: AnyJoinOptions): void {
   }
 }
 
-function announcedKey(announced: Digest): string {
-  return encodeHex(encodeId(announced));
-}
-
 function kindOf(preference: Preference): MemberKind {
   return preference === "observer" || preference === "witness" ? preference : "data";
 }
@@ -381,7 +375,6 @@ function definedOf<Values extends object>(values: Values | undefined): Partial<V
 function limitsOf(options: Limiting): RaftLimits {
   const limits: RaftLimits = {
     ...raftLimits,
-    ...groupTimings,
     ...definedOf(options.timings),
     ...definedOf(options.tuning),
     founders: foundersOf(options),

@@ -136,7 +136,7 @@ export class LeaderClient {
   /** Handles the local node's decision about a proposal. Its result is seen when it is applied. */
   outcome(outcome: ProposalOutcome): void {
     if (outcome.kind === "accepted") this.#answered(outcome.id, outcome.index);
-    else if (outcome.kind === "refused") this.#answered(outcome.id, undefined, outcome.reason);
+    else this.#answered(outcome.id, undefined, outcome.reason);
   }
 
   /** Handles the local node's read index. */

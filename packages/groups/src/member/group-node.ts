@@ -712,7 +712,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#statusSource.halted(error, reason);
   }
 
-  #stop(error: MosaikError, reason: "left" | "going-away" | "internal"): void {
+  #stop(error: MosaikError, reason: "going-away" | "internal"): void {
     this.#hasStopped = true;
     this.#failure ??= this.#isRetired ? undefined : error; // a replaced member has not failed
     for (const watching of this.#watching) watching[Symbol.dispose]();

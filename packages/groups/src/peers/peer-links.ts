@@ -308,7 +308,7 @@ export class PeerLinks {
   }
 
   /** Closes all bonds with a reason, and makes no more. */
-  close(reason: "left" | "going-away" | "internal"): void {
+  close(reason: "going-away" | "internal"): void {
     if (this.#closed) return;
     this.#closed = true;
     this.#reviews?.[Symbol.dispose]();

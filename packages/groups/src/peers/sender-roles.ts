@@ -4,10 +4,10 @@ import type { Frame } from "./frames.ts";
 type FrameName = Exclude<Frame["kind"], "raft"> | `raft:${Message["kind"]}`;
 
 /**
- * What a bonded peer is to this node. A `member` may vote or lead, and is trusted with the state. A `writer` is an
- * observer that may submit commands. A `reader` is an observer that may not, and is not trusted to follow the protocol.
+ * What a bonded observer is to this node. A `writer` may submit commands. A `reader` may not, and is not trusted to
+ * follow the protocol.
  */
-export type SenderRole = "member" | "writer" | "reader";
+export type SenderRole = "writer" | "reader";
 
 /** What an observer needs in order to follow the state. None of it changes what another node holds or believes. */
 const toFollow: readonly FrameName[] = [
@@ -18,7 +18,7 @@ const toFollow: readonly FrameName[] = [
 ];
 
 /** The frames that each kind of observer may send. A new kind of frame is refused until it is listed here. */
-const allowed: Record<Exclude<SenderRole, "member">, ReadonlySet<FrameName>> = {
+const allowed: Record<SenderRole, ReadonlySet<FrameName>> = {
   reader: new Set(toFollow),
   writer: new Set([...toFollow, "raft:hello", "leave", "submit", "configure", "transfer"]),
 };
@@ -29,9 +29,8 @@ const allowed: Record<Exclude<SenderRole, "member">, ReadonlySet<FrameName>> = {
  */
 const ignoredOfReaders: ReadonlySet<FrameName> = new Set(["raft:hello", "leave"]);
 
-/** Decides what becomes of a frame from a peer in a role. `refuse` ends the bond. */
+/** Decides what becomes of a frame from an observer in a role. `refuse` ends the bond. */
 export function judgeFrame(frame: Frame, role: SenderRole): "take" | "ignore" | "refuse" {
-  if (role === "member") return "take";
   const name: FrameName = frame.kind === "raft" ? `raft:${frame.message.kind}` : frame.kind;
   if (allowed[role].has(name)) return "take";
   return ignoredOfReaders.has(name) ? "ignore" : "refuse";

@@ -279,7 +279,6 @@ export interface RaftStatus {
   readonly isChanging: boolean;
   readonly lastIndex: number;
   readonly commit: number;
-  readonly applied: number;
   /** The last commit index that a leader sent, even if its entries are missing here. */
   readonly sentCommit: number;
   /** True if an entry of the present term is committed here: then no earlier commit is unknown. */

@@ -2,7 +2,7 @@ import type { LeaveRequest, ReadFollower } from "./effects.ts";
 import { diskTimeoutElections, type GroupSettings, settingsProblem } from "./limits.ts";
 import { entryBytes, entryBytesMin, noData, type RaftEntry } from "./log.ts";
 import { type Configuration, hasMajority, type MemberId, reachedBy } from "./membership.ts";
-import { mayChange, planChange, planRollback } from "./membership-changes.ts";
+import { planChange, planRollback } from "./membership-changes.ts";
 import type { AppendReply, HeartbeatReply } from "./messages.ts";
 import { Progress } from "./progress.ts";
 import { askForEnd, committedIndex, sendHeartbeat } from "./replication.ts";
@@ -312,7 +312,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
 function reviewMembers(core: Core, leader: Leader): void {
   if (leader.isLeaving || leader.transfer) return;
   const change = planChange(core, leader);
-  if (change) changeMembers(core, leader, change);
+  if (change) appendConfiguration(core, leader, change);
   else if (core.leaving.has(core.id)) onTransfer(core, undefined);
 }
 
@@ -348,13 +348,6 @@ export function onConfigure(core: Core, settings: Partial<GroupSettings>): void 
   if (settingsProblem({ ...core.limits, ...wanted }) !== undefined) return;
   role.wanted = wanted;
   reviewMembers(core, role);
-}
-
-/** Appends a configuration if rules R1 and R2 allow it. */
-function changeMembers(core: Core, leader: Leader, next: Configuration): boolean {
-  if (!mayChange(core, leader)) return false;
-  appendConfiguration(core, leader, next);
-  return true;
 }
 
 function appendConfiguration(core: Core, leader: Leader, next: Configuration): void {

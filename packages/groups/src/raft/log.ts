@@ -450,10 +450,6 @@ export interface RangeDigest {
   readonly digest: Digest;
 }
 
-function rangeDigestOf(entries: readonly RaftEntry[], hash: Hash): RangeDigest {
-  return { bytes: rangeBytes(entries), digest: rangeDigest(entries, hash) };
-}
-
 /** The size of entries for byte limits. */
 export function rangeBytes(entries: readonly RaftEntry[]): number {
   return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
@@ -513,6 +509,7 @@ export class RangeDigests {
     this.#isWanted = this.#isSpent;
     if (this.#isSpent) return undefined;
     this.#isSpent = true;
-    return rangeDigestOf(log.range(from, to), this.#hashOf);
+    const entries = log.range(from, to);
+    return { bytes: rangeBytes(entries), digest: rangeDigest(entries, this.#hashOf) };
   }
 }

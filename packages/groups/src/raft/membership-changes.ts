@@ -100,7 +100,7 @@ export function planChange(core: Core, leader: Leader): Configuration | undefine
  * pending changes could differ by two voters, and have majorities that do not overlap. The second
  * condition rules out a pending change of an earlier leader that we never received.
  */
-export function mayChange({ commit, membership }: Core, { firstIndex }: Leader): boolean {
+function mayChange({ commit, membership }: Core, { firstIndex }: Leader): boolean {
   return membership.latestIndex <= commit && firstIndex <= commit;
 }
 

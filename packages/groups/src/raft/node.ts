@@ -477,18 +477,7 @@ function obstacleOf(core: Core): string | undefined {
 }
 
 function statusOf(core: Core): RaftStatus {
-  const {
-    role,
-    instance,
-    term,
-    leader,
-    membership,
-    log,
-    commit,
-    applyingIndex: handed,
-    sentCommit,
-    halted,
-  } = core;
+  const { role, instance, term, leader, membership, log, commit, sentCommit, halted } = core;
   return {
     role: role.state,
     instance,
@@ -500,7 +489,6 @@ function statusOf(core: Core): RaftStatus {
     isChanging: membership.voterSets(commit).length > 1,
     lastIndex: log.lastIndex,
     commit,
-    applied: handed,
     sentCommit,
     knowsCommits: log.termAt(commit) === term,
     halted,

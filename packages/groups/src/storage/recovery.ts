@@ -279,7 +279,7 @@ export class LogManifest {
     if (commit !== undefined && this.hard) this.hard = { ...this.hard, commit };
     if (snapshot) this.snapshot = snapshot;
     if (change.resets) this.#reset();
-    if (truncateFrom !== undefined) this.#truncateFrom(truncateFrom);
+    if (truncateFrom !== undefined) this.#terms.truncateFrom(truncateFrom);
     for (const entry of entries) this.#terms.push(entry.term);
     const segment = this.#segments.at(-1);
     if (segment && entries.length > 0) {
@@ -307,10 +307,6 @@ export class LogManifest {
     for (const segment of this.#segments) Object.assign(segment, noEntries);
   }
 
-  #truncateFrom(index: number): void {
-    this.#terms.truncateFrom(index);
-  }
-
   #forget(): void {
     const { neededFrom } = this;
     const from = this.#segments.findIndex((segment) => segment.start === neededFrom);
@@ -320,7 +316,7 @@ export class LogManifest {
 }
 
 /** The terms of a log's positions, as runs of equal terms: a few numbers for a long log. */
-export class TermRuns {
+class TermRuns {
   /** Each run lasts until the next one starts. Positions before the first are unknown. */
   #runs: { readonly from: number; readonly term: number }[];
   #last: number;
