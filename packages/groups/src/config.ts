@@ -65,7 +65,7 @@ export const lanTimings: GroupTimings = {
   promoteAfterMs: 300,
 };
 
-/** Factor on the election timeout of a member with low election priority. */
+/** The factor on the election timeout of a member whose preference is `reluctant`. */
 export const lowPriorityFactor = 3;
 
 /**
@@ -167,7 +167,7 @@ export const stateHashPauseMs = 100;
 /** Entries between the hashes that all members send under any load, so that a majority can be compared. */
 export const stateHashSharedInterval = 16 * stateHashInterval;
 
-/** Checkpoints remembered, for comparison with members that lag. */
+/** How many state hashes a member remembers, to compare them with those of members that lag. */
 export const stateHashesMax = 32;
 
 /**

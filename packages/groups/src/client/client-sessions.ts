@@ -58,7 +58,7 @@ export class ClientSession<Result> implements Sender<Result> {
   #confirmed = 0;
   /** The last frame if commands of this turn can still be added to it. */
   #shared:
-    | { readonly frame: InflightCommand<unknown>; readonly of: SharedFrame<Result> }
+    | { readonly frame: InflightCommand<unknown>; readonly callers: SharedFrame<Result> }
     | undefined;
   #key: string;
   /** Counts how often all pending commands were resent. Answers to earlier requests are ignored. */
@@ -103,13 +103,15 @@ export class ClientSession<Result> implements Sender<Result> {
    * @throws The errors of `send`.
    */
   sendShared(command: Uint8Array, frameBytesMax: number, callbacks: PendingCommand<Result>): void {
-    const { frame, of } = this.#shared ?? {};
+    const shared = this.#closed ? undefined : this.#shared;
     const bytesMax = Math.min(frameBytesMax, sharedFrameBytesMax);
-    if (this.#closed || !frame || !of || !this.#inflight.extend(frame, command, bytesMax)) {
-      const shared = new SharedFrame<Result>();
-      shared.calls.push(callbacks);
-      this.#shared = { frame: this.#add([command], shared), of: shared };
-    } else of.calls.push(callbacks);
+    if (shared !== undefined && this.#inflight.extend(shared.frame, command, bytesMax)) {
+      shared.callers.calls.push(callbacks);
+      return;
+    }
+    const callers = new SharedFrame<Result>();
+    callers.calls.push(callbacks);
+    this.#shared = { frame: this.#add([command], callers), callers };
   }
 
   #add(

@@ -5,7 +5,7 @@ import type { InstanceId, MemberId } from "../raft/membership.ts";
 import type { StateHashRecord } from "./replica.ts";
 
 /** Key under which an observer stores the state that a majority of the voters agrees on. */
-const majority = "majority" as MemberId; // member ids contain a number sign, so this is free
+const majority = "majority" as MemberId; // no member has this id, because member ids contain a number sign
 
 export interface ConsistencyCheckInit {
   readonly me: MemberId;

@@ -88,7 +88,9 @@ export class Departure {
       timer = clock.after(Math.min(2 * driver.status.limits.heartbeatMs, leftMs), ask);
     };
     ask();
-    const check = (): void => void (isPossible() || left.resolve(false));
+    const check = (): void => {
+      if (!isPossible()) left.resolve(false);
+    };
     this.#checks.add(check);
     const isConfirmed = await left.promise;
     this.#checks.delete(check);

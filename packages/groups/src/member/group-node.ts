@@ -10,12 +10,7 @@ import type { Grant, ServiceContext } from "@mosaik/transport";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
 import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
-import {
-  orphanElections,
-  requestTimeoutMs,
-  retryHeartbeats,
-  slowWriteMs,
-} from "../config.ts";
+import { orphanElections, requestTimeoutMs, retryHeartbeats, slowWriteMs } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, MachineDefinition } from "../machine-definition.ts";
@@ -31,7 +26,7 @@ import {
   votersOf,
 } from "../raft/membership.ts";
 import type { InstallSnapshot } from "../raft/messages.ts";
-import type { Input, RaftEvent } from "../raft/node.ts";
+import type { Input, ProposalOutcome, RaftEvent, ReadOutcome } from "../raft/node.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 import { Checkpoints } from "./checkpoints.ts";
@@ -523,42 +518,49 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#driver.post({ kind: "apply-backlog", isFull });
   }
 
-  outcome(outcome: Parameters<LeaderClient["outcome"]>[0]): void {
+  outcome(outcome: ProposalOutcome): void {
     this.#leaderClient.outcome(outcome);
   }
 
-  read(read: Parameters<LeaderClient["readOutcome"]>[0]): void {
+  read(read: ReadOutcome): void {
     this.#leaderClient.readOutcome(read);
   }
 
   event(event: RaftEvent): void {
-    if (event.kind === "message-refused")
-      return this.bonds.reportViolation(event.from, event.reason);
-    if (event.kind === "instance-conflict") {
-      this.#statusSource.conflict(event.instance, event.from);
-      return this.#init.context.clock.soon(() => this.onConflict(event));
+    const { context, storage } = this.#init;
+    switch (event.kind) {
+      case "message-refused":
+        return this.bonds.reportViolation(event.from, event.reason);
+      case "instance-conflict":
+        this.#statusSource.conflict(event.instance, event.from);
+        return context.clock.soon(() => this.onConflict(event));
+      case "outdated":
+        return context.clock.soon(() => this.onOutdated());
+      case "copy-accepted":
+        return void storage.acceptCopy().catch((error) => this.storageFailed(error));
+      case "left": {
+        if (event.member === this.id) return this.departure.confirmed();
+        const { instance } = this.#driver.status;
+        return this.bonds.send(event.member, { kind: "left", instance });
+      }
+      case "throttled": {
+        const { member } = event;
+        if (member === undefined) return this.#log.info("writes are no longer slowed down");
+        const message = "writes are slowed down, because a member cannot catch up at their rate";
+        const remedy = "if this recurs, give that member a faster disk, processor or network";
+        return this.#log.warn(message, { member, remedy });
+      }
+      case "useless-source":
+        return this.bonds.replaceBond(event.member);
+      case "configuration-changed":
+        return context.clock.soon(() => this.#membersChanged());
+      case "role-changed":
+      case "leader-changed":
+      case "halted":
+        return this.#log.debug("raft", event);
+      default:
+        return event satisfies never;
     }
-    if (event.kind === "outdated") {
-      return this.#init.context.clock.soon(() => this.onOutdated());
-    }
-    if (event.kind === "copy-accepted") {
-      return void this.#init.storage.acceptCopy().catch((error) => this.storageFailed(error));
-    }
-    if (event.kind === "left") {
-      if (event.member === this.id) return this.departure.confirmed();
-      const { instance } = this.#driver.status;
-      return this.bonds.send(event.member, { kind: "left", instance });
-    }
-    if (event.kind === "throttled") {
-      const { member } = event;
-      if (member === undefined) return this.#log.info("writes are no longer slowed down");
-      const message = "writes are slowed down, because a member cannot catch up at their rate";
-      const remedy = "if this recurs, give that member a faster disk, processor or network";
-      return this.#log.warn(message, { member, remedy });
-    }
-    if (event.kind === "useless-source") return this.bonds.replaceBond(event.member);
-    if (event.kind !== "configuration-changed") return this.#log.debug("raft", event);
-    this.#init.context.clock.soon(() => this.#membersChanged());
   }
 
   #membersChanged(): void {

@@ -32,9 +32,11 @@ export interface Mover {
   readonly givesWay?: ((other: { readonly isOlder: boolean }) => boolean) | undefined;
 }
 
+/** Whether a member moves to another instance, and whether it takes the commands of its log along. */
+type Move = "stay" | "move-with-commands" | "move-empty";
+
 /**
- * Decides whether a member moves to another instance of the group. Returns `undefined` if it stays,
- * and otherwise whether it takes the commands of its log along.
+ * Decides whether a member moves to another instance of the group.
  *
  * All members join an instance whose restored state replaces theirs, and members without a leader
  * join an instance that continues theirs. Apart from that, only in-memory groups move. The younger
@@ -42,25 +44,27 @@ export interface Mover {
  * gone. In these two cases, no member gives up a state that it cannot take along. A group with
  * `givesWay` takes nothing along, and decides for itself whether its state may be given up.
  */
-export function movesTo({ instance, isLed }: Conflict, mover: Mover): boolean | undefined {
+export function decideMove({ instance, isLed }: Conflict, mover: Mover): Move {
   const { id: me, staleMs, timeoutMs, hasState, bringsLog } = mover;
   const { members, instance: own, leader } = mover.status;
-  if (!isLed || hasReplaced(own, instance)) return undefined;
+  if (!isLed || hasReplaced(own, instance)) return "stay";
   // An operator has restored a state there. Taking our commands along would undo the restore.
-  if (hasReplaced(instance, own)) return false;
+  if (hasReplaced(instance, own)) return "move-empty";
   const isLeaderless = leader === undefined && staleMs > timeoutMs;
+  const move = bringsLog ? "move-with-commands" : "move-empty";
   if (isSuccessor(instance, own)) {
-    return isLeaderless ? isMemoryInstance(own) && bringsLog && !mover.givesWay : undefined;
+    if (!isLeaderless) return "stay";
+    return isMemoryInstance(own) && !mover.givesWay ? move : "move-empty";
   }
-  if (!isMemoryInstance(own)) return undefined;
+  if (!isMemoryInstance(own)) return "stay";
   // An instance is always younger than the instance that it continues, however their ids sort.
   const isOlder = instance < own || isSuccessor(own, instance);
   const votes = members.some(({ id, voting }) => voting && id === me);
   const isStranded = isLeaderless && !votes;
-  if (mover.givesWay) return isStranded || mover.givesWay({ isOlder }) ? false : undefined;
-  if (hasState && !bringsLog) return undefined;
-  if (hasState && (!isMemoryInstance(instance) || isOlder)) return true;
-  return isStranded ? bringsLog : undefined;
+  if (mover.givesWay) return isStranded || mover.givesWay({ isOlder }) ? "move-empty" : "stay";
+  if (hasState && !bringsLog) return "stay";
+  if (hasState && (!isMemoryInstance(instance) || isOlder)) return "move-with-commands";
+  return isStranded ? move : "stay";
 }
 
 /** The facts about a member that decide whether its group is gone. */

@@ -19,7 +19,7 @@ import { CrashNote } from "./crash-note.ts";
 import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
-import { type Conflict, type Mover, movesTo } from "./instances.ts";
+import { type Conflict, decideMove, type Mover } from "./instances.ts";
 import type { OpenMachine } from "./machine-folder.ts";
 import { countStorageError, reportChanges } from "./status.ts";
 import { openStoredMachine, type StoredMachine } from "./stored-state.ts";
@@ -205,6 +205,11 @@ export class JoinedGroup {
     return { outcome: "moved", position: committed, ...(archive !== undefined && { archive }) };
   }
 
+  /** True unless the member is a witness or an observer. */
+  get #hasState(): boolean {
+    return this.preference !== "observer" && this.preference !== "witness";
+  }
+
   async #open(predecessor: Predecessor | undefined, isRepair = false): Promise<AnyMember> {
     const { context, group, create } = this.#init;
     let opened: OpenedStorage;
@@ -262,8 +267,7 @@ export class JoinedGroup {
     let stored: StoredMachine | "log-changed" | undefined;
     let crashNote: CrashNote | undefined;
     try {
-      const hasState = this.preference !== "observer" && this.preference !== "witness";
-      if (hasState) crashNote = await CrashNote.open(log);
+      if (this.#hasState) crashNote = await CrashNote.open(log);
       stored = await this.#openMachine(log);
     } catch (error) {
       await crashNote?.close();
@@ -373,23 +377,22 @@ export class JoinedGroup {
   #met(member: AnyMember, conflict: Conflict): void {
     const { durable, archive } = this.storage;
     if (this.isEnding || this.#moving || member !== this.#present) return;
-    const hasState = this.preference !== "observer" && this.preference !== "witness";
-    const keeps = movesTo(conflict, {
+    const move = decideMove(conflict, {
       id: member.id,
       status: member.status.value,
       staleMs: member.staleMs,
       timeoutMs: 4 * member.limits.electionMaxMs,
-      hasState,
+      hasState: this.#hasState,
       bringsLog: member.hasCompleteLog,
       givesWay: this.#init.givesWay,
     });
-    if (keeps === undefined || (durable && archive === undefined)) return;
+    if (move === "stay" || (durable && archive === undefined)) return;
     const { instance } = member.status.value;
     const other = conflict.instance;
     const { log } = this.#init.context;
     log.warn("this member joins another instance of the group", { instance, other });
     if (durable || hasReplaced(other, instance)) this.#track(this.#moveTo(member, other));
-    else this.#startMove(member, keeps);
+    else this.#startMove(member, move === "move-with-commands");
   }
 
   /** Archives the data of a member that was restored to an older state, and joins as a new member. */

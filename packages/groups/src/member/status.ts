@@ -503,7 +503,7 @@ function changes(before: GroupStatus, now: GroupStatus): Change[] {
   if (before.state !== now.state) {
     found.push([`group.${now.state}`, now.reason === undefined ? {} : { reason: now.reason }]);
   }
-  if (haveOthers(before, now)) {
+  if (haveOtherMembers(before, now)) {
     const voters = now.members.filter(({ voting }) => voting).length;
     found.push(["group.members-changed", { members: now.members.length, voters }]);
   }
@@ -521,7 +521,10 @@ function newAlarm(before: GroupStatus, now: GroupStatus): GroupAlarm | undefined
 }
 
 /** True if members or their votes changed. */
-function haveOthers({ members: before }: GroupStatus, { members: now }: GroupStatus): boolean {
+function haveOtherMembers(
+  { members: before }: GroupStatus,
+  { members: now }: GroupStatus,
+): boolean {
   if (before === now) return false;
   const isSame = ({ id, voting }: GroupStatus["members"][number], at: number): boolean =>
     now[at]?.id === id && now[at].voting === voting;

@@ -35,7 +35,8 @@ export interface StorageWatchInit {
  */
 export class StorageWatch {
   readonly #init: StorageWatchInit;
-  readonly #timers = new Map<number, Timer>();
+  /** The timer of the next run of each check. */
+  readonly #timers = new Map<() => Promise<void>, Timer>();
   #alarm: string | undefined;
   /** Time of the last slow write, while its alarm is raised. */
   #slowAtMs: number | undefined;
@@ -79,11 +80,15 @@ export class StorageWatch {
     const { clock, failed } = this.#init;
     const run = (): void => {
       check().then(
-        () => this.#isClosed || this.#repeat(everyMs, check),
-        (error: unknown) => this.#isClosed || failed(error),
+        () => {
+          if (!this.#isClosed) this.#repeat(everyMs, check);
+        },
+        (error: unknown) => {
+          if (!this.#isClosed) failed(error);
+        },
       );
     };
-    this.#timers.set(everyMs, clock.after(firstMs, run));
+    this.#timers.set(check, clock.after(firstMs, run));
   }
 
   async #checkSpace(): Promise<void> {

@@ -130,7 +130,7 @@ const wishes = ["stays", "retired", "removed"] as const satisfies readonly Leave
 const unchanged = 0xffff_ffff;
 
 const submitEntriesMax = 16_384;
-const hashBytesMax = 32;
+const stateHashLengthMax = 32;
 const hashBytes = 32;
 
 /** Encodes a frame as a data frame, including its header; into `room` as far as that suffices. */
@@ -290,7 +290,7 @@ function readBody(reader: ByteReader, number: number): Frame | undefined {
       return {
         kind,
         position: reader.position(),
-        hash: reader.text(hashBytesMax),
+        hash: reader.text(stateHashLengthMax),
         instance: readInstance(reader),
       };
     case "snapshot-offer":

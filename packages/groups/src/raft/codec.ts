@@ -97,7 +97,7 @@ export function messageNumber(message: Message): number {
   return messageKinds.indexOf(message.kind);
 }
 
-/** A lower bound for the encoded size, bytes, so that the buffer rarely grows. */
+/** An estimate of the encoded size in bytes, which is large enough that the buffer rarely grows. */
 export function messageSize(message: Message): number {
   if (!("entries" in message)) return 256;
   let size = 256;

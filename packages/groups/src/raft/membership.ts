@@ -18,9 +18,9 @@ const memoryInstanceMark = "-memory";
 /**
  * The id of a new instance: sorts by its creation time (ms since 1970), and marks in-memory groups.
  */
-export function instanceName(bornMs: number, drawn: string, isForgetful: boolean): InstanceId {
+export function instanceName(bornMs: number, drawn: string, isVolatile: boolean): InstanceId {
   const born = Math.floor(bornMs).toString(36).padStart(9, "0");
-  return `${born}-${drawn}${isForgetful ? memoryInstanceMark : ""}` as InstanceId; // the only place that creates one
+  return `${born}-${drawn}${isVolatile ? memoryInstanceMark : ""}` as InstanceId; // the only place that creates one
 }
 
 /** Earlier instances that a name lists, and the digits by which it lists each. */

@@ -325,40 +325,30 @@ function snapshotName(snapshot: number): string {
   return `snapshot-${snapshot}`;
 }
 
-const fullCodes = ["ENOSPC", "EDQUOT", "EFBIG"];
+const fullCodes: readonly unknown[] = ["ENOSPC", "EDQUOT", "EFBIG"];
 
 /** The storage error for a failure of a backend, whose data is in a folder. */
 export function storageFailure(cause: unknown, place = "the storage"): MosaikError {
-  const isUnusable = isMosaikError(cause, "STORAGE_FAILED", "unusable");
+  const failure = (detail: "full" | "io", message: string): MosaikError =>
+    new MosaikError("STORAGE_FAILED", message, { detail, cause });
   if (isMosaikError(cause, "STORAGE_LOCKED") || isMosaikError(cause, "INCOMPATIBLE")) return cause;
-  if (isMosaikError(cause, "STORAGE_FAILED") && !isUnusable) return cause;
-  const reason = isUnusable ? cause.cause : cause;
-  const { code } = typeof reason === "object" && reason !== null ? (reason as Coded) : {}; // read as unknown
-  const isFull = fullCodes.some((known) => known === code);
-  if (isUnusable)
-    return isFull
-      ? new MosaikError("STORAGE_FAILED", cause.message, { detail: "full", cause })
-      : cause;
-  if (isFull)
-    return new MosaikError("STORAGE_FAILED", `no space is left for ${place}`, {
-      detail: "full",
-      cause,
-    });
+  if (isMosaikError(cause, "STORAGE_FAILED")) {
+    // A folder that cannot be opened only for lack of space is retried like any other full disk.
+    const isFull = cause.detail === "unusable" && fullCodes.includes(codeOf(cause.cause));
+    return isFull ? failure("full", cause.message) : cause;
+  }
+  const code = codeOf(cause);
+  if (fullCodes.includes(code)) return failure("full", `no space is left for ${place}`);
+  const message = `${place} cannot be read or written`;
   if (code === "ERR_ACCESS_DENIED") {
     const remedy =
       "durable data needs fsync, which Node never allows with --permission: run without it";
-    return new MosaikError("STORAGE_FAILED", `${place} cannot be read or written: ${remedy}`, {
-      detail: "io",
-      cause,
-    });
+    return failure("io", `${message}: ${remedy}`);
   }
-  const detail = code === undefined ? "" : ` (${String(code)})`;
-  return new MosaikError("STORAGE_FAILED", `${place} cannot be read or written${detail}`, {
-    detail: "io",
-    cause,
-  });
+  return failure("io", code === undefined ? message : `${message} (${String(code)})`);
 }
 
-interface Coded {
-  readonly code?: unknown;
+/** The code of an error of the operating system, such as `ENOSPC`. */
+function codeOf(error: unknown): unknown {
+  return Reflect.get(Object(error), "code");
 }

@@ -354,8 +354,8 @@ export const mutants: readonly Mutant[] = [
     bug: "in-memory instances that meet do not merge",
     patches: [
       {
-        from: "if (keeps === undefined || ",
-        to: "if (keeps === undefined || keeps !== undefined || ",
+        from: 'if (move === "stay" || ',
+        to: 'if (move === "stay" || move !== "stay" || ',
       },
     ],
     swarm: (drawn) => ({ ...inMemory(drawn), startsCalm: false }),
