@@ -26,7 +26,7 @@ export function every(clock: Clock, ms: number, run: () => void): () => void {
   let timer: Timer;
   const wait = (): void => {
     timer = clock.after(ms, () => {
-      wait(); // before it runs: what runs may be what ends it
+      wait(); // first, so that `run` can cancel the next call
       run();
     });
   };

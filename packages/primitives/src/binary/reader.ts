@@ -185,7 +185,7 @@ export class ByteReader {
   }
 
   #byte(at: number): number {
-    return this.#bytes[at] ?? 0; // there: `#take` says so
+    return this.#bytes[at] ?? 0; // `#take` has checked the bounds
   }
 
   #word(at: number): number {

@@ -52,8 +52,8 @@ function toPlain(value: unknown, depthLeft: number): unknown {
   if (depthLeft === 0) throw tooDeep();
   if (Array.isArray(value)) return value.map((item) => toPlain(item, depthLeft - 1));
   const plain: Record<string, unknown> = {};
+  // The only other objects that cborg creates are Maps.
   for (const [key, item] of value as Map<unknown, unknown>) {
-    // cborg makes nothing else
     if (typeof key !== "string")
       throw new MosaikError("INVALID_VALUE", "a key of the CBOR is not a string", {
         detail: "malformed",

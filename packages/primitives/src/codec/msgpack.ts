@@ -1,3 +1,4 @@
+// Unlike the main entry point of msgpackr, this one loads no native code.
 import { Packr } from "msgpackr/pack";
 import { MosaikError } from "../error.ts";
 import {
@@ -11,8 +12,6 @@ import {
   isPlainObject,
   tooDeep,
 } from "./codec.ts";
-
-// this entry brings no native code
 
 const packr = new Packr({
   useRecords: false, // they would be compiled to code, which a content security policy forbids
@@ -89,6 +88,13 @@ function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
   });
 }
 
+/** The size of a string's length, by the token before it. */
+const lengthSizes = new Map([
+  [0xd9, 1],
+  [0xda, 2],
+  [0xdb, 4],
+]);
+
 /**
  * Checks that bytes are one MessagePack value of the types that our encoder writes, before a decoder
  * reads them. One pass, no allocation, at most {@link codecDepthMax} calls deep:
@@ -97,16 +103,9 @@ function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
  * 2. Every key of a map is a text, and none is a forbidden one.
  * 3. Of the extensions, only timestamps and msgpackr's `undefined` pass: no records (which would be
  *    compiled to code), references, errors, regular expressions, sets or typed arrays.
+ *
+ * @throws `INVALID_VALUE` if the bytes are not such a value.
  */
-
-/** The size of a string's length, by the token before it. */
-const lengthSizes = new Map([
-  [0xd9, 1],
-  [0xda, 2],
-  [0xdb, 4],
-]);
-
-/** @throws `INVALID_VALUE` where the bytes are not such a value. */
 export function throwIfNotMsgpack(bytes: Uint8Array): void {
   const end = skipValue(bytes, 0, codecDepthMax);
   if (end !== bytes.length) throw malformed("has bytes after its end");

@@ -362,22 +362,18 @@ function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
   });
 }
 
+/** The most digits of a bigint. Parsing more takes over a millisecond, and the time grows faster than their number. */
+const bigintDigitsMax = 16_384;
+
 /**
- * Turns the JSON of superjson 2 and its annotations back into values. The library's own reader
- * trusts its input (it follows inherited keys, allocates what a number asks for, closes cycles);
+ * Turns the JSON of superjson 2 and its annotations back into values, in place. The library's own
+ * reader trusts its input (it follows inherited keys, allocates what a number asks for, closes cycles);
  * this one takes only what a superjson writer writes:
  *
  * 1. An annotation names a slot by own keys of plain objects and indices of arrays that exist.
  * 2. A kind is revived from the one kind of JSON that its writer makes of it, so each slot is
  *    revived at most once and all work is linear in the bytes.
  * 3. Only the kinds of {@link revivers} and binary values are made: no class, symbol, custom type.
- */
-
-/** Digits of a bigint at most: to parse more takes over a millisecond, and is not linear. */
-const bigintDigitsMax = 16_384;
-
-/**
- * Revives a JSON value, in place.
  *
  * @param annotation `[kind, children?]` for a value to revive, else its children by escaped path.
  * @throws `INVALID_VALUE`, or what a constructor throws.

@@ -508,9 +508,9 @@ export class GrowingBytes {
   }
 
   #move(size: number): void {
-    const directory = new Uint8Array(size);
-    directory.set(this.#buffer.subarray(0, this.#length));
-    this.#buffer = directory;
+    const moved = new Uint8Array(size);
+    moved.set(this.#buffer.subarray(0, this.#length));
+    this.#buffer = moved;
     this.#isShared = false;
   }
 }
