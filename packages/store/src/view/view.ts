@@ -45,6 +45,8 @@ interface Unseen {
  */
 export abstract class View<Value> {
   #entries = newEntries<Value>();
+  /** Counts the changes of the entries. */
+  #revision = 0;
   #isReady = false;
   #stopped: { readonly error: MosaikError; readonly problem: Disposable } | undefined;
   readonly #watchers = new Set<Unseen>();
@@ -142,11 +144,15 @@ export abstract class View<Value> {
    */
   watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ViewChange<Value>> {
     checkOptions("watch()", options, waitOptions);
-    return this.#changes(options);
+    return this.#changes(this.#revision, options);
   }
 
-  async *#changes(options: { readonly signal?: AbortSignal }): AsyncGenerator<ViewChange<Value>> {
-    const unseen: Unseen = { keys: new Set(), isResync: false };
+  async *#changes(
+    revision: number,
+    options: { readonly signal?: AbortSignal },
+  ): AsyncGenerator<ViewChange<Value>> {
+    // A generator starts only when its loop does, and nobody has noted the keys that changed before that.
+    const unseen: Unseen = { keys: new Set(), isResync: this.#revision > revision };
     this.#watchers.add(unseen);
     try {
       for await (const _ of this.#turns.changes(options)) {
@@ -201,6 +207,7 @@ export abstract class View<Value> {
   protected put(key: string, value: Value | undefined): void {
     if (value === undefined) this.#entries.delete(key);
     else this.#entries.set(key, value);
+    this.#revision++;
     for (const unseen of this.#watchers) {
       if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
       else unseen.isResync = true;
@@ -210,6 +217,7 @@ export abstract class View<Value> {
 
   protected replace(entries: Entries<Value>): void {
     this.#entries = entries;
+    this.#revision++;
     for (const unseen of this.#watchers) unseen.isResync = true;
     this.changed();
   }

@@ -62,6 +62,16 @@ test("a watcher gets the changed and the removed entries", () =>
     expect((await changes.next()).done).toBe(true);
   }));
 
+test("a watcher whose loop begins late is told that entries have changed since it was created", () =>
+  withLog({}, async (log, cluster) => {
+    const view = (await viewer(cluster)).views.fold(sums().Sums);
+    const changes = view.watch();
+    await view.when.reaches((await log.append(1)).offset);
+    const first = changes.next();
+    await view.close();
+    expect((await first).value).toEqual({ changed: new Map(), isResync: true });
+  }));
+
 test("a view waits for data nodes that start later, and outlasts their outage", () =>
   inCluster(async (cluster) => {
     const node = await viewer(cluster);
