@@ -535,7 +535,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Deletes the entries whose priorities are in a range, up to 1,000 entries in each atomic step.
    *
    * @returns The number of deleted entries.
-   * @throws `TypeError` if the range is missing or has an unknown field, and `RangeError` if a
+   * @throws `TypeError` if the range has no bound or has an unknown field, and `RangeError` if a
    * bound is not finite.
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
    * and `UNKNOWN_OUTCOME` if the write may have been applied.
@@ -545,16 +545,14 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * ```
    */
   async deleteRange(range: PriorityRange, options?: WaitOptions): Promise<number> {
-    // A missing range or a misspelled bound would mean "no bound", and every entry would be
-    // deleted.
-    checkType(
-      "the range of deleteRange()",
-      "an object such as { below: 10 }",
-      range,
-      range !== undefined,
-    );
     checkOptions("the range of deleteRange()", range, priorityLimits);
     checkOptions("deleteRange()", options, waitOptions);
+    // A bound that is `undefined` by mistake must not delete every entry.
+    if (Object.values(range ?? {}).every((bound) => bound === undefined)) {
+      throw new TypeError(
+        "deleteRange() needs a bound, such as { below: 10 }; to delete all entries, call clear()",
+      );
+    }
     const limits = checkLimits(this.name, range);
     return this.#table.removeInSteps(() => this.#table.run(deleteRankedRange, limits, options));
   }

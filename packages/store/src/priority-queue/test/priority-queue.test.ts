@@ -94,7 +94,7 @@ function step(
         ];
       return [queue.delete(key), remove((one) => one === found) === 1];
     case 9:
-      return below(20) === 0
+      return below(20) === 0 || Object.values(range).every((bound) => bound === undefined)
         ? [queue.clear(), void items.splice(0)]
         : [queue.deleteRange(range), remove(isInRange)];
     case 10:
@@ -217,6 +217,7 @@ describe("a priority queue", () => {
       });
       await expect(queue.deleteRange({ to: 0 } as never)).rejects.toThrow('did you mean "atMost"');
       await expect(queue.deleteRange(undefined as never)).rejects.toThrow(TypeError);
+      await expect(queue.deleteRange({ below: undefined })).rejects.toThrow("call clear()");
       expect(await queue.size()).toBe(1);
     }));
 });
