@@ -71,7 +71,10 @@ export class StreamView<Value> extends View<Value> {
       isUncertain: false,
     };
     void this.#read(pass);
-    void pass.consumer.when.caughtUp().then(() => this.#show(pass));
+    pass.consumer.when.caughtUp().then(
+      () => this.#show(pass),
+      () => {}, // the consumer was closed first
+    );
     return pass;
   }
 
@@ -114,7 +117,10 @@ export class StreamView<Value> extends View<Value> {
     pass.withState.add(producer);
     for (const item of items) this.#foldItem(pass, item, producer);
     const subscribed = pass.consumer.when.subscribed({ peers: ({ peer }) => peer === producer });
-    void subscribed.inverse().then(() => this.#outdate(pass));
+    subscribed.inverse().then(
+      () => this.#outdate(pass),
+      () => {}, // the consumer was closed first
+    );
   }
 
   #countGap(pass: Pass<Value>, producer: PeerId, count: number | undefined): void {
