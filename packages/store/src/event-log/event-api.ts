@@ -159,7 +159,7 @@ export interface EventLogStatus {
   readonly groups: readonly ConsumerGroupStatus[];
 }
 
-/** An event that a group has given up on. The group keeps its own copy, until it is retried or removed. */
+/** An event that a group has given up on. The group keeps its own copy, until it is retried or discarded. */
 export interface DeadLetter<Value> extends EventInfo {
   /** It is `undefined` for a gap, and if this release cannot read the value. */
   readonly value: Value | undefined;

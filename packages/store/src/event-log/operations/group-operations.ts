@@ -121,7 +121,7 @@ export const moveGroup: WriteOperation<
     if (progress.deadLetters > 0 && !discardDeadLetters) {
       const message =
         `moving the group would discard its ${progress.deadLetters} dead letters; ` +
-        "retry or remove them first, or pass discardDeadLetters: true";
+        "retry or discard them first, or pass discardDeadLetters: true";
       throw new MosaikError("REJECTED", message, { data: { reason: "dead-letters" } });
     }
     const { mode } = readQueueStatus(table, context.now);
