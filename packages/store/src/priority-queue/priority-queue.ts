@@ -187,7 +187,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Returns the number of entries. The data nodes keep a count, so the call is cheap even for a
    * large queue.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * console.log(`${await scores.size()} players`);
@@ -202,8 +201,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Returns `{ priority, key, value }` for a key, or `undefined` if the key is missing or has
    * expired.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * const points = (await scores.get("ann"))?.priority ?? 0;
@@ -219,7 +217,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   /**
    * Returns true if the key exists and has not expired.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const hasPlayed = await scores.has("ann");
@@ -234,8 +231,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Returns the entry with the lowest priority without removing it, or `undefined` if the queue is
    * empty.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * const scoreToBeat = (await scores.min())?.priority;
@@ -250,8 +246,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Returns the entry with the highest priority without removing it, or `undefined` if the queue is
    * empty.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * const winner = (await scores.max())?.key;
@@ -270,8 +265,7 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * priority changes meanwhile may appear twice or not at all. For a snapshot, iterate in a
    * transaction or over a replica.
    *
-   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema. `UNAVAILABLE` or
-   * `NO_QUORUM` if the data nodes do not answer.
+   * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example
    * ```ts
    * for await (const { key, priority } of scores.entries({ reverse: true, limit: 10 })) {
@@ -305,8 +299,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.set(120, "ann", { level: 3 });
@@ -325,8 +317,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.setIfAbsent(0, "eve", { level: 1 });
@@ -352,8 +342,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.setMany([
@@ -381,8 +369,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    *
    * @returns True if the entry exists.
    * @throws `RangeError` if the priority is not finite.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.setPriority("ann", 150);
@@ -400,8 +386,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * @returns True if the entry exists.
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.setValue("ann", { level: 4 });
@@ -426,8 +410,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
    * integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.compareAndSet("ann", { level: 3 }, { level: 4 });
@@ -463,8 +445,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    *
    * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
    * `data.bytes` holds its value.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const eliminated = await scores.popMin();
@@ -482,8 +462,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    *
    * @throws `UNREADABLE_VALUE` if the removed entry does not match the schemas. The error's
    * `data.bytes` holds its value.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * const promoted = await scores.popMax();
@@ -498,8 +476,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Deletes an entry.
    *
    * @returns True if the entry existed.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.delete("ann");
@@ -514,8 +490,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Deletes many entries. The call is atomic within the same limits as `setMany`.
    *
    * @returns The number of entries that existed.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.deleteMany(["ann", "bob"]);
@@ -537,8 +511,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * @returns The number of deleted entries.
    * @throws `TypeError` if the range has no bound or has an unknown field, and `RangeError` if a
    * bound is not finite.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.deleteRange({ below: 10 });
@@ -560,8 +532,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
   /**
    * Deletes all entries atomically, in constant time.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.clear(); // a new season
@@ -578,8 +548,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * @param ttlMs - whole milliseconds from now, or `undefined` to keep the entry forever.
    * @returns True if the entry exists.
    * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer and nothing was written,
-   * and `UNKNOWN_OUTCOME` if the write may have been applied.
    * @example
    * ```ts
    * await scores.expire("ann", 7 * 86_400_000);
@@ -595,7 +563,6 @@ export class PriorityQueueHandle<K extends CollectionKey = string, Value = unkno
    * Returns the milliseconds until an entry expires, `Infinity` if it has no TTL, or `undefined` if
    * it does not exist.
    *
-   * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
    * const leftMs = await scores.ttl("ann");
