@@ -93,7 +93,7 @@ export class Offers {
   readonly #queue: QueueWrite;
   readonly #dealer: Dealer;
   /** The number of jobs that the cursors may still skip. */
-  #skipsLeft = queueLimits.batchJobs;
+  #skipsLeft: number = queueLimits.batchJobs;
 
   constructor(queue: QueueWrite, dealer: Dealer) {
     this.#queue = queue;

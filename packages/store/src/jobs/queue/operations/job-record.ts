@@ -37,23 +37,10 @@ export type JobState =
   | "cancelled";
 
 /** All states of a job. */
-export const jobStates: readonly [
-  "waiting",
-  "delayed",
-  "running",
-  "sleeping",
-  "declined",
-  "completed",
-  "failed",
-  "cancelled",
-] = ["waiting", "delayed", "running", "sleeping", "declined", "completed", "failed", "cancelled"];
+export const jobStates = ["waiting", "delayed", "running", "sleeping", "declined", "completed", "failed", "cancelled"] as const;
 
 /** The states of jobs that have ended, to which the retention applies. */
-export const endStates: readonly ["completed", "failed", "cancelled"] = [
-  "completed",
-  "failed",
-  "cancelled",
-];
+export const endStates = ["completed", "failed", "cancelled"] as const;
 
 /** The state of a job that has ended. */
 export type EndState = (typeof endStates)[number];

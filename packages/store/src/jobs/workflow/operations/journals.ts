@@ -73,7 +73,7 @@ export class Journals {
   readonly #context: WriteContext;
   readonly #host: JournalHost;
   /** The number of entries of discarded journals that this write may still delete. */
-  #deletionsLeft = queueLimits.sweptEntries;
+  #deletionsLeft: number = queueLimits.sweptEntries;
 
   constructor(table: Table, context: WriteContext, host: JournalHost) {
     this.#table = table;
