@@ -1,3 +1,4 @@
+import { withTrace } from "../jobs/spans.ts";
 import {
   type Codec,
   checkDefineArguments,
@@ -22,7 +23,7 @@ import { duplicateWindowMsDefault } from "../jobs/config.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import type { EventOptions } from "./event-api.ts";
-import { EventFormat, eventOptions, traced } from "./event-format.ts";
+import { EventFormat, eventOptions } from "./event-format.ts";
 import { EventLog } from "./event-log.ts";
 import { logLimits } from "./operations/limits.ts";
 import type { LogRetention } from "./operations/log-layout.ts";
@@ -138,7 +139,7 @@ export function defineEventLog<Value, Input = Value>(
         const event = format.newEvent(input, options);
         createOnce(transaction, log, retain);
         const span = client.context.tracer?.start(format.transactionSpan);
-        const appending = call(log, appendEvents, [traced(event, span)]);
+        const appending = call(log, appendEvents, [withTrace(event, span)]);
         inSpan(span, () => transaction.defer(appending, logLimits.batchEvents));
       },
     }),

@@ -1,4 +1,5 @@
 import {
+  type BatchLimits,
   type Codec,
   checkInteger,
   checkOptions,
@@ -7,7 +8,6 @@ import {
   messagingSpan,
   type OptionNames,
   type Schema,
-  type Span,
   type SpanDescription,
 } from "@mosaik/primitives";
 import { decodeKey } from "../encoding/key-format.ts";
@@ -16,11 +16,19 @@ import type { Key } from "../engine/table.ts";
 import { encodeName } from "../jobs/queue/job-format.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import type { EventGap, EventOptions, EventStart } from "./event-api.ts";
-import type { Start } from "./operations/log-layout.ts";
+import { logLimits } from "./operations/limits.ts";
+import { bytesOfEvent, type Start } from "./operations/log-layout.ts";
 import type { NewEvent } from "./operations/log-operations.ts";
 
 /** The names of {@link EventOptions}. */
 export const eventOptions: OptionNames<EventOptions> = { id: true, key: true };
+
+/** The limits of a batch of events that fits into one write. */
+export const oneAppend: BatchLimits<NewEvent> = {
+  itemsMax: logLimits.batchEvents,
+  bytesMax: 256 * 1_024,
+  bytesOf: bytesOfEvent,
+};
 
 /** A time before this one, in 1973, is surely a duration or a number of seconds. */
 const sinceMsMin = 1e11;
@@ -63,12 +71,6 @@ export class EventFormat<Value> {
       duplicateWindowMs: id === undefined ? undefined : this.#duplicateWindowMs,
     };
   }
-}
-
-/** Adds the context of the producing span to an event. Without a span, the event is unchanged. */
-export function traced(event: NewEvent, span: Span | undefined): NewEvent {
-  const trace = span?.context;
-  return trace === undefined ? event : { ...event, trace };
 }
 
 /** Decodes the id or the key of an event. */

@@ -1,3 +1,4 @@
+import { withTrace } from "../jobs/spans.ts";
 import { checkOptions, checkType, inBatches, inSpan, waitOptions } from "@mosaik/primitives";
 import type { Recorder, Recording } from "@mosaik/streams";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
@@ -12,19 +13,17 @@ import type {
   ReadEventsOptions,
   WorkEventsOptions,
 } from "./event-api.ts";
-import { type EventFormat, eventOptions, traced } from "./event-format.ts";
+import { type EventFormat, eventOptions, oneAppend } from "./event-format.ts";
 import { EventReader } from "./event-reader.ts";
 import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
-import { logLimits } from "./operations/limits.ts";
 import { bytesOfEvent, type LogRetention } from "./operations/log-layout.ts";
 import { type Appended, appendEvents, getLog, setRetention } from "./operations/log-operations.ts";
 import { StreamRecorder } from "./recorder.ts";
 
 const appendOptions = { ...eventOptions, ...waitOptions };
 const eventWithValue = { value: true, ...eventOptions };
-const oneWrite = { itemsMax: logLimits.batchEvents, bytesMax: 256 * 1_024, bytesOf: bytesOfEvent };
 
 /**
  * An event log, as returned by `node.open`. The handle holds no data and needs no closing.
@@ -72,7 +71,7 @@ export class EventLog<Value, Input = Value> {
     checkOptions("append()", options, appendOptions);
     const encoded = this.#format.newEvent(event, options);
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
-    const sent = traced(encoded, span);
+    const sent = withTrace(encoded, span);
     const appended = await inSpan(
       span,
       () =>
@@ -114,8 +113,8 @@ export class EventLog<Value, Input = Value> {
     });
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
     span?.set("messaging.batch.message_count", encoded.length);
-    const sent = encoded.map((event) => traced(event, span));
-    const calls = [...inBatches(sent, oneWrite)].map((batch) =>
+    const sent = encoded.map((event) => withTrace(event, span));
+    const calls = [...inBatches(sent, oneAppend)].map((batch) =>
       call(this.#log, appendEvents, batch),
     );
     const outcomes: Appended[] = [];

@@ -5,7 +5,6 @@ import {
   isMosaikError,
   type MosaikError,
   onAbort,
-  sleep,
   WatchSource,
   waitOptions,
 } from "@mosaik/primitives";
@@ -13,7 +12,7 @@ import { layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient } from "../client/client.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import type { ReadResult } from "../engine/requests.ts";
-import { workerBackoff } from "../jobs/config.ts";
+import { readPatiently } from "../jobs/queue/patient-read.ts";
 import type { LoggedEvent, ReadEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
 import { blockLayout, logKeys, type Start } from "./operations/log-layout.ts";
@@ -158,16 +157,10 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     }
   }
 
-  async #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
+  #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
     const { signal } = this.#ended;
-    for (;;) {
-      try {
-        return await this.#client.read(call(this.#log, readEvents, start), { signal });
-      } catch (error) {
-        if (!isPatient || !isMosaikError(error) || !error.retryable) throw error;
-        await sleep(this.#client.context.clock, workerBackoff.longestMs, signal);
-      }
-    }
+    const read = call(this.#log, readEvents, start);
+    return isPatient ? readPatiently(this.#client, read, signal) : this.#client.read(read, { signal });
   }
 
   /** Waits until the head has changed more often than this. */

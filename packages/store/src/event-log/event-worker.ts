@@ -1,5 +1,4 @@
 import {
-  checkInteger,
   checkOptions,
   checkType,
   inspectable,
@@ -9,13 +8,12 @@ import {
 } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../client/client.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
-import { workerLeaseMsDefault, workerLeaseMsMax, workerLeaseMsMin } from "../jobs/config.ts";
 import { PermanentError } from "../jobs/failure.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
-import { defaultQueueRules, queueLimits } from "../jobs/queue/operations/limits.ts";
+import { defaultQueueRules } from "../jobs/queue/operations/limits.ts";
 import { readSettings } from "../jobs/queue/settings.ts";
-import type { RunFormat } from "../jobs/worker/run.ts";
-import { Worker } from "../jobs/worker/worker.ts";
+import { type RunFormat, unlessAborted } from "../jobs/worker/run.ts";
+import { readWorkOptions, Worker } from "../jobs/worker/worker.ts";
 import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
 import { runTransaction } from "../transaction/transaction.ts";
 import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
@@ -55,9 +53,8 @@ export function startEventWorker<Value>(
 ): JobWorker {
   checkType("the handler of work()", "a function", handler, typeof handler === "function");
   checkOptions("work()", options, workOptions);
-  const { concurrency = 1, leaseMs = workerLeaseMsDefault, onGap } = options;
-  checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
-  checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
+  const { concurrency, leaseMs } = readWorkOptions(options);
+  const { onGap } = options;
   checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
   const settings = readSettings(options) ?? {};
   const start = readStart(options.start ?? "first");
@@ -123,18 +120,8 @@ async function handle<Value>(
     acknowledge: async (callback, options) => {
       const isFunction = typeof callback === "function";
       checkType("the callback of acknowledge()", "a function", callback, isFunction);
-      const result = await runTransaction(
-        client,
-        async (tx) => {
-          signal.throwIfAborted();
-          const result = await callback(tx);
-          // After a timeout the fence still passes, until the data nodes have heard of the failure.
-          signal.throwIfAborted();
-          return result;
-        },
-        options,
-        [call(queue, acknowledgeEvent, { id: encodeJobId(id), token })],
-      );
+      const fence = call(queue, acknowledgeEvent, { id: encodeJobId(id), token });
+      const result = await runTransaction(client, unlessAborted(signal, callback), options, [fence]);
       isAcknowledged = true;
       return result;
     },

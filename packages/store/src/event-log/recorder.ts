@@ -16,14 +16,12 @@ import { encodeKey } from "../encoding/key-format.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { closeTimeoutMsDefault, workerBackoff } from "../jobs/config.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
-import type { EventFormat } from "./event-format.ts";
-import { logLimits } from "./operations/limits.ts";
+import { type EventFormat, oneAppend } from "./event-format.ts";
 import { bytesOfEvent } from "./operations/log-layout.ts";
 import { type Appended, type NewEvent, recordEvents } from "./operations/log-operations.ts";
 
 /** A recorder stops reading while this many bytes wait for the next write, which slows its producers down. */
 const waitingBytesMax = 256 * 1_024;
-const oneWrite = { itemsMax: logLimits.batchEvents, bytesMax: 256 * 1_024, bytesOf: bytesOfEvent };
 
 /** Successive items of one run of a producer. Without events, it marks the end of a gap. */
 interface Series {
@@ -197,7 +195,7 @@ export class StreamRecorder<Item> implements Recorder {
   async #writeInOrder(all: readonly Series[]): Promise<void> {
     for (const series of all) {
       let { sequence } = series;
-      for (const events of series.events.length > 0 ? inBatches(series.events, oneWrite) : [[]]) {
+      for (const events of series.events.length > 0 ? inBatches(series.events, oneAppend) : [[]]) {
         const count = await this.#append({ ...series, sequence, events });
         if (count > 0) this.#reportGap({ producer: series.producer, count });
         sequence += events.length;

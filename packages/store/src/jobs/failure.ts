@@ -166,6 +166,17 @@ export function describeFailure(
     .toWellFormed();
 }
 
+/** The message of anything that was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** The first line of a description, which has the name and the message of its error. */
+export function firstLine(description: string): string {
+  const end = description.indexOf("\n");
+  return end < 0 ? description : description.slice(0, end);
+}
+
 /** Also true for an error from another realm, such as a context of `node:vm` or a test of jest. */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";

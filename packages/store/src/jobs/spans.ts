@@ -1,5 +1,4 @@
 import { messagingSpan, type Span, type SpanDescription } from "@mosaik/primitives";
-import type { NewJob } from "./queue/operations/adding.ts";
 
 /** The spans of a queue. */
 export interface QueueSpans {
@@ -35,11 +34,11 @@ export function stepSpan(queue: string, step: string): SpanDescription {
 /** The attribute with the id of a job. */
 export const jobIdAttribute = "messaging.message.id";
 
-/**
- * Adds the context of the producing span to a job. Without a span, the job is unchanged and takes
- * no extra space.
- */
-export function tracedJob(job: NewJob, span: Span | undefined): NewJob {
+/** Adds the context of the producing span to a job or an event. Without a span, it takes no extra space. */
+export function withTrace<Item extends { readonly trace?: Uint8Array | undefined }>(
+  item: Item,
+  span: Span | undefined,
+): Item {
   const trace = span?.context;
-  return trace === undefined ? job : { ...job, trace };
+  return trace === undefined ? item : { ...item, trace };
 }

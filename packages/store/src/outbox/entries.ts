@@ -1,3 +1,4 @@
+import { messageOf } from "../jobs/failure.ts";
 import { checkOptions, fail, ok, type Result, type Span } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient } from "../client/client.ts";
@@ -6,7 +7,7 @@ import { collectionNameMax } from "../config.ts";
 import { type Call, type CollectionRef, call } from "../engine/operation.ts";
 import { logParts } from "../event-log/define-event-log.ts";
 import type { EventOptions } from "../event-log/event-api.ts";
-import { eventOptions, traced } from "../event-log/event-format.ts";
+import { eventOptions } from "../event-log/event-format.ts";
 import { type LogRetention, retentionLayout } from "../event-log/operations/log-layout.ts";
 import {
   appendEvents,
@@ -15,9 +16,9 @@ import {
   setRetention,
 } from "../event-log/operations/log-operations.ts";
 import type { JobOptions } from "../jobs/queue/job.ts";
-import { decodeJobId, jobOptions, messageOf, queueFormats } from "../jobs/queue/job-format.ts";
+import { decodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
-import { jobIdAttribute, tracedJob } from "../jobs/spans.ts";
+import { jobIdAttribute, withTrace } from "../jobs/spans.ts";
 import { checkSpace, defaultSpace } from "../spaces/names.ts";
 
 /** A job or an event, with everything that is needed to add it. Its first fields are those of its target's definition. */
@@ -69,7 +70,7 @@ export function prepareJob(
   const span = context.tracer?.start(format.spans.addInTransaction);
   span?.set(jobIdAttribute, id);
   const { name, codec, space = defaultSpace } = queue;
-  const bytes = encodeEntry({ kind: "queue", name, codec, space, job: tracedJob(job, span) });
+  const bytes = encodeEntry({ kind: "queue", name, codec, space, job: withTrace(job, span) });
   // If replacements changed places, an older value would replace the last value.
   return { id, bytes, key: options?.key ?? (job.replace ? id : undefined), span };
 }
@@ -94,7 +95,7 @@ export function prepareEvent(
     name,
     codec,
     space,
-    event: traced(event, span),
+    event: withTrace(event, span),
     retain,
   });
   return { bytes, key: options?.key, span };

@@ -1,3 +1,4 @@
+import { compareKeys } from "../engine/table.ts";
 import { checkType, detached } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
 import type { ViewDefinition } from "./define-view.ts";
@@ -7,7 +8,7 @@ export type Entries<Value> = SortedTree<string, Value>;
 
 /** Creates the entries of an empty view. */
 export function newEntries<Value>(): Entries<Value> {
-  return new SortedTree<string, Value>((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+  return new SortedTree<string, Value>(compareKeys);
 }
 
 /**

@@ -13,7 +13,7 @@ import { call } from "../engine/operation.ts";
 import type { LoggedEvent } from "../event-log/event-api.ts";
 import { getLog } from "../event-log/operations/log-operations.ts";
 import { workerBackoff } from "../jobs/config.ts";
-import { messageOf } from "../jobs/queue/job-format.ts";
+import { messageOf } from "../jobs/failure.ts";
 import { pageAfter, ViewCheckpoints, type ViewProgress } from "./checkpoints.ts";
 import { checkpointIntervalMs } from "./config.ts";
 import type { LogViewDefinition } from "./define-view.ts";

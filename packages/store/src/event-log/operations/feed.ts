@@ -12,7 +12,7 @@
  * @module
  */
 
-import { invariant, MosaikError } from "@mosaik/primitives";
+import { hashText, invariant, MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import { reserveRetryMs } from "../../config.ts";
 import { encodeKey } from "../../encoding/key-format.ts";
@@ -292,9 +292,7 @@ export class GroupFeed {
   }
 }
 
-/** The 32-bit FNV-1a hash of a key, but never 0. */
+/** The hash of a key. It is never 0, which stands for an event without a key. */
 function hashOf(key: Key): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
-  return hash >>> 0 || 1;
+  return hashText(key) >>> 0 || 1;
 }

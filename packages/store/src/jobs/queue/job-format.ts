@@ -1,3 +1,4 @@
+import { messageOf } from "../failure.ts";
 import {
   type Codec,
   checkInteger,
@@ -236,11 +237,7 @@ export function checkPriority(priority: number): void {
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */
 export function encodeJobId(id: string): Key {
-  checkType("the id of a job", "a string", id, typeof id === "string");
-  if (id.length > 0 && id.length <= queueLimits.idLength) return encodeKey(id);
-  throw new RangeError(
-    `the id of a job must have 1 to ${queueLimits.idLength} characters, got ${id.length}`,
-  );
+  return encodeName("the id of a job", id, queueLimits.idLength);
 }
 
 /** @throws `TypeError` or `RangeError` if a value cannot be a name, such as the key of a job. */
@@ -253,9 +250,4 @@ export function encodeName(what: string, name: string, lengthMax: number): Key {
 /** Decodes the id of a job. */
 export function decodeJobId(key: Key): string {
   return decodeKey(key) as string; // data nodes accept no other ids
-}
-
-/** The message of anything that was thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

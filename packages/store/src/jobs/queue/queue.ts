@@ -1,3 +1,4 @@
+import type { SentSignal } from "./operations/fields.ts";
 import {
   checkInteger,
   checkOptions,
@@ -15,9 +16,6 @@ import {
   historyMinutesDefault,
   pageJobsDefault,
   threadHeapBytesMin,
-  workerLeaseMsDefault,
-  workerLeaseMsMax,
-  workerLeaseMsMin,
 } from "../config.ts";
 import {
   type CronOptions,
@@ -27,10 +25,10 @@ import {
   type ScheduleInfo,
   type ScheduleTimes,
 } from "../schedule/schedule-records.ts";
-import { jobIdAttribute, tracedJob } from "../spans.ts";
+import { jobIdAttribute, withTrace } from "../spans.ts";
 import type { ThreadWorkOptions } from "../thread/thread-api.ts";
 import { ThreadPool } from "../thread/thread-pool.ts";
-import { Worker, type WorkerInit } from "../worker/worker.ts";
+import { readWorkOptions, Worker, type WorkerInit } from "../worker/worker.ts";
 import type { JobHandler, JobWorker, WorkOptions } from "../worker/worker-api.ts";
 import {
   checkSignal,
@@ -194,7 +192,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       job.capacity === undefined;
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, decodeJobId(job.id));
-    const sent = tracedJob(job, span);
+    const sent = withTrace(job, span);
     try {
       const shared = canShare
         ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
@@ -240,7 +238,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     });
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set("messaging.batch.message_count", encoded.length);
-    const sent = span === undefined ? encoded : encoded.map((job) => tracedJob(job, span));
+    const sent = span === undefined ? encoded : encoded.map((job) => withTrace(job, span));
     const calls = [...inBatches(sent, oneWrite(sizeOf))].map((batch) =>
       call(this.#queue, addJobs, batch),
     );
@@ -316,9 +314,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
         ? { ...workOptions, heapBytesMax: true }
         : { ...workOptions, replayEveryStep: "boolean" },
     );
-    const { concurrency = 1, leaseMs = workerLeaseMsDefault, heapBytesMax } = options ?? {};
-    checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
-    checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
+    const { concurrency, leaseMs } = readWorkOptions(options ?? {});
+    const heapBytesMax = options?.heapBytesMax;
     if (heapBytesMax !== undefined) checkInteger("heapBytesMax", heapBytesMax, threadHeapBytesMin);
     const init = {
       ...this.#rules,
@@ -495,7 +492,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     const added = this.#format.newJob(job.value, { ...job, id }, this.#client.context);
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, id);
-    const input = { job: tracedJob(added, span), ...encoded };
+    const input = { job: withTrace(added, span), ...encoded };
     return { id, ...(await inSpan(span, () => this.#run(signalOrAddJob, input, options))) };
   }
 
@@ -963,7 +960,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     id: string,
     signal: SignalDefinition<SignalValue, SignalInput> | string,
     value: unknown,
-  ): { readonly signal: string; readonly value: Uint8Array; readonly isValidated: boolean } {
+  ): SentSignal {
     if (typeof signal === "string") checkStepName("a signal", signal);
     else checkSignal(owner, signal);
     const { name, schema } = typeof signal === "string" ? { name: signal } : signal;

@@ -1,7 +1,8 @@
-import { isMosaikError, MosaikError, sleep } from "@mosaik/primitives";
+import { firstLine } from "../failure.ts";
+import { MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { workerBackoff } from "../config.ts";
+import { readPatiently } from "./patient-read.ts";
 import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
 import { hasEnded } from "./operations/job-record.ts";
@@ -29,24 +30,13 @@ export async function waitForOutput(
   const key = encodeJobId(id);
   const data = { queue: queue.name, id };
 
-  const read = async () => {
-    for (;;) {
-      try {
-        return await client.read(call(queue, getJob, key), { signal });
-      } catch (error) {
-        // A job may take days, so the wait must outlast outages of the data nodes.
-        if (!isMosaikError(error) || !error.retryable) throw error;
-        await sleep(client.context.clock, workerBackoff.longestMs, signal);
-      }
-    }
-  };
-
   const end = async (): Promise<End> => {
     for (;;) {
       // The subscription comes first. The read may wait behind thousands of others, and by then the retention may have
       // removed the job, and the data node may have forgotten how it ended.
       using live = new JobEnds(client, queue, key, undefined);
-      const { output, point } = await read();
+      // A job may take days, so the wait must outlast outages of the data nodes.
+      const { output, point } = await readPatiently(client, call(queue, getJob, key), signal);
       const job = output?.record;
       if (job !== undefined && (version === undefined || job.addedIn <= version)) {
         const existedAt = version ?? point.version;
@@ -79,6 +69,6 @@ export async function waitForOutput(
       data,
     });
   }
-  const message = `the job "${id}" in "${queue.name}" has failed: ${job.error.split("\n", 1)[0]}`;
+  const message = `the job "${id}" in "${queue.name}" has failed: ${firstLine(job.error)}`;
   throw new MosaikError("JOB_FAILED", message, { data: { ...data, error: job.error } });
 }

@@ -1,4 +1,4 @@
-import type { Logger } from "@mosaik/primitives";
+import { formatIsoTime, type Logger } from "@mosaik/primitives";
 import { CronTimes } from "@mosaik/primitives/cron";
 import { scheduleLateMs, scheduleRewindMs } from "../../config.ts";
 import {
@@ -49,14 +49,14 @@ export class SchedulePlan {
     const { doneMs, lastMs, missed } = this.record;
     const aheadMs = doneMs - wallMs;
     if (aheadMs > scheduleRewindMs) {
-      this.#warn(`has reached ${iso(doneMs)} by a clock that was ahead, and continues from now`);
+      this.#warn(`has reached ${formatIsoTime(doneMs)} by a clock that was ahead, and continues from now`);
       const past = lastMs !== null && lastMs <= wallMs ? lastMs : null;
       return this.#moveTo(wallMs, past);
     }
     if (aheadMs > scheduleLateMs && !this.#hasWarnedOfClock) {
       this.#hasWarnedOfClock = true;
       this.#warn(
-        `waits until ${iso(doneMs)}, because the clock was set back and no time may run twice`,
+        `waits until ${formatIsoTime(doneMs)}, because the clock was set back and no time may run twice`,
       );
     }
     if (this.nextMs > wallMs) {
@@ -65,7 +65,7 @@ export class SchedulePlan {
     }
     if (wallMs - this.nextMs <= scheduleLateMs && !isOverrun) return this.#run(this.nextMs);
     const latestMs = this.#times.last(doneMs, wallMs) ?? this.nextMs;
-    const period = `from ${iso(this.nextMs)} to ${iso(latestMs)}`;
+    const period = `from ${formatIsoTime(this.nextMs)} to ${formatIsoTime(latestMs)}`;
     if (missed === "once" || wallMs - latestMs <= scheduleLateMs) {
       if (latestMs > this.nextMs)
         this.#warn(`has missed its times ${period}, and runs for the last`);
@@ -118,8 +118,4 @@ export function timesOf({ times, timeZone }: ScheduleTerms): Times {
     next: (afterMs) => latest(afterMs) + times,
     last: (afterMs, untilMs) => (latest(untilMs) > afterMs ? latest(untilMs) : undefined),
   };
-}
-
-function iso(ms: number): string {
-  return new Date(ms).toISOString();
 }

@@ -11,7 +11,7 @@ import { callAs, currentCaller, RunScope } from "../../client/run-scope.ts";
 import { queueMetrics } from "../../diagnostics/metrics.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import { runTransaction } from "../../transaction/transaction.ts";
+import { runTransaction, type Transaction } from "../../transaction/transaction.ts";
 import {
   compensationAttemptsMin,
   lullMs,
@@ -445,18 +445,8 @@ export class Run<Value> {
           typeof callback === "function",
         );
         if (this.#isSuspended) await this.#workflow?.journal.awake();
-        const committing = runTransaction(
-          client,
-          async (tx) => {
-            signal.throwIfAborted();
-            const value = await callback(tx);
-            // After a timeout the fence still passes, until the data nodes have heard of the failure.
-            signal.throwIfAborted();
-            return value;
-          },
-          options,
-          [call(queue, checkRun, { id, token: this.#token })],
-        );
+        const fence = call(queue, checkRun, { id, token: this.#token });
+        const committing = runTransaction(client, unlessAborted(signal, callback), options, [fence]);
         return this.#workflow?.journal.busy(committing) ?? committing;
       },
     };
@@ -637,4 +627,18 @@ export class Run<Value> {
     this.#span?.end();
     return true;
   }
+}
+
+/** Wraps the callback of a transaction, so that nothing is committed once the signal of its run has aborted. */
+export function unlessAborted<Value>(
+  signal: AbortSignal,
+  callback: (tx: Transaction) => Value | PromiseLike<Value>,
+): (tx: Transaction) => Promise<Value> {
+  return async (tx) => {
+    signal.throwIfAborted();
+    const value = await callback(tx);
+    // After a timeout the fence still passes, until the data nodes have heard of the failure.
+    signal.throwIfAborted();
+    return value;
+  };
 }

@@ -32,6 +32,9 @@ import {
   turnMs,
   workerBackoff,
   workerEventsMax,
+  workerLeaseMsDefault,
+  workerLeaseMsMax,
+  workerLeaseMsMin,
 } from "../config.ts";
 import { oneWrite } from "../queue/batches.ts";
 import { deferredRuns, type Report, reportRuns } from "../queue/operations/completing.ts";
@@ -51,7 +54,7 @@ import { Registration } from "./registration.ts";
 import { type JobRunListener, Run, type RunInit } from "./run.ts";
 import type { RunLog } from "./run-log.ts";
 import { StartDeadline } from "./start-deadline.ts";
-import type { CloseWorkerOptions, JobWorker, WorkerEvent } from "./worker-api.ts";
+import type { CloseWorkerOptions, JobWorker, WorkerEvent, WorkOptions } from "./worker-api.ts";
 import { WorkerLease } from "./worker-lease.ts";
 
 /** The settings of a {@link Worker}. */
@@ -63,6 +66,16 @@ export interface WorkerInit<Value> extends RunInit<Value> {
   readonly threads: ThreadPool | undefined;
   /** Set if the queue is a consumer group: where that begins if it is new. Such a worker prefetches events. */
   readonly start?: Start;
+}
+
+/** Checks the options that all workers have, and fills in their defaults. @throws `RangeError`. */
+export function readWorkOptions({
+  concurrency = 1,
+  leaseMs = workerLeaseMsDefault,
+}: WorkOptions): Pick<WorkerInit<unknown>, "concurrency" | "leaseMs"> {
+  checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
+  checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
+  return { concurrency, leaseMs };
 }
 
 /** A job that the worker holds, and whose end it has not reported yet. */

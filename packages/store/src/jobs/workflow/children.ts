@@ -13,9 +13,9 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
-import { describeFailure } from "../failure.ts";
+import { describeFailure, firstLine } from "../failure.ts";
 import { decodeJobId, type JobFormat, jobOptions, queueFormats } from "../queue/job-format.ts";
-import { jobIdAttribute, tracedJob } from "../spans.ts";
+import { jobIdAttribute, withTrace } from "../spans.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
 import type { Journal } from "./journal.ts";
 import { type ChildFailure, decodeChild } from "./operations/family-layout.ts";
@@ -91,7 +91,7 @@ export class Children {
         token: this.#init.token(),
         name: key,
         queue: target,
-        job: tracedJob(job, span),
+        job: withTrace(job, span),
       };
       journal.forget(key);
       const sending = inSpan(span, () => this.#send(start, queue));
@@ -166,7 +166,7 @@ export class Children {
     }
     const failure = target && decodeChild(target).failure;
     invariant(failure != null, "the record of a child that has no result says why");
-    const message = `the child "${name}" (job "${id}" in "${queue}") has no result: ${error.split("\n", 1)[0]}`;
+    const message = `the child "${name}" (job "${id}" in "${queue}") has no result: ${firstLine(error)}`;
     const data = { queue, id, ...(failure === "failed" && { error }) };
     const thrown = new MosaikError(failureCodes[failure], message, { data });
     this.#init.steps.noteFailure(thrown, key);

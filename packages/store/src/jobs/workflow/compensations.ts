@@ -2,7 +2,7 @@ import { type Clock, waitAtMost } from "@mosaik/primitives";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import type { Key } from "../../engine/table.ts";
 import { interruptedStepLosses, interruptedStepMs } from "../config.ts";
-import { PermanentError, RetryLaterError } from "../failure.ts";
+import { firstLine, PermanentError, RetryLaterError } from "../failure.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
 import { undoPrefix } from "./define-signal.ts";
@@ -142,8 +142,4 @@ export class Compensations {
     for (const [key] of failed) steps.noteFailure(error, key);
     throw error;
   }
-}
-
-function firstLine(text: string): string {
-  return text.split("\n", 1)[0] ?? "";
 }

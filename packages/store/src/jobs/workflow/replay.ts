@@ -6,7 +6,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import { encodeKey } from "../../encoding/key-format.ts";
-import { describeFailure, isPermanent } from "../failure.ts";
+import { describeFailure, firstLine, isPermanent } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
@@ -93,7 +93,7 @@ export class Replay {
       },
       (thrown) => {
         if (this.#isOver) return;
-        this.#thrown = describeFailure(thrown).split("\n", 1)[0];
+        this.#thrown = firstLine(describeFailure(thrown));
         const isOfSkippedStep = this.#skipped !== undefined && thrown instanceof TypeError;
         const isFinal =
           isOfSkippedStep || isPermanent(thrown) || this.#init.steps.isStepFailure(thrown);

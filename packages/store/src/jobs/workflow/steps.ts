@@ -26,6 +26,7 @@ import {
 } from "../../transaction/transaction.ts";
 import {
   describeFailure,
+  firstLine,
   isPermanent,
   PermanentError,
   postponementsMax,
@@ -420,15 +421,14 @@ export class Steps {
       return this.decodeResult(output);
     }
     const cause = output === null ? undefined : decodeStepError(output);
-    const [firstLine] = error.split("\n", 1);
     if (record.isInDoubt && this.#journal.ending === undefined) {
       // A fallback could have the same effect a second time, and nobody would undo the first.
-      const message = `the step "${step.name}" has failed, but may have had an effect that must be undone: ${firstLine}`;
+      const message = `the step "${step.name}" has failed, but may have had an effect that must be undone: ${firstLine(error)}`;
       this.#journal.fail(message, cause);
     }
     const failure = new MosaikError(
       "STEP_FAILED",
-      `the step "${step.name}" has failed: ${firstLine}`,
+      `the step "${step.name}" has failed: ${firstLine(error)}`,
       {
         cause,
         data: { step: step.name, attempts },

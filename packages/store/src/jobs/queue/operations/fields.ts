@@ -31,6 +31,21 @@ export const runFields: { readonly id: Layout<Key>; readonly token: Layout<numbe
   token: layout.uint(1),
 };
 
+/** A signal as its sender has encoded it. An empty value stands for `undefined`. */
+export interface SentSignal {
+  readonly signal: string;
+  readonly value: Uint8Array;
+  /** Whether the sender has checked the value against a schema. */
+  readonly isValidated: boolean;
+}
+
+/** The fields of a {@link SentSignal}. */
+export const signalFields: { readonly [Name in keyof SentSignal]: Layout<SentSignal[Name]> } = {
+  signal: layout.checked(layout.text(queueLimits.stepNameLength), (name) => name !== ""),
+  value: outputLayout,
+  isValidated: layout.flag,
+};
+
 /** As many items as one operation handles. */
 export function batchOf<Item>(item: Layout<Item>): Layout<readonly Item[]> {
   return layout.list(item, queueLimits.batchJobs);

@@ -38,7 +38,7 @@ export const registerWorker: WriteOperation<
   needs: "work",
   allowance: "always",
   input: layout.struct({
-    lease: layout.latin1(96),
+    lease: leaseIdLayout,
     state: workerStateLayout,
     rules: queueRulesLayout,
     isNew: layout.flag,

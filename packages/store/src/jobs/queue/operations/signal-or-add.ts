@@ -5,30 +5,20 @@ import { isCompensating } from "../../workflow/operations/compensation.ts";
 import { readUnreceived, type StepRecord } from "../../workflow/operations/step-layout.ts";
 import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "./adding.ts";
 import { change } from "./change.ts";
-import { outputLayout } from "./fields.ts";
+import { type SentSignal, signalFields } from "./fields.ts";
 import { hasEnded, type JobRecord } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { noValue } from "./queue-keys.ts";
 
 /** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. */
 export const signalOrAddJob: WriteOperation<
-  {
-    readonly job: NewJob;
-    readonly signal: string;
-    readonly value: Uint8Array;
-    readonly isValidated: boolean;
-  },
+  { readonly job: NewJob } & SentSignal,
   { readonly isNew: boolean; readonly version: number }
 > = defineWrite({
   name: "queue.signal-or-add",
   countAdded: () => 1,
   needs: "manage",
-  input: layout.struct({
-    job: newJobLayout,
-    signal: layout.checked(layout.text(queueLimits.stepNameLength), (name) => name !== ""),
-    value: outputLayout,
-    isValidated: layout.flag,
-  }),
+  input: layout.struct({ job: newJobLayout, ...signalFields }),
   output: layout.struct({ isNew: layout.flag, version: layout.uint64 }),
   run: (table, { job, signal, value, isValidated }, context, collection) =>
     change(table, context, (queue) => {
@@ -41,12 +31,8 @@ export const signalOrAddJob: WriteOperation<
         const unreceived = existing?.state === "completed" ? readUnreceived(table, existing) : [];
         // A replacement is never a duplicate, so the signal has a job to go to even within the duplicate window.
         enqueue(queue, { ...job, replace: true });
-        for (const {
-          signals: [name = ""],
-          output,
-          isVerified,
-        } of latestThatFit(unreceived, value))
-          queue.journals.signal(job.id, name, output ?? noValue, isVerified);
+        for (const { signals, output, isVerified } of latestThatFit(unreceived, value))
+          queue.journals.signal(job.id, signals[0] ?? "", output ?? noValue, isVerified);
       }
       const isSent = queue.journals.signal(job.id, signal, value, isValidated);
       invariant(isSent, "an unfinished job that is not compensating accepts signals");

@@ -10,9 +10,8 @@ import {
 } from "../../../engine/operation.ts";
 import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../engine/table.ts";
 import { change } from "../../queue/operations/change.ts";
-import { counterLayout, outputLayout, runFields } from "../../queue/operations/fields.ts";
+import { counterLayout, runFields, type SentSignal, signalFields } from "../../queue/operations/fields.ts";
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
-import { queueLimits } from "../../queue/operations/limits.ts";
 import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";
 import { flowOf } from "./journals.ts";
@@ -90,25 +89,15 @@ export const commitStep: WriteOperation<
   },
 });
 
-/** Sends a signal to a job, and returns false if the job can no longer receive one. An empty value is `undefined`. */
+/** Sends a signal to a job, and returns false if the job can no longer receive one. */
 export const signalJob: WriteOperation<
-  {
-    readonly id: Key;
-    readonly signal: string;
-    readonly value: Uint8Array;
-    readonly isValidated: boolean;
-  },
+  { readonly id: Key } & SentSignal,
   boolean
 > = defineWrite({
   name: "queue.signal",
   needs: "manage",
   allowance: "reserve",
-  input: layout.struct({
-    id: keyLayout,
-    signal: layout.checked(layout.text(queueLimits.stepNameLength), (name) => name !== ""),
-    value: outputLayout,
-    isValidated: layout.flag,
-  }),
+  input: layout.struct({ id: keyLayout, ...signalFields }),
   output: layout.flag,
   run: (table, { id, signal, value, isValidated }, context) =>
     change(table, context, (queue) => queue.journals.signal(id, signal, value, isValidated)),
