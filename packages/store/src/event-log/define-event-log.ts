@@ -1,4 +1,3 @@
-import { withTrace } from "../jobs/spans.ts";
 import {
   type Codec,
   checkDefineArguments,
@@ -21,6 +20,7 @@ import {
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { duplicateWindowMsDefault } from "../jobs/config.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
+import { withTrace } from "../jobs/spans.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import type { EventOptions } from "./event-api.ts";
 import { EventFormat, eventOptions } from "./event-format.ts";
@@ -150,9 +150,8 @@ export function defineEventLog<Value, Input = Value>(
 
 function readRetention(retain: LogRetention | undefined): LogRetention {
   checkOptions("retain", retain, { forMs: true, bytes: true });
-  const [forMs, bytes] = [retain?.forMs, retain?.bytes].map((limit) =>
-    limit === Number.POSITIVE_INFINITY ? undefined : limit,
-  );
+  const forMs = retain?.forMs === Number.POSITIVE_INFINITY ? undefined : retain?.forMs;
+  const bytes = retain?.bytes === Number.POSITIVE_INFINITY ? undefined : retain?.bytes;
   if (forMs !== undefined) checkInteger("retain.forMs", forMs, 1, queueLimits.durationMs);
   if (bytes !== undefined) checkInteger("retain.bytes", bytes, 1);
   return { forMs, bytes };
@@ -170,14 +169,17 @@ async function storeRetention(
     stored !== null && stored.forMs === retain.forMs && stored.bytes === retain.bytes;
   const stored = await read();
   if (isOwn(stored)) return;
-  for (const replaces of [true, false]) {
+  const trySet = async (replaces: boolean): Promise<boolean> => {
     try {
       await client.run(call(log, setRetention, { retain, replaces }), options);
-      break;
+      return true;
     } catch (error) {
-      if (!isMosaikError(error, "NOT_ALLOWED")) throw error;
+      if (isMosaikError(error, "NOT_ALLOWED")) return false;
+      throw error;
     }
-  }
+  };
+  // A node that may only append can still give a new log its first retention.
+  if (!(await trySet(true))) await trySet(false);
   const now = await read();
   if (stored !== null && isOwn(now)) {
     const facts = { log: log.name, before: stored, now };

@@ -1,8 +1,8 @@
-import { withTrace } from "../jobs/spans.ts";
 import { checkOptions, checkType, inBatches, inSpan, waitOptions } from "@mosaik/primitives";
 import type { Recorder, Recording } from "@mosaik/streams";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
+import { withTrace } from "../jobs/spans.ts";
 import type { JobWorker } from "../jobs/worker/worker-api.ts";
 import { ConsumerGroup, groupOf } from "./consumer-group.ts";
 import type {
@@ -19,7 +19,13 @@ import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
 import { bytesOfEvent, type LogRetention } from "./operations/log-layout.ts";
-import { type Appended, appendEvents, getLog, setRetention } from "./operations/log-operations.ts";
+import {
+  type Appended,
+  appendEvents,
+  getLog,
+  type NewEvent,
+  setRetention,
+} from "./operations/log-operations.ts";
 import { StreamRecorder } from "./recorder.ts";
 
 const appendOptions = { ...eventOptions, ...waitOptions };
@@ -72,16 +78,7 @@ export class EventLog<Value, Input = Value> {
     const encoded = this.#format.newEvent(event, options);
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
     const sent = withTrace(encoded, span);
-    const appended = await inSpan(
-      span,
-      () =>
-        // An event shares a write with others only if it cannot be withdrawn alone.
-        options?.signal === undefined
-          ? this.#client.runGathered(this.#log, appendEvents, sent, bytesOfEvent(sent))
-          : this.#client
-              .run(call(this.#log, appendEvents, [sent]), options)
-              .then(([outcome]) => outcome as Appended), // the outcome of that event
-    );
+    const appended = await inSpan(span, () => this.#appendOne(sent, options?.signal));
     this.#restoreRetention(appended);
     return appended;
   }
@@ -207,6 +204,14 @@ export class EventLog<Value, Input = Value> {
     return new StreamRecorder(this.#client, this.#log, this.#format, recording, (first) =>
       this.#restoreRetention(first),
     );
+  }
+
+  #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<Appended> {
+    // An event shares a write with others only if it cannot be withdrawn alone.
+    if (signal === undefined)
+      return this.#client.runGathered(this.#log, appendEvents, event, bytesOfEvent(event));
+    const appending = this.#client.run(call(this.#log, appendEvents, [event]), { signal });
+    return appending.then(([outcome]) => outcome as Appended); // each event has an outcome
   }
 
   /** A first event may have created the log again after it was dropped or lost. If this fails, the next `open` does it. */

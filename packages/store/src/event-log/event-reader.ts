@@ -59,10 +59,10 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     this.#format = format;
     // The subscription reaches the data node before any later write of this node, which a read would not.
     const subscription = follow ? this.#subscribe() : undefined;
-    const aborting = signal && onAbort(signal, () => this.#ended.abort());
+    const aborting = onAbort(signal, () => this.#ended.abort());
     onAbort(this.#ended.signal, () => {
       subscription?.[Symbol.dispose]();
-      aborting?.[Symbol.dispose]();
+      aborting[Symbol.dispose]();
     });
     const first = start.kind === "latest" && follow ? this.#findLatest() : Promise.resolve(start);
     first.catch(() => {}); // the iteration reports it, if it is ever begun
@@ -160,7 +160,9 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
   #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
     const { signal } = this.#ended;
     const read = call(this.#log, readEvents, start);
-    return isPatient ? readPatiently(this.#client, read, signal) : this.#client.read(read, { signal });
+    return isPatient
+      ? readPatiently(this.#client, read, signal)
+      : this.#client.read(read, { signal });
   }
 
   /** Waits until the head has changed more often than this. */

@@ -121,7 +121,9 @@ async function handle<Value>(
       const isFunction = typeof callback === "function";
       checkType("the callback of acknowledge()", "a function", callback, isFunction);
       const fence = call(queue, acknowledgeEvent, { id: encodeJobId(id), token });
-      const result = await runTransaction(client, unlessAborted(signal, callback), options, [fence]);
+      const result = await runTransaction(client, unlessAborted(signal, callback), options, [
+        fence,
+      ]);
       isAcknowledged = true;
       return result;
     },

@@ -8,7 +8,7 @@ import {
   type WriteOperation,
 } from "../engine/operation.ts";
 import { needToKeep, needToOperate } from "../engine/rights.ts";
-import { prefixRange, type Table, take } from "../engine/table.ts";
+import { prefixRange, take } from "../engine/table.ts";
 import {
   abandonLease,
   changeHolder,
@@ -103,8 +103,10 @@ export const revokeLease: WriteOperation<
   run: (table, { id, reason, force }, context) => {
     if (table.get(id) === undefined) return false;
     const notices = context.table(noticesCollection);
-    PLANTED: if (globalThis.plantedBug === "revoked-at-once") takeAway(table, id, reason, context);
-    if (force) takeAway(table, id, reason, context);
+    PLANTED: if (globalThis.plantedBug === "revoked-at-once")
+      endLease(table, id, "lost", context, reason);
+    // Even a lease that ends now leaves a notice, because its holder may go on renewing its other leases.
+    if (force) endLease(table, id, "lost", context, reason);
     else if (notices.get(id) === undefined) {
       notices.put(id, layout.encode(noticeLayout, reason));
       changeHolder(holderOf(id), context, ({ revoked }) => ({ revoked: revoked + 1 }));
@@ -112,11 +114,6 @@ export const revokeLease: WriteOperation<
     return true;
   },
 });
-
-/** Ends a lease and leaves a notice, because its holder may go on renewing its other leases. */
-function takeAway(leases: Table, id: string, reason: string, context: WriteContext): void {
-  endLease(leases, id, "lost", context, reason);
-}
 
 /** The kind of the records about holders. Only the operations on leases change them. */
 export const holderKind: Kind = {

@@ -148,7 +148,8 @@ function readClaimants(
   prefix: Key,
   limit: number,
 ): Claimant[] {
-  const [table, leases] = [context.table(collection), context.table(leasesCollection)];
+  const table = context.table(collection);
+  const leases = context.table(leasesCollection);
   return take(table, prefixRange(prefix), limit).map(([, { value }]) => {
     const id = layout.decode(leaseIdLayout, value);
     const entry = leases.get(id);

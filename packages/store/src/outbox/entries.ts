@@ -1,4 +1,3 @@
-import { messageOf } from "../jobs/failure.ts";
 import { checkOptions, fail, ok, type Result, type Span } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import type { KeyspaceClient } from "../client/client.ts";
@@ -15,6 +14,7 @@ import {
   newEventLayout,
   setRetention,
 } from "../event-log/operations/log-operations.ts";
+import { messageOf } from "../jobs/failure.ts";
 import type { JobOptions } from "../jobs/queue/job.ts";
 import { decodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";

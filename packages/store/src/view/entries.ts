@@ -1,6 +1,6 @@
-import { compareKeys } from "../engine/table.ts";
 import { checkType, detached } from "@mosaik/primitives";
 import { SortedTree } from "@mosaik/primitives/sorted-tree";
+import { compareKeys } from "../engine/table.ts";
 import type { ViewDefinition } from "./define-view.ts";
 
 /** The entries of a view, sorted by key. */

@@ -185,7 +185,7 @@ export class LogView<Value> extends View<Value> {
 
   async #loadCheckpoint(): Promise<void> {
     const checkpoint = await this.#checkpoints.load(this.#progress).catch((error: unknown) => {
-      if (this.ended.aborted || isPassing(error)) throw error;
+      if (this.ended.aborted || isTransient(error)) throw error;
       return this.#warn("load", error);
     });
     if (checkpoint === undefined) return;
@@ -205,7 +205,7 @@ export class LogView<Value> extends View<Value> {
       try {
         if (await this.#checkpoints.save({ progress, entries: this.#saving })) saved = progress;
       } catch (error) {
-        if (!this.ended.aborted && !isPassing(error)) this.#warn("save", error);
+        if (!this.ended.aborted && !isTransient(error)) this.#warn("save", error);
       }
       this.#saving = undefined;
       await sleep(this.#client.context.clock, checkpointIntervalMs, this.ended);
@@ -221,8 +221,8 @@ export class LogView<Value> extends View<Value> {
   }
 }
 
-/** Whether an error is one of the data nodes that says nothing about the checkpoint. */
-function isPassing(error: unknown): boolean {
+/** Whether an error concerns the data nodes, and says nothing about the checkpoint. */
+function isTransient(error: unknown): boolean {
   if (!isMosaikError(error)) return false;
   return error.retryable || error.code === "UNKNOWN_OUTCOME" || error.code === "DATA_LOST";
 }

@@ -195,7 +195,7 @@ export abstract class View<Value> {
 
   protected setReady(isReady: boolean): void {
     this.#isReady = isReady;
-    this.changed();
+    this.#changed();
   }
 
   /** A copy of the entries, which costs nothing until they change. */
@@ -212,18 +212,18 @@ export abstract class View<Value> {
       if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
       else unseen.isResync = true;
     }
-    this.changed();
+    this.#changed();
   }
 
   protected replace(entries: Entries<Value>): void {
     this.#entries = entries;
     this.#revision++;
     for (const unseen of this.#watchers) unseen.isResync = true;
-    this.changed();
+    this.#changed();
   }
 
   /** Wakes the watchers and the conditions, once for all changes of this turn. */
-  protected changed(): void {
+  #changed(): void {
     this.#nextTurn.schedule();
   }
 
@@ -248,6 +248,6 @@ export abstract class View<Value> {
     const problem = this.#context.diagnostics.addProblem("view.stopped", message, { view });
     this.#stopped = { error, problem };
     this.#ended.abort();
-    this.changed();
+    this.#changed();
   }
 }

@@ -39,7 +39,8 @@ export function describeGroup(
   const names = parseGroupName(queue.name);
   if (names === undefined) return undefined;
   const table = context.table(queue);
-  const [{ feed }, progress] = [readQueueHead(table), readProgress(table)];
+  const { feed } = readQueueHead(table);
+  const progress = readProgress(table);
   if (feed === null || progress === undefined) return undefined;
   const log = context.table(feed.log);
   const head = readLogHead(log);

@@ -193,15 +193,14 @@ export function queueDefinition<Value, Result, Input, Returned>(
   const rules = readRules(options);
   if (capacity !== undefined) checkInteger("capacity", capacity, 1);
   checkInteger("duplicateWindowMs", duplicateWindowMs, 0, queueLimits.durationMs);
-  const format = new JobFormat(
-    name,
-    schema as Schema<Value>, // only the type of its input is forgotten
-    result as Schema<Result> | undefined,
+  const format = new JobFormat(name, {
+    schema: schema as Schema<Value>, // only the type of its input is forgotten
+    result: result as Schema<Result> | undefined,
     codec,
     capacity,
-    readDeadlineMs(options.deadlineMs),
+    deadlineMs: readDeadlineMs(options.deadlineMs),
     duplicateWindowMs,
-  );
+  });
   const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options) };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {
     ...queue,

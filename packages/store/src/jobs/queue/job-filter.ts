@@ -24,9 +24,8 @@ export function sourceOf(owner: string, filter: JobFilter): JobSource {
   checkType(what, "one of { state }, { failure } and { idPrefix }", filter, hasOneField);
   checkOptions(what, filter, { state: true, failure: true, idPrefix: true });
   if ("state" in filter) {
-    const { state } = filter;
-    if (jobStates.includes(state)) return { kind: "state", state };
-    throw new RangeError(`the state must be one of ${jobStates.join(", ")}, got ${String(state)}`);
+    checkState(filter.state);
+    return { kind: "state", state: filter.state };
   }
   if ("failure" in filter) {
     const { failure } = filter;
@@ -41,6 +40,12 @@ export function sourceOf(owner: string, filter: JobFilter): JobSource {
   throw new RangeError(
     `idPrefix must have at most ${queueLimits.idLength} characters, got ${idPrefix.length}`,
   );
+}
+
+/** @throws `RangeError` if a value is not the state of a job. */
+export function checkState(state: JobState): void {
+  if (jobStates.includes(state)) return;
+  throw new RangeError(`the state must be one of ${jobStates.join(", ")}, got ${String(state)}`);
 }
 
 /** Turns a place in a listing into text that is safe in a URL. It is never empty. */

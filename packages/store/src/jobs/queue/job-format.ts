@@ -1,4 +1,3 @@
-import { messageOf } from "../failure.ts";
 import {
   type Codec,
   checkInteger,
@@ -10,6 +9,7 @@ import {
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { Values } from "../../encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
+import { messageOf } from "../failure.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
 import { isCompensating, mustRestart } from "../workflow/operations/compensation.ts";
 import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
@@ -19,9 +19,10 @@ import { queueLimits } from "./operations/limits.ts";
 import type { StoredJob } from "./operations/reading.ts";
 import { checkDueTime, readDeadlineMs, readSettings } from "./settings.ts";
 
-/** The names of {@link JobOptions}. */
-export const jobOptions: OptionNames<JobOptions> = {
-  id: true,
+/** The names of the {@link JobOptions} that every way of adding a job accepts. */
+export const commonJobOptions: OptionNames<
+  Omit<JobOptions, "id" | "replace" | "maxDelayMs" | "unique">
+> = {
   key: true,
   priority: true,
   delayMs: true,
@@ -29,6 +30,12 @@ export const jobOptions: OptionNames<JobOptions> = {
   retry: true,
   timeoutMs: true,
   deadlineMs: true,
+};
+
+/** The names of {@link JobOptions}. */
+export const jobOptions: OptionNames<JobOptions> = {
+  id: true,
+  ...commonJobOptions,
   replace: "boolean",
   maxDelayMs: true,
   unique: true,
@@ -36,6 +43,16 @@ export const jobOptions: OptionNames<JobOptions> = {
 
 /** The format of each definition that `defineQueue` has made. */
 export const queueFormats: WeakMap<object, JobFormat<unknown, unknown>> = new WeakMap();
+
+/** The checked options of a definition that apply to its jobs. */
+interface JobFormatInit<Value, Result> {
+  readonly schema: Schema<Value>;
+  readonly result: Schema<Result> | undefined;
+  readonly codec: Codec | undefined;
+  readonly capacity: number | undefined;
+  readonly deadlineMs: number | undefined;
+  readonly duplicateWindowMs: number;
+}
 
 /** Checks, encodes and decodes what the jobs of one queue carry. */
 export class JobFormat<Value, Result> {
@@ -51,15 +68,8 @@ export class JobFormat<Value, Result> {
   readonly #results: Values<Result>;
   readonly #progress: Values<unknown>;
 
-  constructor(
-    queue: string,
-    schema: Schema<Value>,
-    result: Schema<Result> | undefined,
-    codec: Codec | undefined,
-    capacity: number | undefined,
-    deadlineMs: number | undefined,
-    duplicateWindowMs: number,
-  ) {
+  constructor(queue: string, init: JobFormatInit<Value, Result>) {
+    const { schema, result, codec, capacity, deadlineMs, duplicateWindowMs } = init;
     this.#duplicateWindowMs = duplicateWindowMs;
     this.capacity = capacity;
     this.deadlineMs = deadlineMs;

@@ -1,4 +1,3 @@
-import type { SentSignal } from "./operations/fields.ts";
 import {
   checkInteger,
   checkOptions,
@@ -12,11 +11,7 @@ import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { decodeKey, encodeKey } from "../../encoding/key-format.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import {
-  historyMinutesDefault,
-  pageJobsDefault,
-  threadHeapBytesMin,
-} from "../config.ts";
+import { historyMinutesDefault, pageJobsDefault, threadHeapBytesMin } from "../config.ts";
 import {
   type CronOptions,
   listSchedules,
@@ -48,9 +43,10 @@ import type {
 import { readTimeline } from "../workflow/timeline.ts";
 import { oneWrite } from "./batches.ts";
 import type { AddedJob, AddResult, Job, JobOptions, JobsPage } from "./job.ts";
-import { formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
+import { checkState, formatCursor, type JobFilter, parseCursor, sourceOf } from "./job-filter.ts";
 import {
   checkPriority,
+  commonJobOptions,
   decodeJobId,
   encodeJobId,
   type JobFormat,
@@ -59,6 +55,7 @@ import {
 import { addJob, addJobs, type NewJob } from "./operations/adding.ts";
 import type { JobAttempt } from "./operations/attempts.ts";
 import type { FailureGroup } from "./operations/failure-groups.ts";
+import type { SentSignal } from "./operations/fields.ts";
 import type { QueueMinute } from "./operations/history.ts";
 import type { JobLog } from "./operations/job-log.ts";
 import type { JobState } from "./operations/job-record.ts";
@@ -133,7 +130,7 @@ export interface JobScheduleOptions extends CronOptions, WaitOptions {
 const addOptions = { ...jobOptions, ...waitOptions };
 const workOptions = { concurrency: true, leaseMs: true } as const;
 const jobWithValue = { value: true, ...jobOptions };
-const { id: _, replace: __, maxDelayMs: ___, unique: ____, ...signalledJob } = jobWithValue;
+const signalledJob = { value: true, ...commonJobOptions };
 
 /**
  * A job queue, as returned by `node.open(defineQueue(…))`. The data nodes store the jobs, so this
@@ -831,7 +828,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
   ): Promise<number> {
     checkOptions("removeMany()", options, { ifState: true, ...waitOptions });
     const { ifState, signal } = options ?? {};
-    if (ifState !== undefined) sourceOf("removeMany()", { state: ifState }); // It refuses an unknown state.
+    if (ifState !== undefined) checkState(ifState);
     return this.#changeJobs("removeMany()", removeJobs, jobs, { signal }, ifState);
   }
 
@@ -1018,12 +1015,8 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
         ids.push(...page);
     }
     const { capacity } = this.#format;
-    const batches = [
-      ...inBatches(
-        ids,
-        oneWrite((id) => id.length),
-      ),
-    ];
+    const limits = oneWrite((id: Key) => id.length);
+    const batches = [...inBatches(ids, limits)];
     const selections: JobSelection[] = batches.map((batch) => ({ ids: batch, state, capacity }));
     // A job that ends frees its slot and its key, which a job of a later batch would take. So a first pass ends the
     // jobs that free nothing. It goes backwards, so that a job which starts meanwhile has skipped no earlier one.

@@ -1,13 +1,13 @@
-import { firstLine } from "../failure.ts";
 import { MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { readPatiently } from "./patient-read.ts";
+import { firstLine } from "../failure.ts";
 import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
 import { hasEnded } from "./operations/job-record.ts";
 import { getJob } from "./operations/reading.ts";
 import { isLatestAt } from "./operations/successors.ts";
+import { readPatiently } from "./patient-read.ts";
 
 /** The job to wait for. `version` is any version at which the job existed. */
 export interface AwaitedJob {

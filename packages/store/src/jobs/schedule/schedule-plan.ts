@@ -49,7 +49,9 @@ export class SchedulePlan {
     const { doneMs, lastMs, missed } = this.record;
     const aheadMs = doneMs - wallMs;
     if (aheadMs > scheduleRewindMs) {
-      this.#warn(`has reached ${formatIsoTime(doneMs)} by a clock that was ahead, and continues from now`);
+      this.#warn(
+        `has reached ${formatIsoTime(doneMs)} by a clock that was ahead, and continues from now`,
+      );
       const past = lastMs !== null && lastMs <= wallMs ? lastMs : null;
       return this.#moveTo(wallMs, past);
     }

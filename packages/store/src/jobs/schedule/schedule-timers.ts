@@ -126,10 +126,8 @@ export class ScheduleTimers {
   }
 
   #warnIfClockIsBehind(table: ReadonlyTable, wallMs: number): void {
-    const [start, end] = [
-      counterKey(wallMs + scheduleLateMs),
-      counterKey(wallMs + scheduleRewindMs),
-    ];
+    const start = counterKey(wallMs + scheduleLateMs);
+    const end = counterKey(wallMs + scheduleRewindMs);
     const [waiting] = table.scan(boundsUnder(scheduleKeys.done, { start, end }));
     if (waiting && !this.#isClockBehind)
       this.#context.log.warn(

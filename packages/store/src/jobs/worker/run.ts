@@ -446,7 +446,9 @@ export class Run<Value> {
         );
         if (this.#isSuspended) await this.#workflow?.journal.awake();
         const fence = call(queue, checkRun, { id, token: this.#token });
-        const committing = runTransaction(client, unlessAborted(signal, callback), options, [fence]);
+        const committing = runTransaction(client, unlessAborted(signal, callback), options, [
+          fence,
+        ]);
         return this.#workflow?.journal.busy(committing) ?? committing;
       },
     };
@@ -533,7 +535,7 @@ export class Run<Value> {
     const { attempt, failures, postponements } = this.#assignment;
     const later = isFinal
       ? undefined
-      : requestedPostponement(thrown, client.at(this.#init.queue).time().wallMs);
+      : requestedPostponement(thrown, client.at(queue).time().wallMs);
     if (later !== undefined && postponements < postponementsMax)
       return this.#postpone(thrown, later);
     const attempts = Math.max(

@@ -360,9 +360,10 @@ export class Worker<Value> implements JobWorker {
   async #send(): Promise<void> {
     if (this.#isBusy || this.#pause !== undefined || this.#state === "closed") return;
     const registration = this.#registration;
+    const [firstReport] = this.#reports.values();
     const [firstStep] = this.#steps;
-    const [first = firstStep] = this.#reports.values();
-    const [reporter] = first === undefined ? this.#logs.values() : [first.worker];
+    const [workerOfFirstLog] = this.#logs.values();
+    const reporter = firstReport?.worker ?? firstStep?.worker ?? workerOfFirstLog;
     let request: Promise<void>;
     if (reporter !== undefined) request = this.#report(reporter);
     else if (registration === undefined && this.#state === "working") {

@@ -14,7 +14,12 @@ import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
 import { describeFailure, firstLine } from "../failure.ts";
-import { decodeJobId, type JobFormat, jobOptions, queueFormats } from "../queue/job-format.ts";
+import {
+  commonJobOptions,
+  decodeJobId,
+  type JobFormat,
+  queueFormats,
+} from "../queue/job-format.ts";
 import { jobIdAttribute, withTrace } from "../spans.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
 import type { Journal } from "./journal.ts";
@@ -46,7 +51,7 @@ interface Started {
 /** What the record of a refused child keeps of the error, as its output. */
 type Refusal = Pick<MosaikError, "code" | "detail" | "message" | "data">;
 
-const { replace: _, maxDelayMs: __, unique: ___, ...childOptions } = jobOptions;
+const childOptions = { id: true, ...commonJobOptions };
 
 const failureCodes: Record<ChildFailure, ErrorCode> = {
   failed: "JOB_FAILED",
@@ -74,9 +79,7 @@ export class Children {
     value: unknown,
     options: ChildOptions | undefined,
   ): Promise<ChildJob<Result>> {
-    checkStepName("a child", name);
-    const format = formatOf(queue);
-    checkOptions("startChild()", options, childOptions);
+    const format = checkChild(name, queue, options);
     const { client, id, journal, steps } = this.#init;
     return steps.begin({ name, kind: "child" }, async (key) => {
       // A record without an attempt belongs to a child that was refused, failed or was cancelled
@@ -98,7 +101,7 @@ export class Children {
       // A later run has the child at once, so the handler must be able to wait for it before it gets later outcomes.
       const childId = await journal.holding(sending);
       const child = { id: decodeJobId(childId), queue: queue.name };
-      this.#started.set(nameOf(child), { name, key, format });
+      this.#started.set(identityOf(child), { name, key, format });
       return child;
     });
   }
@@ -110,9 +113,7 @@ export class Children {
     value: unknown,
     options: ChildOptions | undefined,
   ): void {
-    checkStepName("a child", name);
-    const format = formatOf(queue);
-    checkOptions("startChild()", options, childOptions);
+    const format = checkChild(name, queue, options);
     format.newJob(value, options, this.#init.client.context);
   }
 
@@ -128,7 +129,7 @@ export class Children {
     }
     invariant(target != null, "the record of a child names the child");
     const child = childJob(target);
-    this.#started.set(nameOf(child), { name, key, format: formatOf(queue) });
+    this.#started.set(identityOf(child), { name, key, format: formatOf(queue) });
     return child;
   }
 
@@ -148,7 +149,7 @@ export class Children {
   }
 
   #find(child: ChildJob): Started {
-    const started = this.#started.get(nameOf(child));
+    const started = this.#started.get(identityOf(child));
     if (started !== undefined) return started;
     throw new TypeError(
       "waitForChild() needs what `await run.startChild()` has returned in this job, outside of any step; " +
@@ -224,6 +225,18 @@ export function childJob(target: Uint8Array): { readonly id: string; readonly qu
   return { id: decodeJobId(id), queue: queue.name };
 }
 
+/** Checks the arguments of `startChild()` apart from the job, and returns the format of the child's queue. */
+function checkChild(
+  name: string,
+  queue: CollectionRef,
+  options: ChildOptions | undefined,
+): JobFormat<unknown, unknown> {
+  checkStepName("a child", name);
+  const format = formatOf(queue);
+  checkOptions("startChild()", options, childOptions);
+  return format;
+}
+
 function formatOf(queue: CollectionRef): JobFormat<unknown, unknown> {
   const format = queueFormats.get(queue);
   if (format !== undefined) return format;
@@ -232,6 +245,6 @@ function formatOf(queue: CollectionRef): JobFormat<unknown, unknown> {
   );
 }
 
-function nameOf(child: ChildJob): string {
+function identityOf(child: ChildJob): string {
   return JSON.stringify([child?.queue, child?.id]);
 }

@@ -1,6 +1,7 @@
 import {
   backoffMs,
   ignoreRejectionsWith,
+  invariant,
   OncePerTurn,
   sleep,
   type Timer,
@@ -159,7 +160,8 @@ export class Journal {
   async load(): Promise<void> {
     await this.#readUntilCurrent("all");
     this.throwIfEnded();
-    const [first = 0, last = 0] = this.#head?.retried ?? [];
+    invariant(this.#head !== undefined, "a run that has not ended has read its journal");
+    const { first, last } = this.#head.retried;
     const failures = [...this.records()].filter(([, record]) => {
       const { kind, state, sequence, attempts, isInDoubt, wasThrown } = record;
       if (state !== "failed" || kind === "signal" || attempts === 0 || sequence > last)

@@ -47,9 +47,9 @@ export interface FoundStep {
 
 /**
  * Replays a handler against the records of its job, to find the functions of some of its steps.
- * Nothing new starts. A step or sleep that had not ended when the job failed or was cancelled is skipped
- * as a last resort, and any other wait never gets an outcome. Once all wanted steps are found, the steps that the handler awaits are rejected, so that it releases
- * the locks and permits that the compensations may need.
+ * Nothing new starts. A step or sleep that had not ended when the job failed or was cancelled is skipped as a last
+ * resort, and any other wait never gets an outcome. Once all wanted steps are found, the steps that the handler awaits
+ * are rejected, so that it releases the locks and permits that the compensations may need.
  *
  * The handler gets the promises of the journal themselves. A wrapper would count as awaiting them, so
  * waits would settle earlier than in the other runs, and a race could have another winner.

@@ -185,7 +185,10 @@ export class Signals {
     const holdsOne = (wait: SignalWait): boolean =>
       journal.get(wait.name)?.signals.some((signal) => signals?.has(signal)) === true;
     if (isNew && this.isProbing) {
-      if (!this.#doubted.every(holdsOne)) return this.endProbe();
+      if (!this.#doubted.every(holdsOne)) {
+        this.endProbe();
+        return true;
+      }
       const lost = this.#doubted.splice(0);
       for (const wait of lost) this.#abandoned.add(wait);
       // No later signal may be handed out before these are back in the inbox.
@@ -203,12 +206,14 @@ export class Signals {
       const { state, isVerified } = journal.get(wait.name) ?? {};
       return isNew && (wait.taken || (state === "completed" && !isVerified));
     });
-    return doubted.length > 0 && this.#replay("doubt", doubted);
+    if (doubted.length === 0) return false;
+    this.#replay("doubt", doubted);
+    return true;
   }
 
   /** Ends a probe in which the handler has not reached the new wait, so the old waits keep their signals. */
-  endProbe(): true {
-    return this.#replay("confirm", this.#doubted.splice(0));
+  endProbe(): void {
+    this.#replay("confirm", this.#doubted.splice(0));
   }
 
   /** Notes that the handler listens to a wait, perhaps once more. */
@@ -342,10 +347,9 @@ export class Signals {
     }
   }
 
-  #replay(action: "doubt" | "confirm", waits: readonly SignalWait[]): true {
+  #replay(action: "doubt" | "confirm", waits: readonly SignalWait[]): void {
     // These are rejected only when the run ends.
     Promise.all([this.#amend(action, waits), this.#journal.handOver()]).catch(() => {});
-    return true;
   }
 
   #amend(action: "doubt" | "confirm" | "abandon", waits: readonly SignalWait[]): Promise<unknown> {

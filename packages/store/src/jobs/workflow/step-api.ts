@@ -77,7 +77,7 @@ export interface StepOptions<Value = unknown> {
   readonly compensate?: ((result: Value, step: Step) => unknown) | undefined;
 }
 
-/** Options of {@link JobSteps.startChild}. They are the {@link JobOptions} without `replace`. */
+/** Options of {@link JobSteps.startChild}. They are the {@link JobOptions} without `replace`, `maxDelayMs` and `unique`. */
 export type ChildOptions = Omit<JobOptions, "replace" | "maxDelayMs" | "unique">;
 
 declare const childResult: unique symbol;

@@ -261,8 +261,10 @@ export class Steps {
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
     if (!journal.hasEnded) {
       journal.dropWaits();
-      if (journal.signals.isProbing && journal.signals.endProbe())
+      if (journal.signals.isProbing) {
+        journal.signals.endProbe();
         await journal.untilEnded().catch(() => {});
+      }
     }
     while (this.#hasStepsToWaitFor()) {
       await new Promise<void>((resolve) => {
@@ -554,7 +556,7 @@ export class Steps {
     // An ordinary error says nothing about an earlier attempt that was interrupted. A permanent error is the other
     // system's final word on the request, so that attempt has had no effect either.
     if (isPermanent(thrown)) step.isInDoubt = false;
-    const later = requestedPostponement(thrown, client.at(this.#init.queue).time().wallMs);
+    const later = requestedPostponement(thrown, client.at(queue).time().wallMs);
     const postponements = before?.postponements ?? 0;
     const isFree = later !== undefined && postponements < postponementsMax;
     const backoffMs = isPermanent(thrown) ? undefined : retryDelayMs(step.settings, number, random);

@@ -1,6 +1,6 @@
 import type { KeyspaceClient } from "../../client/client.ts";
 import { decodeKey } from "../../encoding/key-format.ts";
-import { type CollectionRef, call } from "../../engine/operation.ts";
+import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { encodeJobId } from "../queue/job-format.ts";
 import { childJob } from "./children.ts";
@@ -22,12 +22,8 @@ export async function readTimeline(
   const records: (readonly [Key, StepRecord])[] = [];
   let last: StepPage | undefined;
   for (let start: Key | undefined = ""; start !== undefined; start = last.next) {
-    const page: StepPage | null = await client.run(
-      call(queue, listSteps, { id: key, start, earlier }),
-      {
-        signal,
-      },
-    );
+    const reading: Call<StepPage | null> = call(queue, listSteps, { id: key, start, earlier });
+    const page = await client.run(reading, { signal });
     if (page === null) return [];
     // The job was replaced or restarted between two pages.
     if (

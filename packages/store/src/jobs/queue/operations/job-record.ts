@@ -37,7 +37,16 @@ export type JobState =
   | "cancelled";
 
 /** All states of a job. */
-export const jobStates = ["waiting", "delayed", "running", "sleeping", "declined", "completed", "failed", "cancelled"] as const;
+export const jobStates = [
+  "waiting",
+  "delayed",
+  "running",
+  "sleeping",
+  "declined",
+  "completed",
+  "failed",
+  "cancelled",
+] as const;
 
 /** The states of jobs that have ended, to which the retention applies. */
 export const endStates = ["completed", "failed", "cancelled"] as const;

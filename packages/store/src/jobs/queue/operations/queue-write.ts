@@ -105,7 +105,7 @@ export class QueueWrite {
     return this.#changedJobs.get(id) ?? readJobRecord(this.table, id);
   }
 
-  /** A job that is known to exist, because an index lists it. */
+  /** A job that is known to exist, because an index lists it or this write has just seen it. */
   indexedJob(id: Key): JobRecord {
     const job = this.job(id);
     invariant(job !== undefined, "the indexes of a queue list only jobs that it has");

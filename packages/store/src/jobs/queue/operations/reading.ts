@@ -1,7 +1,7 @@
 import { type Layout, layout } from "@mosaik/primitives/binary";
 import { defineRead, keyLayout, noInput, type ReadOperation } from "../../../engine/operation.ts";
 import type { Key, ReadonlyTable } from "../../../engine/table.ts";
-import { readParent } from "../../workflow/operations/family-layout.ts";
+import { readLink } from "../../workflow/operations/family-layout.ts";
 import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
 import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
 import { counterLayout, jobValueLayout } from "./fields.ts";
@@ -118,7 +118,7 @@ export function readJob(table: ReadonlyTable, id: Key): StoredJob | undefined {
   const job = decodeJob(entry.value);
   const value = readJobValue(table, job);
   const record = { ...job, output: readOutput(table, id, job), value: null };
-  const link = job.flow?.hasParent ? readParent(table, job) : undefined;
-  const parent = link && { queue: link.queue.name, id: link.id };
+  const link = readLink(table, job);
+  const parent = link && { queue: link.parent.queue.name, id: link.parent.id };
   return { id, record, version: entry.version, value, parent };
 }

@@ -42,20 +42,12 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease)
   if (losses < queueLimits.losses) {
     const error =
       "the run was lost, because its worker crashed, was cut off, or was blocked for longer than its leaseMs";
-    return queue.move(id, job, {
-      ...lose(error),
-      losses,
-    });
+    return queue.move(id, job, { ...lose(error), losses });
   }
   const error =
     `the job has lost its worker ${losses} times. It may be crashing the process, or blocking the event loop for ` +
     `longer than the worker's leaseMs${isCompensating(job) ? ". Not all of its steps were undone" : ""}`;
-  queue.move(id, job, {
-    ...lose(error),
-    ...withoutRun,
-    state: "failed",
-    losses,
-  });
+  queue.move(id, job, { ...lose(error), ...withoutRun, state: "failed", losses });
 }
 
 /** A silent worker may only be blocked by the handler, which would then lose every lease of the same length. */

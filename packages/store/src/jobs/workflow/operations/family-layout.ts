@@ -151,8 +151,3 @@ export function readLink(table: ReadonlyTable, job: JobRecord): FamilyLink | und
   const entry = job.flow?.hasParent ? table.get(parentKey(job.order)) : undefined;
   return entry && layout.decode(familyLinkLayout, entry.value);
 }
-
-/** The job that has started this one, if it is a child. That job may be gone by now. */
-export function readParent(table: ReadonlyTable, job: JobRecord): JobRef | undefined {
-  return readLink(table, job)?.parent;
-}

@@ -1,4 +1,4 @@
-import { invariant, MosaikError } from "@mosaik/primitives";
+import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/binary";
 import {
   type CollectionRef,
@@ -97,17 +97,14 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
         if (!mustRestart(kept))
           return linkTo(earlier.id, takeUp(children, earlier.id, job.capacity));
         // A child whose steps were undone has nothing to go on with, so a new job takes its place.
-        return linkTo(
-          earlier.id,
-          add(children, childTable, { ...job, id: earlier.id }, isLeftOver),
-        );
+        return linkTo(earlier.id, add(children, { ...job, id: earlier.id }, isLeftOver));
       }
-      return linkTo(job.id, add(children, childTable, job, isLeftOver));
+      return linkTo(job.id, add(children, job, isLeftOver));
     });
     change(table, context, (parents) => parents.family.becomeParent(link));
     // This comes last, because a child that has completed already tells its parent so at once.
     change(childTable, context, (children) =>
-      children.family.becomeChild(link, storedJob(children, link.child.id)),
+      children.family.becomeChild(link, children.indexedJob(link.child.id)),
     );
     return link.child.id;
   },
@@ -115,24 +112,23 @@ export const startChild: WriteOperation<ChildStart, Key> = defineWrite({
 
 /** A parent that is retried goes on with the child that it had, so that the child keeps its own steps. */
 function takeUp(children: QueueWrite, id: Key, capacity: number | undefined): JobRecord {
-  refuseIfCompensating(storedJob(children, id));
+  refuseIfCompensating(children.indexedJob(id));
   retryJob(children, id, capacity);
-  return storedJob(children, id);
+  return children.indexedJob(id);
 }
 
 function add(
   children: QueueWrite,
-  table: Table,
   job: NewJob,
   isLeftOver: (link: FamilyLink) => boolean,
 ): JobRecord {
   const existing = children.job(job.id);
-  const link = existing && readLink(table, existing);
+  const link = existing && readLink(children.table, existing);
   const replace = link !== undefined && isLeftOver(link);
   if (existing !== undefined && replace) refuseIfUnfinished(existing);
   // The journal of the parent makes a repeated start safe. A window would only keep a retry from starting the child again.
   const child = { ...job, replace, unique: undefined, duplicateWindowMs: undefined };
-  if (enqueue(children, child) === undefined) return storedJob(children, job.id);
+  if (enqueue(children, child) === undefined) return children.indexedJob(job.id);
   const message =
     "the queue of the child has another job with its id, which this parent has not started or has started under " +
     "another name; remove that job, leave the id out, or make it from run.id and the name of the child";
@@ -153,12 +149,6 @@ function refuseIfCompensating(child: JobRecord): void {
   if (!isCompensating(child)) return;
   const message = "the child is still undoing its steps, and can start again only after that";
   throw new MosaikError("REJECTED", message, { data: { reason: "compensating" } });
-}
-
-function storedJob(queue: QueueWrite, id: Key): JobRecord {
-  const job = queue.job(id);
-  invariant(job !== undefined, "a child that was added or found is stored");
-  return job;
 }
 
 /** Lets the other queues know that a queue is being dropped, if it has parents or children. */

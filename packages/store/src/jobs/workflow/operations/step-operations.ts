@@ -10,7 +10,12 @@ import {
 } from "../../../engine/operation.ts";
 import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../engine/table.ts";
 import { change } from "../../queue/operations/change.ts";
-import { counterLayout, runFields, type SentSignal, signalFields } from "../../queue/operations/fields.ts";
+import {
+  counterLayout,
+  runFields,
+  type SentSignal,
+  signalFields,
+} from "../../queue/operations/fields.ts";
 import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";
@@ -40,7 +45,7 @@ export interface StepPage {
   /** The number of restarts of the job. */
   readonly generation: number;
   /** The job was retried after the sequence `last`, and its handler had not moved on from the failures since `first`. */
-  readonly retried: readonly [first: number, last: number];
+  readonly retried: { readonly first: number; readonly last: number };
   /** Whether the job has ended, so that nothing waits any more. */
   readonly hasEnded: boolean;
   readonly now: number;
@@ -54,7 +59,7 @@ const stepPageLayout: Layout<StepPage> = layout.struct({
   journal: counterLayout,
   sequence: counterLayout,
   generation: counterLayout,
-  retried: layout.tuple(counterLayout, counterLayout),
+  retried: layout.struct({ first: counterLayout, last: counterLayout }),
   hasEnded: layout.flag,
   now: counterLayout,
   ending: layout.optional(endingLayout),
@@ -90,10 +95,7 @@ export const commitStep: WriteOperation<
 });
 
 /** Sends a signal to a job, and returns false if the job can no longer receive one. */
-export const signalJob: WriteOperation<
-  { readonly id: Key } & SentSignal,
-  boolean
-> = defineWrite({
+export const signalJob: WriteOperation<{ readonly id: Key } & SentSignal, boolean> = defineWrite({
   name: "queue.signal",
   needs: "manage",
   allowance: "reserve",
@@ -152,7 +154,7 @@ function readStepPage(
     journal,
     sequence,
     generation,
-    retried: [movedOnAfter + 1, retriedAfter] as const,
+    retried: { first: movedOnAfter + 1, last: retriedAfter },
     hasEnded: hasEnded(job.state),
     now,
     ending: readEnding(table, job),

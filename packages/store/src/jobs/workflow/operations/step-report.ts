@@ -73,8 +73,10 @@ export type StepReceipt =
   /** `stale`: the run no longer holds its job. `full`: the journal has reached a limit. */
   | readonly [outcome: "stale" | "full"];
 
-/** The layout of a {@link StepChange}. Of a child, a run can only record a refusal, because any other record names a job.
- * It can only begin a wait. */
+/**
+ * The layout of a {@link StepChange}. A run can begin a sleep or a wait for a signal, but cannot end it. For a child, it
+ * can only record a refusal, because any other record of a child names a job.
+ */
 export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
   layout.struct({
     name: stepNameLayout,
