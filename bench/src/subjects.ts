@@ -2,13 +2,9 @@ import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
 import { benchCases as greedyCases } from "./greedy/bench.ts";
-import { benchGroups } from "./groups/bench.ts";
-import { benchCases as groupCases } from "./groups/cases.ts";
-import { benchCases as jobCases } from "./jobs/bench.ts";
 import type { BenchOptions } from "./options.ts";
 import { benchCases as outboxCases } from "./outbox/bench.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
-import { benchCases as sharingCases } from "./sharing/bench.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
 import { benchCases as spaceCases } from "./spaces/bench.ts";
 import { logCases, benchCases as speedCases, sideTitles as speedSides } from "./speed/bench.ts";
@@ -151,23 +147,6 @@ export const subjects: Readonly<Record<string, Subject>> = {
     sides: {},
     packages: [],
   },
-  jobs: {
-    summary: "Fair queues, short scripts and killed workers, compared with BullMQ",
-    ...eachOf(jobCases),
-    quick: ["keys-10000", "script"],
-    titles: {
-      "keys-N": "Jobs with N different keys",
-      "keys-backlog": "A backlog of jobs with keys",
-      script: "A script that adds one job",
-      "killed-worker": "A worker is killed",
-    },
-    sides: {
-      bullmqAlways: "BullMQ, fsync always",
-      bullmqEverysec: "BullMQ, fsync every second",
-      withoutKeys: "mosaik without keys",
-    },
-    packages: ["bullmq"],
-  },
   workflows: {
     summary: "Durable workflows, compared with DBOS on PostgreSQL",
     ...eachOf(workflowCases),
@@ -245,31 +224,6 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: { nats: "NATS", tls: "Bare TLS", libp2p: "Bare libp2p" },
     packages: [nats],
-  },
-  sharing: {
-    summary: "Consumer groups, compared with NATS queue groups and Redis Streams",
-    ...eachOf(sharingCases),
-    quick: ["share-1024", "killed-member"],
-    titles: { "share-N": "Raw items of N bytes", "killed-member": "A member is killed" },
-    sides: { nats: "NATS", redis: "Redis Streams" },
-    packages: [nats],
-  },
-  groups: {
-    summary: "Your own replicated state machine, compared with etcd",
-    cases: groupCases,
-    run: benchGroups,
-    quick: ["durable-write-1", "durable-write-128", "strong-read-16", "failover"],
-    titles: {
-      "memory-write-N": "Writes without a disk, N at a time",
-      "durable-write-N": "Durable writes, N at a time",
-      "shared-write-N": "Durable writes with shared positions, N at a time",
-      "strong-read-N": "Linearizable reads, N at a time",
-      "weak-read-N": "Local reads, N at a time",
-      failover: "The leader is killed",
-      "failover-lan": "The leader is killed, with tight timeouts",
-    },
-    sides: { etcd: "etcd, minimal client", tls: "Bare TLS and a file" },
-    packages: [],
   },
   discovery: {
     summary: "How nodes find each other in large networks, compared with Serf",

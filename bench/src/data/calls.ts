@@ -36,6 +36,17 @@ export interface Access {
   readonly seeds: readonly string[];
 }
 
+/** The number of our data nodes in a replicated benchmark. */
+export const dataNodesCount = 3;
+
+/** Where one of our data nodes runs. */
+export interface DataNodePlace {
+  readonly secret: string;
+  /** The addresses of the data nodes that have started before it. */
+  readonly addresses: readonly string[];
+  readonly directory: string;
+}
+
 /** The result of one run of a client. */
 export interface Run {
   readonly operations: number;

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import pg from "pg";
 import { compareSides, prefixed } from "../compare-sides.ts";
-import { dataNodesCount } from "../jobs/calls.ts";
+import { dataNodesCount } from "../data/calls.ts";
 import type { BenchOptions } from "../options.ts";
 import { hasPostgres, startPostgres } from "../postgres.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";

@@ -1,4 +1,4 @@
-import type { DataNodePlace } from "../jobs/calls.ts";
+import type { DataNodePlace } from "../data/calls.ts";
 
 /** The calls of the processes in the outbox benchmark. */
 export interface Calls {

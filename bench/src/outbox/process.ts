@@ -55,7 +55,7 @@ async function openGraphile({ side, url, concurrency }: Place): Promise<AddJob> 
 }
 
 const answers: Answers<Calls> = {
-  startDataNode: async (place) => (await import("../jobs/sides/ours.ts")).startDataNode(place),
+  startDataNode: async (place) => (await import("../data/network.ts")).startDataNode(place),
   open: async (place) => {
     const pool = new pg.Pool({ connectionString: place.url, max: connections });
     const add = await (place.side === "ours" ? openOurs(place, pool) : openGraphile(place));

@@ -93,9 +93,8 @@ export const labels: Readonly<Record<string, string>> = {
   longestTurnMs: "CPU time of the data node's longest turn (ms)",
   peakMegabytes: "Peak memory of the data node (MB)",
 
-  // jobs and workflows
+  // workflows
   jobsPerSecond: "Jobs per second",
-  jobsPerCpuSecond: "Jobs per second of CPU time",
   backlog: "Jobs already in the queue",
   workflowsPerSecond: "Workflows per second",
   workflows: "Workflows",
@@ -135,14 +134,9 @@ export const labels: Readonly<Record<string, string>> = {
   spreadSubscriberCpuNs: "Subscriber CPU time with 100,000, all used (ns)",
   cpuRatio: "Publisher CPU time with 100,000 ÷ with 100",
 
-  // streams and groups
+  // streams
   producerCpuUs: "Producer CPU time per item (µs)",
   consumerCpuUs: "Consumer CPU time per item (µs)",
-  leaderPerSecond: "Operations per second at the leader",
-  followerPerSecond: "Operations per second at a follower",
-  leaderCpuUs: "Leader CPU time per operation (µs)",
-  failoverMs: "Median time until writes work again (ms)",
-  failoverMaxMs: "Longest time until writes work again (ms)",
 
   // discovery
   joinedMaxMs: "Longest time until a new node has found its peers (ms)",

@@ -1,8 +1,8 @@
 import { buildPackages, commitOf, root } from "../build.ts";
 import { compareSamples } from "../compare-sides.ts";
 import { hasEtcd } from "../etcd/members.ts";
-import { hasRedis } from "../jobs/redis.ts";
 import type { BenchOptions } from "../options.ts";
+import { hasRedis } from "../redis/server.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { hasNats, jetStream } from "./jetstream-servers.ts";

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { Redis } from "ioredis";
-import { hasRedis, startRedis } from "../jobs/redis.ts";
 import type { BenchOptions } from "../options.ts";
+import { hasRedis, startRedis } from "../redis/server.ts";
 import type { Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { processCpuMs } from "../size/measure.ts";
@@ -64,7 +64,7 @@ async function redisServer({ met }: BenchOptions): Promise<Server | undefined> {
   }
   const folder = await mkdtemp(join(tmpdir(), "bench-topics-"));
   const reaper = createProcessReaper("bench topics", folder);
-  const address = await startRedis(folder, "everysec", reaper);
+  const address = await startRedis(folder, reaper);
   const client = new Redis(address);
   const info = await client.info("server");
   client.disconnect();

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { createProcessReaper } from "@mosaik/testing/processes";
 import { compareSides } from "../compare-sides.ts";
-import { dataNodesCount } from "../jobs/calls.ts";
+import { dataNodesCount } from "../data/calls.ts";
 import type { BenchOptions } from "../options.ts";
 import { hasPostgres, type Postgres, startPostgres } from "../postgres.ts";
 import type { Child } from "../processes/child.ts";

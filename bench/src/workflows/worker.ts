@@ -43,7 +43,7 @@ async function start(workflows: number, kind: WorkflowKind): Promise<void> {
 }
 
 const answers: Answers<Calls> = {
-  startDataNode: async (place) => (await import("../jobs/sides/ours.ts")).startDataNode(place),
+  startDataNode: async (place) => (await import("../data/network.ts")).startDataNode(place),
   open: async (place) => {
     side =
       place.side === "ours"

@@ -14,16 +14,8 @@ export function hasRedis(met?: BenchOptions["met"]): boolean {
   return status === 0;
 }
 
-/**
- * Starts a Redis server that keeps its log in a directory; the reaper ends it. Returns the path of its socket.
- *
- * @param sync - When it syncs the log to the disk: before each answer, or once a second.
- */
-export async function startRedis(
-  directory: string,
-  sync: "always" | "everysec",
-  reaper: ProcessReaper,
-): Promise<string> {
+/** Starts a Redis server that keeps its log in a directory, and returns the path of its socket. The reaper ends it. */
+export async function startRedis(directory: string, reaper: ProcessReaper): Promise<string> {
   const socket = join(directory, "redis.sock");
   const settings = {
     port: "0",
@@ -31,7 +23,7 @@ export async function startRedis(
     dir: directory,
     save: "",
     appendonly: "yes",
-    appendfsync: sync,
+    appendfsync: "everysec",
   };
   const options = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
   reaper.add(spawn("redis-server", options, { stdio: "ignore" }).pid ?? 0);
