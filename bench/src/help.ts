@@ -23,7 +23,7 @@ Options:
   --baseline DIR    Also measure the built checkout in this folder (speed, event-logs and weight).
   --json            Print one JSON object per case instead of tables.
   --profile FOLDER  Write a CPU profile of each process to this folder.
-  --page            Publish the run: store it in bench/results, and update its report
+  --page            Run three times, store the figures in bench/results, and update the report
                     in docs/benchmarks and the tables in docs/compare.md and the README.
                     With --case, the other published cases are kept.
 

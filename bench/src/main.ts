@@ -8,6 +8,9 @@ import type { Figures } from "./run-cases.ts";
 import { selectNamed } from "./select.ts";
 import { subjects } from "./subjects.ts";
 
+/** How often `--page` runs each case. One run can be off by tens of percent. */
+const publishedRuns = 3;
+
 type Flags = ReturnType<typeof parseArguments>["values"];
 
 function parseArguments() {
@@ -60,26 +63,29 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   const baseline = flags.baseline && resolve(flags.baseline);
   const earlier = page && flags.case.length > 0 ? resultsToExtend(name, quick) : undefined;
   const cases = quick && flags.case.length === 0 ? subject.quick : flags.case;
-  const found: Record<string, Figures | null> = {};
   const chosen = selectNamed(subject.cases, cases);
   const servers = new Set<string>();
   const met = (program: string): void => void servers.add(program);
-  const save = (): void => {
-    const peers = [...servers, ...subject.packages.map(withVersion)];
-    writeResults(name, { quick, peers, cases: found }, earlier);
-  };
 
   const options = { quick, cases, sides, profile, baseline, met };
-  const hasPassed = await subject.run(options, (outcome) => {
-    found[outcome.case] = outcome.figures;
-    const line = JSON.stringify({ bench: name, case: outcome.case, ...outcome.figures });
-    console.log(json ? line : caseSection(subject, outcome));
-    if (page) save(); // A run that is interrupted keeps what it has measured.
-  });
+  const found: Record<string, (Figures | null)[]> = {};
+  let hasPassed = true;
+  for (let run = 0; run < (page ? publishedRuns : 1); run++) {
+    const measured = new Map<string, Figures>();
+    const hasRunPassed = await subject.run(options, ({ case: one, figures }) => {
+      measured.set(one, figures);
+      const line = JSON.stringify({ bench: name, case: one, ...figures });
+      console.log(json ? line : `${caseSection(subject, one, [figures])}\n`);
+    });
+    hasPassed &&= hasRunPassed;
+    for (const { name: one } of chosen) {
+      found[one] = [...(found[one] ?? []), measured.get(one) ?? null];
+    }
+  }
   if (servers.size > 0) console.error(`Compared with ${[...servers].join(", ")}.`);
   if (page) {
-    for (const one of chosen) found[one.name] ??= null;
-    save();
+    const peers = [...servers, ...subject.packages.map(withVersion)];
+    writeResults(name, { quick, peers, cases: found }, earlier);
     writePages();
     console.error(`Updated docs/benchmarks/${name}.md, docs/compare.md and README.md.`);
   }

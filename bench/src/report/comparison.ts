@@ -1,4 +1,5 @@
-import { readResults } from "./results.ts";
+import { median } from "../statistics.ts";
+import { type Runs, readResults, valuesOf } from "./results.ts";
 import { formatNumber } from "./tables.ts";
 
 /** A row of the table in docs/compare.md. */
@@ -105,7 +106,7 @@ const rows: readonly Row[] = [
 /** The table of docs/compare.md, from the published results. */
 export function comparisonTable(): string {
   const header =
-    "| Task | mosaik, per second | Compared with | Ratio | Report |\n|---|--:|---|--:|---|";
+    "| Task | mosaik, per second | Compared with | Ratio | Range | Report |\n|---|--:|---|--:|--:|---|";
   return [header, ...rows.map(lineOf)].join("\n");
 }
 
@@ -113,22 +114,29 @@ export function comparisonTable(): string {
 export function readmeTable(): string {
   const lines = rows
     .filter(({ isInReadme }) => isInReadme)
-    .map((row) => `| ${row.task} | ${row.peer[1]} | ${ratioOf(row)} |`);
-  return ["| Task | Compared with | Ratio |\n|---|---|--:|", ...lines].join("\n");
+    .map((row) => `| ${row.task} | ${row.peer[1]} | ${ratioCells(row)} |`);
+  return ["| Task | Compared with | Ratio | Range |\n|---|---|--:|--:|", ...lines].join("\n");
 }
 
 function lineOf(row: Row): string {
   const { task, subject, rate, peer } = row;
-  const ours = readResults(subject)?.cases[row.case]?.[`ours${rate}`];
+  const rates = valuesOf(runsOf(row), `ours${rate}`);
   // Two digits are all that runs on one machine agree on.
-  const shownRate = ours === undefined ? "" : formatNumber(Number(ours.toPrecision(2)));
-  return `| ${task} | ${shownRate} | ${peer[1]} | ${ratioOf(row)} | [${subject}](benchmarks/${subject}.md) |`;
+  const shownRate = rates.length === 0 ? "" : formatNumber(Number(median(rates).toPrecision(2)));
+  return `| ${task} | ${shownRate} | ${peer[1]} | ${ratioCells(row)} | [${subject}](benchmarks/${subject}.md) |`;
 }
 
-function ratioOf({ subject, case: name, rate, peer: [side] }: Row): string {
-  const figures = readResults(subject)?.cases[name];
-  const ratio = figures?.[`${side}${rate}Ratio`] ?? figures?.[`${side}Ratio`];
-  if (ratio === undefined) return "not measured";
-  const digits = ratio.toPrecision(2);
-  return Number(digits) < 1 ? `${digits}× (slower)` : `${digits}×`;
+/** Two cells: the median of the runs' ratios, and their range. */
+function ratioCells(row: Row): string {
+  const [side] = row.peer;
+  const names = [`${side}${row.rate}Ratio`, `${side}Ratio`]; // A benchmark uses one of the two.
+  const ratios = names.flatMap((name) => valuesOf(runsOf(row), name));
+  if (ratios.length === 0) return "not measured | ";
+  const digits = median(ratios).toPrecision(2);
+  const range = `${Math.min(...ratios).toPrecision(2)}–${Math.max(...ratios).toPrecision(2)}`;
+  return `${digits}×${Number(digits) < 1 ? " (slower)" : ""} | ${range}`;
+}
+
+function runsOf(row: Row): Runs {
+  return readResults(row.subject)?.cases[row.case] ?? [];
 }

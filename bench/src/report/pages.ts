@@ -23,18 +23,17 @@ function reportOf(name: string, subject: Subject): string {
   const results = readResults(name);
   if (results === undefined) return `No run is published yet. Run \`pnpm bench ${name} --quick\`.`;
   const { date, machine, quick, peers, cases } = results;
+  const counts = new Set(Object.values(cases).map((runs) => runs.length));
   const facts = [
     `- Date: ${date}`,
     `- Command: \`pnpm bench ${name}${quick ? " --quick" : ""}\``,
-    `- Length: ${quick ? "a quick run, with the main cases and fewer, shorter rounds" : "a full run"}`,
+    `- Runs: ${[...counts].join(" or ")}. A cell shows their median, and in brackets the lowest and the highest result.`,
     `- Machine: ${machine}`,
     ...(peers === "" ? [] : [`- Compared with: ${peers}`]),
   ];
   const sections = subject.cases.flatMap(({ name: one }) => {
-    const figures = cases[one];
-    if (figures === undefined) return [];
-    if (figures === null) return `The case \`${one}\` failed in this run.`;
-    return caseSection(subject, { case: one, figures }).trimEnd();
+    const runs = cases[one];
+    return runs === undefined ? [] : caseSection(subject, one, runs);
   });
   return [facts.join("\n"), ...sections].join("\n\n");
 }

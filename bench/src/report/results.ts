@@ -3,7 +3,10 @@ import { arch, cpus, platform, totalmem } from "node:os";
 import { join } from "node:path";
 import type { Figures } from "../run-cases.ts";
 
-/** The published run of a benchmark, from which its report and its rows in docs/compare.md are generated. */
+/** The figures of a case in each run, or `null` for a run in which the case failed. */
+export type Runs = readonly (Figures | null)[];
+
+/** The published runs of a benchmark, from which its report and its rows in docs/compare.md are generated. */
 export interface Results {
   /** The day of the run, such as `2026-12-27`. If cases were measured again later, it lists all days. */
   readonly date: string;
@@ -11,8 +14,7 @@ export interface Results {
   readonly quick: boolean;
   /** The programs that mosaik was compared with, and their versions. */
   readonly peers: string;
-  /** The figures by case, or `null` for a case that failed. */
-  readonly cases: Readonly<Record<string, Figures | null>>;
+  readonly cases: Readonly<Record<string, Runs>>;
 }
 
 const bench = join(import.meta.dirname, "../..");
@@ -66,4 +68,12 @@ export function writeResults(
 export function withVersion(dependency: string): string {
   const { dependencies } = JSON.parse(readFileSync(join(bench, "package.json"), "utf8"));
   return `\`${dependency}\` ${dependencies[dependency]}`;
+}
+
+/** The values that the runs found for a figure, in ascending order. */
+export function valuesOf(runs: Runs, figure: string): number[] {
+  return runs
+    .map((run) => run?.[figure])
+    .filter((value): value is number => Number.isFinite(value))
+    .sort((a, b) => a - b);
 }

@@ -1,21 +1,22 @@
 import { rounded } from "../rounded.ts";
-import type { Outcome } from "../run-cases.ts";
+import { median } from "../statistics.ts";
 import type { Subject } from "../subjects.ts";
 import { labels } from "./labels.ts";
+import { type Runs, valuesOf } from "./results.ts";
 
 /** A case as Markdown: its heading, and a table with a row for each figure and a column for each side. */
-export function caseSection(subject: Subject, { case: name, figures }: Outcome): string {
+export function caseSection(subject: Subject, name: string, runs: Runs): string {
   const headings: Readonly<Record<string, string>> = { ours: "mosaik", ...subject.sides };
-  const cells = Object.entries(figures).map(([key, value]) => ({
+  const keys = new Set(runs.flatMap((run) => Object.keys(run ?? {})));
+  const cells = [...keys].map((key) => ({
     ...splitKey(key, Object.keys(headings)),
-    value,
+    text: formatSpread(valuesOf(runs, key)),
   }));
   const sides = [...new Set(cells.map(({ side }) => side))];
-  const valuesOf = (figure: string): string[] =>
-    sides.map((side) => {
-      const cell = cells.find((one) => one.side === side && one.figure === figure);
-      return cell === undefined ? "" : formatNumber(cell.value);
-    });
+  const cellsOf = (figure: string): string[] =>
+    sides.map(
+      (side) => cells.find((one) => one.side === side && one.figure === figure)?.text ?? "",
+    );
 
   const names = new Set(cells.map(({ figure }) => figure));
   const measured = [...names].filter((figure) => figure in labels || !/ratio$/i.test(figure));
@@ -24,19 +25,30 @@ export function caseSection(subject: Subject, { case: name, figures }: Outcome):
   const rows = measured.flatMap((figure) => {
     const ratios = [`${figure}Ratio`, ...(figure === first ? ["ratio"] : [])];
     return [
-      [labels[figure] ?? figure, ...valuesOf(figure)],
+      [labels[figure] ?? figure, ...cellsOf(figure)],
       ...ratios
         .filter((ratio) => names.has(ratio))
-        .map((ratio) => ["↳ mosaik ÷ this side", ...valuesOf(ratio)]),
+        .map((ratio) => ["↳ mosaik ÷ this side", ...cellsOf(ratio)]),
     ];
   });
   const header = ["Figure", ...sides.map((side) => headings[side] ?? side)];
-  return `### ${titleOf(subject, name)} (\`${name}\`)\n\n${alignedTable(header, rows)}\n`;
+  const failures = runs.filter((run) => run === null).length;
+  const parts = [`### ${titleOf(subject, name)} (\`${name}\`)`];
+  if (failures > 0) parts.push(`This case failed in ${failures} of ${runs.length} runs.`);
+  if (failures < runs.length) parts.push(alignedTable(header, rows));
+  return parts.join("\n\n");
+}
+
+/** The median of sorted values, followed by the lowest and the highest value if they differ: `12 (9–14)`. */
+function formatSpread(values: readonly number[]): string {
+  const shown = values.map(formatNumber);
+  if (shown.length === 0) return "no result";
+  const middle = formatNumber(median(values));
+  return shown[0] === shown.at(-1) ? middle : `${middle} (${shown[0]}–${shown.at(-1)})`;
 }
 
 /** A whole number with separators, or a fraction with three significant digits. */
-export function formatNumber(value: number | null): string {
-  if (value === null || Number.isNaN(value)) return "no result"; // JSON stores NaN as null
+export function formatNumber(value: number): string {
   const shown = Math.abs(value) >= 100 ? Math.round(value) : rounded(value);
   return shown.toLocaleString("en", { maximumFractionDigits: 6 });
 }
