@@ -8,7 +8,7 @@ import { selectNamed } from "./select.ts";
 export type Figures = Readonly<Record<string, number>>;
 
 /** The result of a case. */
-export interface Outcome {
+interface Outcome {
   readonly case: string;
   readonly figures: Figures;
 }

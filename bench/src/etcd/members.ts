@@ -22,13 +22,13 @@ export function hasEtcd(met: BenchOptions["met"]): boolean {
 }
 
 /** How one member of etcd is started, and where its clients reach it. */
-export interface EtcdMember {
+interface EtcdMember {
   readonly clientUrl: string;
   readonly flags: readonly string[];
 }
 
 /** Chooses free ports on loopback for a cluster that keeps its data below `directory`. It starts nothing. */
-export async function planEtcdMembers(count: number, directory: string): Promise<EtcdMember[]> {
+async function planEtcdMembers(count: number, directory: string): Promise<EtcdMember[]> {
   const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`);
   const [clientUrls, peerUrls] = [urls.slice(0, count), urls.slice(count)];
   const cluster = peerUrls.map((url, number) => `n${number}=${url}`).join();

@@ -72,7 +72,7 @@ export const lowPriorityFactor = 3;
  * The time limit of a command or a strong query, in milliseconds. It is enough for one election that
  * fails and one that succeeds, and at least 5 seconds as in etcd, because a busy machine needs that long.
  */
-export function requestTimeoutMs({ electionMaxMs }: GroupTimings): number {
+export function requestTimeoutMsOf({ electionMaxMs }: GroupTimings): number {
   return Math.max(5_000, 4 * electionMaxMs);
 }
 

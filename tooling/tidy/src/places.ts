@@ -51,7 +51,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/transport/src/connections/liveness.ts": [],
   "packages/transport/src/credit.ts": [],
   "packages/transport/src/diagnostics/access.ts": ["@mosaik/primitives"],
-  "packages/transport/src/diagnostics/delta.ts": [],
+  "packages/transport/src/diagnostics/delta.ts": ["@mosaik/primitives"],
   "packages/transport/src/framing.ts": [],
   "packages/streams/src/consumer/subscribe-retry.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/work-queue.ts": ["@mosaik/primitives"],

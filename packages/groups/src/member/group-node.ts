@@ -10,7 +10,7 @@ import type { Grant, ServiceContext } from "@mosaik/transport";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
 import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
-import { orphanElections, requestTimeoutMs, retryHeartbeats, slowWriteMs } from "../config.ts";
+import { orphanElections, requestTimeoutMsOf, retryHeartbeats, slowWriteMs } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, MachineDefinition } from "../machine-definition.ts";
@@ -191,7 +191,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         },
       },
     });
-    const timeoutMs = requestTimeoutMs(limits);
+    const timeoutMs = requestTimeoutMsOf(limits);
     const retryMs = retryHeartbeats * limits.heartbeatMs;
     const position = (): number => this.#queue.position;
     const recordDuration = commandTime(context.meter, identity.id);

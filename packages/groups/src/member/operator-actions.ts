@@ -11,7 +11,7 @@ import {
 } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSessions } from "../client/client-sessions.ts";
-import { requestTimeoutMs, restorePositionStep, retryHeartbeats } from "../config.ts";
+import { requestTimeoutMsOf, restorePositionStep, retryHeartbeats } from "../config.ts";
 import { type GroupStatus, hasStopped } from "../groups.ts";
 import {
   type GroupSettings,
@@ -97,7 +97,7 @@ export class OperatorActions {
       askLeader(wanted);
       timer = clock.after(retryHeartbeats * limits.heartbeatMs, ask); // bonds and leaders change
     };
-    const timeoutMs = requestTimeoutMs(limits);
+    const timeoutMs = requestTimeoutMsOf(limits);
     using deadline = new Deadline(clock, timeoutMs, { reason: () => notConfigured(status.value) });
     ask();
     try {

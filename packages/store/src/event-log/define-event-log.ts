@@ -20,7 +20,7 @@ import {
 import { type CollectionRef, call } from "../engine/operation.ts";
 import { duplicateWindowMsDefault } from "../jobs/config.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
-import { withTrace } from "../jobs/spans.ts";
+import { withSpanContext } from "../jobs/spans.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../spaces/names.ts";
 import type { EventOptions } from "./event-api.ts";
 import { EventFormat, eventOptions } from "./event-format.ts";
@@ -139,7 +139,7 @@ export function defineEventLog<Value, Input = Value>(
         const event = format.newEvent(input, options);
         createOnce(transaction, log, retain);
         const span = client.context.tracer?.start(format.transactionSpan);
-        const appending = call(log, appendEvents, [withTrace(event, span)]);
+        const appending = call(log, appendEvents, [withSpanContext(event, span)]);
         inSpan(span, () => transaction.defer(appending, logLimits.batchEvents));
       },
     }),

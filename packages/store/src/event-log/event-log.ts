@@ -2,7 +2,7 @@ import { checkOptions, checkType, inBatches, inSpan, waitOptions } from "@mosaik
 import type { Recorder, Recording } from "@mosaik/streams";
 import type { KeyspaceClient, WaitOptions } from "../client/client.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
-import { withTrace } from "../jobs/spans.ts";
+import { withSpanContext } from "../jobs/spans.ts";
 import type { JobWorker } from "../jobs/worker/worker-api.ts";
 import { ConsumerGroup, groupOf } from "./consumer-group.ts";
 import type {
@@ -77,7 +77,7 @@ export class EventLog<Value, Input = Value> {
     checkOptions("append()", options, appendOptions);
     const encoded = this.#format.newEvent(event, options);
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
-    const sent = withTrace(encoded, span);
+    const sent = withSpanContext(encoded, span);
     const appended = await inSpan(span, () => this.#appendOne(sent, options?.signal));
     this.#restoreRetention(appended);
     return appended;
@@ -110,7 +110,7 @@ export class EventLog<Value, Input = Value> {
     });
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
     span?.set("messaging.batch.message_count", encoded.length);
-    const sent = encoded.map((event) => withTrace(event, span));
+    const sent = encoded.map((event) => withSpanContext(event, span));
     const calls = [...inBatches(sent, oneAppend)].map((batch) =>
       call(this.#log, appendEvents, batch),
     );

@@ -35,7 +35,7 @@ export function stepSpan(queue: string, step: string): SpanDescription {
 export const jobIdAttribute = "messaging.message.id";
 
 /** Adds the context of the producing span to a job or an event. Without a span, it takes no extra space. */
-export function withTrace<Item extends { readonly trace?: Uint8Array | undefined }>(
+export function withSpanContext<Item extends { readonly trace?: Uint8Array | undefined }>(
   item: Item,
   span: Span | undefined,
 ): Item {

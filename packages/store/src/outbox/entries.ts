@@ -18,7 +18,7 @@ import { messageOf } from "../jobs/failure.ts";
 import type { JobOptions } from "../jobs/queue/job.ts";
 import { decodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
-import { jobIdAttribute, withTrace } from "../jobs/spans.ts";
+import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
 import { checkSpace, defaultSpace } from "../spaces/names.ts";
 
 /** A job or an event, with everything that is needed to add it. Its first fields are those of its target's definition. */
@@ -70,7 +70,7 @@ export function prepareJob(
   const span = context.tracer?.start(format.spans.addInTransaction);
   span?.set(jobIdAttribute, id);
   const { name, codec, space = defaultSpace } = queue;
-  const bytes = encodeEntry({ kind: "queue", name, codec, space, job: withTrace(job, span) });
+  const bytes = encodeEntry({ kind: "queue", name, codec, space, job: withSpanContext(job, span) });
   // If replacements changed places, an older value would replace the last value.
   return { id, bytes, key: options?.key ?? (job.replace ? id : undefined), span };
 }
@@ -95,7 +95,7 @@ export function prepareEvent(
     name,
     codec,
     space,
-    event: withTrace(event, span),
+    event: withSpanContext(event, span),
     retain,
   });
   return { bytes, key: options?.key, span };

@@ -20,7 +20,7 @@ import {
   type ScheduleInfo,
   type ScheduleTimes,
 } from "../schedule/schedule-records.ts";
-import { jobIdAttribute, withTrace } from "../spans.ts";
+import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import type { ThreadWorkOptions } from "../thread/thread-api.ts";
 import { ThreadPool } from "../thread/thread-pool.ts";
 import { readWorkOptions, Worker, type WorkerInit } from "../worker/worker.ts";
@@ -189,7 +189,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
       job.capacity === undefined;
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, decodeJobId(job.id));
-    const sent = withTrace(job, span);
+    const sent = withSpanContext(job, span);
     try {
       const shared = canShare
         ? await this.#client.runGathered(this.#queue, addJobs, sent, sizeOf(sent))
@@ -235,7 +235,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     });
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set("messaging.batch.message_count", encoded.length);
-    const sent = span === undefined ? encoded : encoded.map((job) => withTrace(job, span));
+    const sent = span === undefined ? encoded : encoded.map((job) => withSpanContext(job, span));
     const calls = [...inBatches(sent, oneWrite(sizeOf))].map((batch) =>
       call(this.#queue, addJobs, batch),
     );
@@ -489,7 +489,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> {
     const added = this.#format.newJob(job.value, { ...job, id }, this.#client.context);
     const span = this.#client.context.tracer?.start(this.#format.spans.add);
     span?.set(jobIdAttribute, id);
-    const input = { job: withTrace(added, span), ...encoded };
+    const input = { job: withSpanContext(added, span), ...encoded };
     return { id, ...(await inSpan(span, () => this.#run(signalOrAddJob, input, options))) };
   }
 

@@ -3,7 +3,7 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import type { TransactionExecutor } from "../../client/definition.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
-import { jobIdAttribute, withTrace } from "../spans.ts";
+import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import type { AddResult, JobOptions } from "./job.ts";
 import { decodeJobId, type JobFormat, jobOptions } from "./job-format.ts";
 import { addJobs, type NewJob } from "./operations/adding.ts";
@@ -78,7 +78,7 @@ export function createTransactionQueue<Input>(
       const id = decodeJobId(job.id);
       const span = client.context.tracer?.start(format.spans.addInTransaction);
       span?.set(jobIdAttribute, id);
-      const adding = call(queue, addJobs, [withTrace(job, span)]);
+      const adding = call(queue, addJobs, [withSpanContext(job, span)]);
       inSpan(span, () => transaction.defer(adding, queueLimits.batchJobs));
       if (options?.id === undefined && job.unique === undefined) return { id, isNew: true };
       const draft = draftOf(transaction, queue);

@@ -20,7 +20,7 @@ import {
   type JobFormat,
   queueFormats,
 } from "../queue/job-format.ts";
-import { jobIdAttribute, withTrace } from "../spans.ts";
+import { jobIdAttribute, withSpanContext } from "../spans.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
 import type { Journal } from "./journal.ts";
 import { type ChildFailure, decodeChild } from "./operations/family-layout.ts";
@@ -94,7 +94,7 @@ export class Children {
         token: this.#init.token(),
         name: key,
         queue: target,
-        job: withTrace(job, span),
+        job: withSpanContext(job, span),
       };
       journal.forget(key);
       const sending = inSpan(span, () => this.#send(start, queue));
