@@ -81,11 +81,12 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
     for (const { name: one } of chosen) {
       found[one] = [...(found[one] ?? []), measured.get(one) ?? null];
     }
+    // Each run is stored at once, so that an interruption does not lose the finished ones.
+    const peers = [...servers, ...subject.packages.map(withVersion)];
+    if (page) writeResults(name, { quick, peers, cases: found }, earlier);
   }
   if (servers.size > 0) console.error(`Compared with ${[...servers].join(", ")}.`);
   if (page) {
-    const peers = [...servers, ...subject.packages.map(withVersion)];
-    writeResults(name, { quick, peers, cases: found }, earlier);
     writePages();
     console.error(`Updated docs/benchmarks/${name}.md, docs/compare.md and README.md.`);
   }
