@@ -1,5 +1,6 @@
 #!/usr/bin/env node
-import { enableCompileCache } from "node:module";
+// An old Node fails on a named import that it lacks, before it could be told which version it needs.
+import nodeModule from "node:module";
 import { runtimeFault } from "@mosaik/primitives/runtime";
 import { processEnvironment } from "./environment.ts";
 import { Interrupted } from "./exit.ts";
@@ -10,7 +11,7 @@ if (fault !== undefined) {
   process.exit(1);
 }
 
-enableCompileCache?.(); // what is loaded from here on; Deno has none
+nodeModule.enableCompileCache?.(); // It caches what is loaded from here on. Deno does not have it.
 
 const stop = new AbortController();
 
