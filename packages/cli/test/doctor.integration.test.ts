@@ -117,6 +117,11 @@ describe("problems are reported", () => {
     expect(exitCode).toBe(expected.level === "warn" ? 0 : 7);
   }
 
+  test("a folder that cannot be created", async () => {
+    const args = [...ward(await node()), "--dir", join(import.meta.filename, "data")];
+    await names(args, { check: "disk", level: "fail" }, /is not writable: ENOTDIR/);
+  });
+
   test("a wrong network", async () => {
     const first = await node();
     const args = ["--network", "board", "--seed", at(first)];

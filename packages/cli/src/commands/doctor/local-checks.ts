@@ -121,10 +121,9 @@ function listenError(host: string, port: number): Promise<string | undefined> {
 
 /** Checks that data can be written to a folder, and how much space is left. */
 export function folderCheck(folder: string): Finding {
-  const probe = join(folder, ".mosaik-doctor");
   try {
     mkdirSync(folder, { recursive: true });
-    writeThrough(probe);
+    writeAndRemove(join(folder, ".mosaik-doctor"));
     const { bavail, bsize } = statfsSync(folder);
     const free = bavail * bsize;
     const text = `${folder} is writable, ${Math.round(free / 1_000_000)} MB free`;
@@ -135,18 +134,17 @@ export function folderCheck(folder: string): Finding {
     if (code === "ENOSPC")
       return failed("disk", `the disk of ${folder} is full`, "free some space");
     return failed("disk", `${folder} is not writable: ${code}`, "check its owner and mode");
-  } finally {
-    rmSync(probe, { force: true });
   }
 }
 
-function writeThrough(file: string): void {
+function writeAndRemove(file: string): void {
   const handle = openSync(file, "w", 0o600);
   try {
     writeSync(handle, Buffer.alloc(64 * 1024));
     fsyncSync(handle);
   } finally {
     closeSync(handle);
+    rmSync(file, { force: true });
   }
 }
 
