@@ -55,7 +55,7 @@ const looks = new Set([
  * Options that must be handled by the calling process, because they use its stdin or its log, or
  * run until interrupted.
  */
-const ownOptions = /^(-[wvh]|--(watch|verbose|help|listen)\b)|(^|=)-$/;
+const ownOptions = /^(-q?[wvh]|--(watch|metrics|verbose|help|listen)\b)|(^|=)-$/;
 
 /**
  * Returns the socket path of the background process. It depends on the user and the build, so that
