@@ -34,6 +34,17 @@ describe("continuous commands", () => {
     );
   });
 
+  test("SIGTERM ends an import that waits for input, and not as a success", async () => {
+    const stop = new AbortController();
+    async function* silence(): AsyncGenerator<string> {
+      stop.abort(new Interrupted("SIGTERM", 0));
+      yield await new Promise<string>(() => {});
+    }
+    const args = ["collections", "import", "prices", ...writing, ...cluster.join];
+    const ended = await invoke(args, { input: silence(), signal: stop.signal });
+    expect(ended).toMatchObject({ exitCode: 143, out: "" });
+  });
+
   test("streams sub prints items and gaps, up to the limit", async () => {
     const args = ["streams", "sub", "sensor.reading", "--limit", "3"];
     const { exitCode, out, err } = await invoke([...args, ...cluster.join]);
@@ -207,4 +218,10 @@ describe("lock", () => {
     expect((await running).exitCode).toBe(143);
     expect(readFileSync(file, "utf8")).toBe("stopped\n");
   });
+});
+
+test("a read key from standard input serves all inspections of a command", async () => {
+  const args = ["data", "status", "--read-key-file", "-", ...writing, ...cluster.join];
+  const { exitCode, err } = await invoke(args, { input: "5d0c1b7e9a3f48628c4e7b1a0f9d3e52" });
+  expect(exitCode, err).toBe(0);
 });

@@ -11,13 +11,19 @@ import type { CliNode, NodeSession } from "./join.ts";
 /** The maximum number of concurrent inspections. */
 const inspectionsMax = 8;
 
+/** The read keys from standard input, which can be read only once, although a command asks for its key many times. */
+const readKeys = new WeakMap<Environment, Promise<string | undefined>>();
+
 /** The read key of the nodes, if one was given. */
 export function readKeyOf(
   environment: Environment,
   options: InspectFlags,
 ): Promise<string | undefined> {
   const { readKey: text, readKeyFile: file, readKeyEnv: env } = options;
-  return readSecret(environment, { text, file, env });
+  if (file !== "-") return readSecret(environment, { text, file, env });
+  const key = readKeys.get(environment) ?? readSecret(environment, { text, file });
+  readKeys.set(environment, key);
+  return key;
 }
 
 /**

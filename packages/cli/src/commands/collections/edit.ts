@@ -1,4 +1,4 @@
-import { createInterface } from "node:readline";
+import { readLines } from "../../config/input.ts";
 import { isMosaikError } from "@mosaik/primitives";
 import {
   describeCollection,
@@ -10,7 +10,7 @@ import {
 import type { ActFlags } from "../../config/options.ts";
 import { readInput } from "../../config/secrets.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
+import { CliError, failIfTerminated } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { notice, Printer } from "../../output/printer.ts";
@@ -140,7 +140,7 @@ export async function importEntries(
     let expired = 0;
     try {
       for await (const batch of batchesOf(
-        createInterface({ input: environment.stdin }),
+        readLines(environment),
         () => expired++,
       )) {
         // A write would create the collection again, without its limit, if it has been dropped in the meantime.
@@ -157,7 +157,7 @@ export async function importEntries(
     }
     const text = `${written} ${written === 1 ? "entry" : "entries"} written${expired > 0 ? `, ${expired} had expired` : ""}`;
     printer.one({ collection: name, entries: written, expired }, () => [[{ text }]]);
-  });
+  }).catch(failIfTerminated);
 }
 
 async function* batchesOf(

@@ -121,7 +121,7 @@ async function secretsOf(environment: Environment, options: BundleOptions): Prom
   const found = [
     // Standard input can be read only once, and its content is not among the options.
     file === "-" ? undefined : await readSecret(environment, { text, file, env }),
-    options.readKeyFile === "-" ? undefined : await readKeyOf(environment, options),
+    await readKeyOf(environment, options),
   ];
   return found.flatMap((secret) => secret?.split(/\r?\n/) ?? []); // several, while one is changed
 }

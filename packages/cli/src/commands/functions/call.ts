@@ -1,4 +1,4 @@
-import { createInterface } from "node:readline";
+import { readLines } from "../../config/input.ts";
 import { text } from "node:stream/consumers";
 import { discovery, type PeerInfo } from "@mosaik/discovery";
 import {
@@ -145,7 +145,7 @@ async function* itemsFrom(
   given: string | undefined,
 ): AsyncGenerator<unknown> {
   if (given !== undefined && given !== "-") return yield parseJson(given);
-  for await (const line of createInterface({ input: environment.stdin })) {
+  for await (const line of readLines(environment)) {
     if (line.trim() !== "") yield parseJson(line);
   }
 }

@@ -1,4 +1,4 @@
-import { createInterface } from "node:readline";
+import { readLines } from "../../config/input.ts";
 import type { Producer } from "@mosaik/streams";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -59,7 +59,7 @@ async function sendAll(
   const { count = 1, interval = 0 } = options;
   let sent = 0;
   const lines =
-    item === "-" ? createInterface({ input: environment.stdin }) : Array(count).fill(item);
+    item === "-" ? readLines(environment) : Array(count).fill(item);
   for await (const line of lines) {
     if (line.trim() === "") continue;
     if (sent > 0 && interval > 0) await pause(interval, signal);
