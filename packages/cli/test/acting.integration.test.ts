@@ -225,3 +225,10 @@ test("a read key from standard input serves all inspections of a command", async
   const { exitCode, err } = await invoke(args, { input: "5d0c1b7e9a3f48628c4e7b1a0f9d3e52" });
   expect(exitCode, err).toBe(0);
 });
+
+test("status does not take the address of a node's metrics from the environment", async () => {
+  const env = { MOSAIK_METRICS: "192.0.2.1:9464" };
+  const { out, err } = await invoke(["status", "--json", ...cluster.join], { env });
+  expect(err).toBe("");
+  expect(JSON.parse(out)).toHaveProperty("summary");
+});

@@ -772,9 +772,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
       inspecting,
       "show the health of the network in one line; exits with 7 if it has a problem",
     )
-      .option(
-        "--metrics <address>",
-        "serve the network's problems as Prometheus metrics on this address, such as 127.0.0.1:9465",
+      // In the container of a node, MOSAIK_METRICS is the address of that node's own metrics.
+      .addOption(
+        new CommandLineOption(
+          "--metrics <address>",
+          "serve the network's problems as Prometheus metrics on this address, such as 127.0.0.1:9465",
+        ),
       )
       .addHelpText("after", examples("mosaik status -n weather -s 10.0.0.1:4180 || ./alarm.sh"))
       .action(run(async () => (await import("./status.ts")).showStatus)),
