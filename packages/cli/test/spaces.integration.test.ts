@@ -315,6 +315,25 @@ test("a move whose command was killed is shown, keeps backups away, and is calle
   expect(await places()).toContain("emails in jobs");
 });
 
+test("the plan of a move warns of elections and schedules that do not exist", async () => {
+  const stop = new AbortController();
+  const elected = Promise.withResolvers<void>();
+  const leading = client.elect(
+    "mailer",
+    async ({ signal }) => {
+      elected.resolve();
+      await once(signal, "abort");
+    },
+    { signal: stop.signal },
+  );
+  await elected.promise;
+  const names = "--election mailer --election mialer --schedule nigthly";
+  const { plan } = await json(`data move ${names} --to jobs --dry-run`);
+  stop.abort();
+  await Promise.allSettled([leading]);
+  expect(plan.absent).toEqual(["mialer", "nigthly"]);
+});
+
 test("the transcript of a move", async () => {
   await (await client.open(defineMap("flags", { schema: z.boolean() }))).set("dark", true);
   const moving = (...args: string[]) => ["data", "move", ...args, "--quiet"];

@@ -31,7 +31,10 @@ export interface MovePlan {
   readonly from: string;
   readonly to: string;
   readonly set: MoveSet;
-  /** The collections of the set that do not exist. They will be created at the target, unless their names are misspelt. */
+  /**
+   * The collections, elections and schedules of the set that do not exist. They will be created at the target, unless
+   * their names are misspelt. Locks are not listed, because a lock exists only while it is in use.
+   */
   readonly absent: readonly string[];
   /** The stored entries of the set, and the size of their keys and values. */
   readonly entries: number;
@@ -97,7 +100,10 @@ export async function planMove(
   const atTarget = await readMove(client, to, wait);
   const isThis = (move: Move | null | undefined): move is Move =>
     move?.to === to && isSameSet(move.set, set);
-  let from = isThis(atTarget) ? atTarget.from : await findSource(client, request, set, wait);
+  const found = isThis(atTarget)
+    ? { space: atTarget.from, absent: [] }
+    : await findSource(client, request, set, wait);
+  let from = found.space;
   // The target may serve already, while the source still has its copy.
   if (from === to) from = (await unfinishedSource(client, to, isThis, wait)) ?? to;
   const plan = {
@@ -137,7 +143,7 @@ export async function planMove(
   );
   const sized = {
     ...plan,
-    absent,
+    absent: [...absent, ...found.absent],
     entries,
     bytes,
     pauseMs: copyRates.leastMs + Math.ceil(1_000 * seconds),
@@ -196,13 +202,17 @@ function checkRequest(request: MoveRequest): MoveSet {
   return set;
 }
 
-/** The one space that has the members of a set. A collection that does not exist yet goes along with the others. */
+/**
+ * Finds the one space that has the members of a set, and names the elections and schedules that it does not have. A
+ * collection that does not exist yet goes along with the others.
+ */
 async function findSource(
   client: KeyspaceClient,
   { from, to }: MoveRequest,
   set: MoveSet,
   wait: WaitOptions | undefined,
-): Promise<string> {
+): Promise<{ readonly space: string; readonly absent: readonly string[] }> {
+  const absent: string[] = [];
   let first: { readonly member: Subject; readonly space: string } | undefined;
   for (const member of membersOf(set)) {
     const presumed = from ?? first?.space ?? defaultSpace;
@@ -217,6 +227,8 @@ async function findSource(
       isAbsent = answer.kind === "absent";
     }
     if (isAbsent && member.sort === "collection" && space === presumed) continue;
+    if (isAbsent && (member.sort === "election" || member.sort === "schedule"))
+      absent.push(member.name);
     first ??= { member, space };
     if (space === first.space) continue;
     const message =
@@ -225,7 +237,7 @@ async function findSource(
     throw new MosaikError("REJECTED", message);
   }
   const source = first?.space ?? from;
-  if (source !== undefined) return source;
+  if (source !== undefined) return { space: source, absent };
   throw new MosaikError(
     "NOT_FOUND",
     `there is no collection, queue or event log "${set.collections.join('" or "')}"`,
