@@ -264,21 +264,22 @@ export class KeyvStore {
     keys: readonly EntryKey[],
     work: (entries: Entries, wait: WaitOptions) => Promise<Result>,
   ): Promise<Result> {
-    const earlierMarks = keys.map((key) => this.#stale.markOf(key));
+    const write = this.#stale.begin(keys);
     try {
       const result = await this.#use(work);
-      for (const mark of earlierMarks) this.#stale.remove(mark);
+      for (const key of keys) this.#stale.succeed(key, write);
       return result;
     } catch (error) {
       PLANTED: if (globalThis.plantedBug === "keeps-replaced-value") throw error;
-      const marks = keys.map((key) => this.#stale.add(key));
+      const isRefusal = isRefusalOfValue(error);
+      const marks = keys.map((key) => this.#stale.fail(key, write, isRefusal));
       if (marks.includes(undefined)) {
         this.#warn(
           `the writes of more than ${staleKeysMax} keys of a Keyv store have failed, so further keys keep their old values: clear the cache when the data nodes are back`,
           error,
         );
       }
-      if (isRefusalOfValue(error)) {
+      if (isRefusal) {
         const deleted = Promise.all(marks.map((mark) => mark?.removed.promise));
         await waitAtMost(this.#clock, this.#staleWaitMs, deleted);
       }

@@ -234,6 +234,20 @@ it("the values that writes failed to replace in an outage are hidden at once, an
   expect(await other.getMany(keys)).toEqual([undefined, undefined, "newer"]);
 });
 
+it("the deletion after a failed write spares the value of a later call that was waiting already", async () => {
+  await using cluster = await createTestCluster();
+  const node = await cluster.addNode();
+  const [hasty, patient] = [new KeyvStore(node, { timeoutMs: 200 }), new KeyvStore(node)];
+  await Promise.all([hasty.set("key", "old"), patient.get("key")]);
+  const restore = await loseQuorum(cluster);
+  const [failing, later] = [hasty.set("key", "new"), patient.set("key", "newer")];
+  await expect(failing).rejects.toMatchObject({ code: "TIMEOUT" });
+  await restore();
+  await later;
+  await cluster.advance(2_000);
+  expect(await patient.get("key")).toBe("newer");
+});
+
 it("a node that may only read goes on reading a key that it has tried to write", async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
