@@ -185,7 +185,8 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "forbidden-key": "use another key",
   "not-admitted": "use a ticket for this node's key: --ticket-file and --key-file",
   "diagnostics-key": "add --read-key-file or --authority-key",
-  "diagnostics-grant": "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have neither a secret nor an authority, first restart them with one",
+  "diagnostics-grant":
+    "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have neither a secret nor an authority, first restart them with one",
   "zone-key": "join the zone first; a key is lost once no member has it",
   "different-network": "check --network: the names must match exactly",
   "wrong-secret": "use the secret of the network: --secret-file",

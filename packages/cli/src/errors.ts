@@ -24,3 +24,18 @@ export function failIfTerminated(error: unknown): never {
     ? new Exit(terminatedExitCode)
     : error;
 }
+
+/** The message of whatever was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** The code of a failed system call, such as `ENOENT`, or else the error as text. */
+export function systemCodeOf(error: unknown): string {
+  return String(error instanceof Error && "code" in error ? error.code : error);
+}
+
+/** The error for a file that cannot be created. */
+export function unwritable(file: string, reason: string, cause?: unknown): CliError {
+  return new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
+}

@@ -65,12 +65,8 @@ export async function run(args: readonly string[], environment: Environment): Pr
   } catch (error) {
     // Help was printed, so nothing else needs to be loaded.
     if (error instanceof CommanderError && error.exitCode === 0) return exitCodes.ok;
-    const { exitCodeOf } = await import("./report-error.ts");
-    const exitCode = exitCodeOf(error);
-    if (exitCode !== exitCodes.ok) {
-      const { reportError } = await import("./report-error.ts");
-      await reportError(environment, error, { args, options: begun?.opts() });
-    }
-    return exitCode;
+    const { exitCodeOf, reportError } = await import("./report-error.ts");
+    reportError(environment, error, { args, options: begun?.opts() });
+    return exitCodeOf(error);
   }
 }

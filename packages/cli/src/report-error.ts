@@ -9,7 +9,7 @@ import {
 import type { PrintFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { hintFor } from "./error-pages.ts";
-import { CliError, Exit, exitCodes, Interrupted } from "./errors.ts";
+import { CliError, Exit, exitCodes, Interrupted, messageOf } from "./errors.ts";
 
 const exitCodeByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
   USAGE: exitCodes.usage,
@@ -39,10 +39,7 @@ const exitCodeByDetail: Readonly<Partial<Record<ErrorDetail, number>>> = {
 /** The exit code for an error that ended a command. */
 export function exitCodeOf(error: unknown): number {
   if (error instanceof Exit || error instanceof Interrupted) return error.exitCode;
-  if (error instanceof CommanderError) {
-    const isHelp = error.code === "commander.helpDisplayed" || error.code === "commander.version";
-    return isHelp ? exitCodes.ok : exitCodes.usage;
-  }
+  if (error instanceof CommanderError) return exitCodes.usage;
   if (isMosaikError(error)) {
     const { code, detail } = error;
     return (detail && exitCodeByDetail[detail]) ?? exitCodeByCode[code] ?? exitCodes.failed;
@@ -52,11 +49,11 @@ export function exitCodeOf(error: unknown): number {
 }
 
 /** Prints an error on stderr: the code, the message, a hint and where to read more. */
-export async function reportError(
+export function reportError(
   environment: Environment,
   error: unknown,
-  invocation: { readonly args: readonly string[]; readonly options: FormatFlags | undefined },
-): Promise<void> {
+  invocation: Invocation,
+): void {
   if (error instanceof Exit || error instanceof Interrupted) return;
   const { code, detail, message, hint } = describe(error);
   if (isJson(environment, invocation)) {
@@ -69,20 +66,17 @@ export async function reportError(
   environment.stderr.write(`docs: mosaik explain ${code}\n`);
 }
 
-/** The options that select the output format. */
-type FormatFlags = Pick<PrintFlags, "json" | "output">;
+/** How the command was called. It has no `options` if they could not be parsed. */
+interface Invocation {
+  readonly args: readonly string[];
+  readonly options: Pick<PrintFlags, "json" | "output"> | undefined;
+}
 
 /**
  * True if errors are printed as JSON. If the command never started, the arguments and the
  * environment decide.
  */
-function isJson(
-  { env }: Environment,
-  {
-    args,
-    options,
-  }: { readonly args: readonly string[]; readonly options: FormatFlags | undefined },
-): boolean {
+function isJson({ env }: Environment, { args, options }: Invocation): boolean {
   if (options?.json || /json$/.test(options?.output ?? "")) return true;
   if (options !== undefined) return false;
   const isRequested = args.some(
@@ -124,6 +118,9 @@ function describe(error: unknown): Described {
   if (error instanceof RangeError) {
     return { code: "USAGE", message: error.message, hint: "run the command with --help" };
   }
-  const message = error instanceof Error ? error.message : String(error);
-  return { code: "INTERNAL", message, hint: hintFor({ code: "INTERNAL", detail: undefined }) };
+  return {
+    code: "INTERNAL",
+    message: messageOf(error),
+    hint: hintFor({ code: "INTERNAL", detail: undefined }),
+  };
 }

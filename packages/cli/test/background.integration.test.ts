@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createNode } from "mosaik";
 import { describe, expect, test, vi } from "vitest";
-import { isLook, lastChange } from "../src/background/protocol.ts";
+import { canRunInBackground, lastChange } from "../src/background/protocol.ts";
 
 const program = [
   "--conditions=mosaik-source",
@@ -112,7 +112,7 @@ test("a program that runs from its sources has another background process after 
 });
 
 test("a command that runs until it is interrupted stays out of the background process", () => {
-  const isAccepted = (line: string): boolean => isLook(line.split(" "), { env: {} });
+  const isAccepted = (line: string): boolean => canRunInBackground(line.split(" "), { env: {} });
   expect(["status", "peers ls -q"].map(isAccepted)).toEqual([true, true]);
   expect(["status --metrics :9465", "peers ls -w", "peers ls -qw"].filter(isAccepted)).toEqual([]);
 });

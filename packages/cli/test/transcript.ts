@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { isLook } from "../src/background/protocol.ts";
+import { canRunInBackground } from "../src/background/protocol.ts";
 import { KeptNodes } from "../src/network/kept-nodes.ts";
 import type { ClusterNode } from "./cluster.ts";
 import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.ts";
@@ -64,7 +64,7 @@ async function transcript(site: Site, run: Run, nodes: KeptNodes): Promise<strin
   const shown = run.args.map((arg) => (/[\s"{]/.test(arg) ? `'${arg}'` : arg)).join(" ");
   const args = run.args.includes("--network") ? run.args : withOptions(run.args, site.join);
   const env = { NO_COLOR: "1", ...run.env };
-  const isShared = isLook(args, { env }) && !args.includes("--timeout"); // which covers joining
+  const isShared = canRunInBackground(args, { env }) && !args.includes("--timeout"); // which covers joining
   const invoked = await invoke(args, { ...run, env, ...(isShared && { nodes }) });
   return `$ mosaik ${normalised(shown, site.nodes)}\n${text(site, run, invoked)}`;
 }

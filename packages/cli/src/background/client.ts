@@ -5,8 +5,8 @@ import { exitCodes, type Interrupted } from "../exit.ts";
 import {
   type BackgroundAnswer,
   type BackgroundRequest,
+  canRunInBackground,
   connectTo,
-  isLook,
   socketPath,
 } from "./protocol.ts";
 
@@ -18,7 +18,7 @@ export async function runInBackground(
   args: readonly string[],
   environment: Environment,
 ): Promise<number | undefined> {
-  const path = isLook(args, environment) ? socketPath(environment) : undefined;
+  const path = canRunInBackground(args, environment) ? socketPath(environment) : undefined;
   const socket = path === undefined ? undefined : await connectTo(path);
   if (socket === undefined) return undefined;
   const { signal, stderr } = environment;
@@ -62,7 +62,8 @@ function requestOf(
 export function startBackground(args: readonly string[], environment: Environment): void {
   const { env, stdout } = environment;
   const isWanted = stdout.isTTY === true || env["MOSAIK_BACKGROUND"] === "on";
-  if (!isWanted || !isLook(args, environment) || socketPath(environment) === undefined) return;
+  if (!isWanted || !canRunInBackground(args, environment) || socketPath(environment) === undefined)
+    return;
   const program = process.argv[1] ?? "";
   const child = spawn(process.execPath, [...process.execArgv, program, backgroundWord], {
     detached: true,

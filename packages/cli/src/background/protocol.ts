@@ -23,7 +23,7 @@ export type BackgroundAnswer =
   | { readonly exitCode: number };
 
 /** The read-only commands, by their first words. */
-const looks = new Set([
+const readOnlyCommands = new Set([
   "names groups",
   "names peers",
   "names collections",
@@ -103,8 +103,11 @@ export function connectTo(path: string): Promise<Socket | undefined> {
 }
 
 /** True for a command that the background process can answer. */
-export function isLook(args: readonly string[], { env }: Pick<Environment, "env">): boolean {
+export function canRunInBackground(
+  args: readonly string[],
+  { env }: Pick<Environment, "env">,
+): boolean {
   const [first = "", second = ""] = args;
-  const isKnown = looks.has(first) || looks.has(`${first} ${second}`);
+  const isKnown = readOnlyCommands.has(first) || readOnlyCommands.has(`${first} ${second}`);
   return isKnown && !env["DEBUG"] && !args.some((arg) => ownOptions.test(arg));
 }

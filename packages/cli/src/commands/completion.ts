@@ -4,7 +4,7 @@ import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 
 /** A command, as needed for shell completion. */
-export interface CompletedCommand {
+interface CompletedCommand {
   /** `mosaik peers ls`. */
   readonly path: string;
   /** All ways to type it: its name and its aliases, after the path of its parent. */
@@ -75,7 +75,7 @@ type Commands = readonly CompletedCommand[];
  * Completion script for bash: a function that finds the command typed so far and suggests what can
  * follow.
  */
-export function bashCompletion(commands: Commands): string {
+function bashCompletion(commands: Commands): string {
   return `# mosaik completion for bash: source <(mosaik completion bash)
 _mosaik_names() {
   [[ "\${COMP_WORDS[COMP_CWORD]}" == -* ]] || ${askFor('"$1"')}
@@ -97,7 +97,7 @@ complete -o default -F _mosaik mosaik
 }
 
 /** Completion script for zsh. */
-export function zshCompletion(commands: Commands): string {
+function zshCompletion(commands: Commands): string {
   return `#compdef mosaik
 # mosaik completion for zsh: source <(mosaik completion zsh)
 _mosaik_names() {
@@ -124,7 +124,7 @@ compdef _mosaik mosaik
  * Completion script for fish: one line per suggestion, with the command it follows as its
  * condition.
  */
-export function fishCompletion(commands: Commands): string {
+function fishCompletion(commands: Commands): string {
   const lines = commands.flatMap(({ path, subcommands, options, names }) => {
     const when = `-n '__mosaik_at "${path}"'`;
     return [

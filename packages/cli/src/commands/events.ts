@@ -1,5 +1,5 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { isTool, MosaikError, type PeerId } from "@mosaik/primitives";
+import { isMosaikError, isTool, type PeerId } from "@mosaik/primitives";
 import type { DiagnosticEvent, EventFact, MissedEvents } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
@@ -33,17 +33,17 @@ export async function followEvents(
       })
         .catch((error: unknown) => {
           if (signal.aborted) return;
-          const reason = error instanceof MosaikError ? error.code : String(error);
+          const reason = isMosaikError(error) ? error.code : String(error);
           notice(environment, options, `cannot read events of ${peerLabel(peer)}: ${reason}`);
         })
         .finally(() => following.delete(peer));
     };
     const { catalog } = node.discovery;
     for (const entry of catalog.value.peers.values()) follow(entry);
-    const newcomers = catalog.subscribe(({ peers }) => {
+    using _newcomers = catalog.subscribe(({ peers }) => {
       for (const entry of peers.values()) follow(entry);
     });
-    await whenAborted(signal).finally(() => newcomers[Symbol.dispose]());
+    await whenAborted(signal);
   });
 }
 
@@ -59,8 +59,7 @@ async function followNode(
   { key, signal, old }: EventsRequest,
   each: (event: DiagnosticEvent | MissedEvents) => void,
 ): Promise<void> {
-  const options = { signal, ...(key === undefined ? {} : { key }) };
-  await using inspection = await node.diagnostics.inspect(peer, options);
+  await using inspection = await node.diagnostics.inspect(peer, { key, signal });
   const after = old ? 0 : Number.MAX_SAFE_INTEGER; // no event has that number yet, so only new ones are sent
   for await (const event of inspection.events({ after, signal })) each(event);
 }

@@ -3,18 +3,18 @@ import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { decodeHex, networkId, streamId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
-import { libp2pKeyHead, parseSecretKey } from "@mosaik/transport/advanced";
+import { libp2pKeyHead } from "@mosaik/transport/advanced";
 import type { PrintFlags } from "../config/options.ts";
-import { readInput, readSecretKey, readText } from "../config/secrets.ts";
+import { readPipedSecretKey, readText } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
+import { CliError, systemCodeOf, unwritable } from "../errors.ts";
 import { Printer } from "../output/printer.ts";
 
 /** Text format of a node's key. `libp2p` is the format of other libp2p programs. */
 export type KeyFormat = "hex" | "base64" | "libp2p";
 
 /** Formats a node's key as text. */
-export function formatSecretKey(key: Uint8Array, format: KeyFormat): string {
+function formatSecretKey(key: Uint8Array, format: KeyFormat): string {
   if (format !== "libp2p") return Buffer.from(key).toString(format);
   const peer = decodeHex(ed25519.identity(key).peer);
   return Buffer.concat([libp2pKeyHead, key, peer]).toString("base64");
@@ -77,9 +77,9 @@ function writeNew(file: string, text: string): void {
   try {
     writeFileSync(file, `${text}\n`, { mode: 0o600, flag: "wx" });
   } catch (cause) {
-    const exists = cause instanceof Error && "code" in cause && cause.code === "EEXIST";
+    const exists = systemCodeOf(cause) === "EEXIST";
     const reason = exists ? "the file already exists, and keys are not overwritten" : String(cause);
-    throw new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
+    throw unwritable(file, reason, cause);
   }
 }
 
@@ -99,12 +99,5 @@ async function idOf(environment: Environment, kind: string, name: string): Promi
   if (kind === "stream") return streamId(name);
   if (kind !== "peer")
     throw new CliError("USAGE", `unknown kind '${kind}': expected network, stream or peer`);
-  if (name !== "-") return ed25519.identity(readSecretKey(environment, name)).peer;
-  const key = parseSecretKey(await readInput(environment));
-  if (key === undefined)
-    throw new CliError(
-      "USAGE",
-      "standard input is not a node key: expected 32 bytes in hex or base64",
-    );
-  return ed25519.identity(key).peer;
+  return ed25519.identity(await readPipedSecretKey(environment, name)).peer;
 }

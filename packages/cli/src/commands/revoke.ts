@@ -1,11 +1,12 @@
 import { issueRevocation } from "@mosaik/discovery/tickets";
 import { isId, type PeerId } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
+import { readArgument } from "../config/input.ts";
 import { type RevokeFlags, requireOption } from "../config/options.ts";
-import { readInput, readSecretKey } from "../config/secrets.ts";
+import { readSecretKey } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { startCliNode, withCustomNode } from "../network/join.ts";
+import { type CliNode, type NodeSession, startCliNode, withCustomNode } from "../network/join.ts";
 import { findPeer } from "../network/names.ts";
 import { confirm } from "../output/confirm.ts";
 import { peerLabel } from "../output/peer-label.ts";
@@ -34,7 +35,7 @@ export async function revokeTicket(
   given: string,
   options: RevokeFlags,
 ): Promise<void> {
-  const ticket = given === "-" ? (await readInput(environment)).trim() : given;
+  const ticket = await readArgument(environment, given);
   if (!isId(ticket) && ticket.split(".").length !== 3) {
     throw new CliError("VERIFICATION_FAILED", "this is neither a ticket nor a ticket id", {
       hint: "decode it: mosaik ticket inspect TOKEN",
@@ -44,13 +45,14 @@ export async function revokeTicket(
   await revoke(environment, options, async () => ({ of: { ticket }, done }));
 }
 
-type Session = Parameters<Parameters<typeof withCustomNode>[3]>[0];
 type Revoked = { readonly peer: PeerId } | { readonly ticket: string };
 
 async function revoke(
   environment: Environment,
   options: RevokeFlags,
-  choose: (session: Session) => Promise<{ readonly of: Revoked; readonly done: string }>,
+  choose: (
+    session: NodeSession<CliNode>,
+  ) => Promise<{ readonly of: Revoked; readonly done: string }>,
 ): Promise<void> {
   const file = requireOption(options.authorityKey, "--authority-key");
   const secretKey = readSecretKey(environment, file);

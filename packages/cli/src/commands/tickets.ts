@@ -1,5 +1,5 @@
 import { issueTicket } from "@mosaik/discovery/tickets";
-import { decodeHex, isId, type PeerId } from "@mosaik/primitives";
+import { isId, type PeerId } from "@mosaik/primitives";
 import {
   formatInvite,
   type Grant,
@@ -7,61 +7,42 @@ import {
   parseInvite,
   type TicketLimits,
 } from "@mosaik/transport";
-import { checkGrants, parseSecretKey } from "@mosaik/transport/advanced";
+import { checkGrants } from "@mosaik/transport/advanced";
 import {
-  type CryptoKey,
   createRemoteJWKSet,
   decodeJwt,
   decodeProtectedHeader,
   errors,
   importJWK,
-  type JWK,
   type JWTPayload,
   jwtVerify,
 } from "jose";
+import { readArgument } from "../config/input.ts";
 import {
   type InspectFlags,
   type PrintFlags,
   requireOption,
   timeoutDefaultMs,
 } from "../config/options.ts";
-import { readInput, readSecret, readText } from "../config/secrets.ts";
+import { readPipedSecretKey, readSecret, readText } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
+import { CliError, messageOf } from "../errors.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { type Facts, factLines, Printer } from "../output/printer.ts";
 
 /** Tickets are signed with Ed25519 keys, like those of peers. */
 const algorithm = "EdDSA";
 
-/** Reads the key of an issuer from a file or standard input. */
-async function secretKeyOf(environment: Environment, file: string): Promise<Uint8Array> {
-  const text = file === "-" ? await readInput(environment) : readText(environment, file);
-  const bytes = parseSecretKey(text);
-  if (bytes !== undefined) return bytes;
-  const message = `${file} is not a node key: expected 32 bytes in hex or base64`;
-  throw new CliError("USAGE", message);
-}
-
 /** The public key of an issuer, from its peer id or a file with it. */
-export async function issuerKey(environment: Environment, named: string): Promise<CryptoKey> {
+function issuerKey(environment: Environment, named: string): ReturnType<typeof importJWK> {
   const peer = isId(named) ? named : readText(environment, named).trim();
-  if (isId(peer)) return imported(publicJwk(peer));
-  throw new CliError("USAGE", `'${named}' is neither a peer id nor a file that contains a peer id`);
-}
-
-function publicJwk(peer: string): JWK {
-  return { kty: "OKP", crv: "Ed25519", alg: algorithm, x: base64url(decodeHex(peer)) };
-}
-
-async function imported(jwk: JWK): Promise<CryptoKey> {
-  const key = await importJWK(jwk, algorithm);
-  if (key instanceof Uint8Array) throw new CliError("USAGE", "not a valid node key");
-  return key;
-}
-
-function base64url(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString("base64url");
+  if (!isId(peer))
+    throw new CliError(
+      "USAGE",
+      `'${named}' is neither a peer id nor a file that contains a peer id`,
+    );
+  const x = Buffer.from(peer, "hex").toString("base64url");
+  return importJWK({ kty: "OKP", crv: "Ed25519", x }, algorithm);
 }
 
 /** Options of `ticket issue`. */
@@ -101,7 +82,7 @@ export async function printNewTicket(
     network: isInvite(network) ? parseInvite(network).network : network,
     ...(options.grant !== undefined && { grants: grantsOf(options.grant) }),
     ...(limits !== undefined && { limits }),
-    secretKey: await secretKeyOf(environment, file),
+    secretKey: await readPipedSecretKey(environment, file),
     peer: sub === undefined ? "any" : (sub as PeerId), // checked
     class: permission,
     claims: claimsOf(options.claims),
@@ -116,7 +97,7 @@ function grantsOf(texts: readonly string[]): readonly Grant[] {
     checkGrants("--grant", texts);
     return texts;
   } catch (cause) {
-    throw new CliError("USAGE", cause instanceof Error ? cause.message : String(cause), { cause });
+    throw new CliError("USAGE", messageOf(cause), { cause });
   }
 }
 
@@ -165,15 +146,15 @@ export async function verifyTicket(
   given: string,
   options: VerifyOptions,
 ): Promise<void> {
-  const token = await tokenOf(environment, given);
-  const claims = await checked(environment, token, options);
+  const token = await readArgument(environment, given);
+  const claims = await verifyJwt(environment, token, options);
   const { peer, class: permission } = options;
   const { class: named } = claims as { readonly class?: unknown };
   if (peer !== undefined && claims.sub !== undefined && claims.sub !== peer) {
-    throw bad("the ticket is for another peer");
+    throw invalidTicket("the ticket is for another peer");
   }
   if (permission !== undefined && named !== permission)
-    throw bad(`the ticket does not permit '${permission}'`);
+    throw invalidTicket(`the ticket does not permit '${permission}'`);
   print(environment, options, { valid: true, claims });
 }
 
@@ -183,7 +164,7 @@ export async function inspectTicket(
   given: string,
   options: PrintFlags,
 ): Promise<void> {
-  const token = await tokenOf(environment, given);
+  const token = await readArgument(environment, given);
   if (isInvite(token)) {
     const { network, seeds, secret, readKey } = parseInvite(token);
     const carries = Object.entries({ secret, readKey })
@@ -197,12 +178,12 @@ export async function inspectTicket(
   } catch (cause) {
     throw new CliError("VERIFICATION_FAILED", "this is neither a ticket nor an invite", {
       cause,
-      hint: "decode it: mosaik ticket inspect TOKEN",
+      hint: "copy the whole line: a ticket has three parts with dots between them, and an invite starts with 'mosaik:'",
     });
   }
 }
 
-async function checked(
+async function verifyJwt(
   environment: Environment,
   token: string,
   { key, jwks, timeout = timeoutDefaultMs }: VerifyOptions,
@@ -230,7 +211,7 @@ async function checked(
       });
     }
     if (!(cause instanceof errors.JOSEError)) throw cause;
-    throw bad(reasonOf(cause), cause);
+    throw invalidTicket(reasonOf(cause), cause);
   }
 }
 
@@ -241,15 +222,11 @@ function reasonOf(error: errors.JOSEError): string {
   return error.message;
 }
 
-function bad(reason: string, cause?: unknown): CliError {
+function invalidTicket(reason: string, cause?: unknown): CliError {
   return new CliError("VERIFICATION_FAILED", reason, {
     cause,
     hint: "decode it: mosaik ticket inspect TOKEN",
   });
-}
-
-async function tokenOf(environment: Environment, given: string): Promise<string> {
-  return given === "-" ? (await readInput(environment)).trim() : given;
 }
 
 function print(environment: Environment, options: PrintFlags, facts: Facts): void {

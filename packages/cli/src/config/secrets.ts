@@ -2,7 +2,8 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/advanced";
 import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
+import { CliError, systemCodeOf } from "../errors.ts";
+import { readInput } from "./input.ts";
 
 /** Where to read a secret from. */
 export interface SecretPlace {
@@ -31,13 +32,6 @@ export async function readSecret(
   return notEmpty(environment.env[env] ?? "", `the variable ${env}`);
 }
 
-/** Reads all of standard input. */
-export async function readInput(environment: Environment): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of environment.stdin) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks).toString("utf8");
-}
-
 /**
  * Reads a text file, relative to the working directory.
  *
@@ -48,8 +42,7 @@ export function readText(environment: Environment, file: string): string {
     return readFileSync(resolve(environment.cwd, file), "utf8");
   } catch (cause) {
     if (looksLikeSecret(file)) throw misplacedSecret("the path of a file");
-    const reason = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
-    throw new CliError("FILE_ERROR", `${file} cannot be read: ${reason}`, { cause });
+    throw new CliError("FILE_ERROR", `${file} cannot be read: ${systemCodeOf(cause)}`, { cause });
   }
 }
 
@@ -69,7 +62,20 @@ function notEmpty(text: string, where: string): string {
  * @throws `FILE_ERROR` or `USAGE`. The errors do not contain the key.
  */
 export function readSecretKey(environment: Environment, file: string): Uint8Array {
-  const key = parseSecretKey(readText(environment, file));
+  return checkSecretKey(readText(environment, file), file);
+}
+
+/** Like {@link readSecretKey}, but `-` stands for standard input. */
+export async function readPipedSecretKey(
+  environment: Environment,
+  file: string,
+): Promise<Uint8Array> {
+  if (file !== "-") return readSecretKey(environment, file);
+  return checkSecretKey(await readInput(environment), "standard input");
+}
+
+function checkSecretKey(text: string, source: string): Uint8Array {
+  const key = parseSecretKey(text);
   if (key !== undefined) return key;
-  throw new CliError("USAGE", `${file} is not a node key: expected 32 bytes in hex or base64`);
+  throw new CliError("USAGE", `${source} is not a node key: expected 32 bytes in hex or base64`);
 }

@@ -8,7 +8,7 @@ import {
 } from "@commander-js/extra-typings";
 import { checkOptions, checkVariables } from "@mosaik/primitives";
 import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
+import { CliError, messageOf, systemCodeOf } from "../errors.ts";
 import { CommandLineOption, collect, programOf, secretOf, withSubcommands } from "./options.ts";
 
 /** Values of options that are not on the command line. */
@@ -58,7 +58,7 @@ export function openSources(environment: Environment, context: string | undefine
           variable,
           isForOthers(variable, environment) ? undefined : environment.env[variable] || undefined,
         ],
-        ["mosaik.config.json", config[key]],
+        [configFileName, config[key]],
         [`context ${used}`, fields[key]],
       ];
       for (const [rank, [source, raw]] of candidates.entries()) {
@@ -73,7 +73,7 @@ export function openSources(environment: Environment, context: string | undefine
         checkOptions(configFileName, config, known);
         checkOptions(`the context ${used}`, fields, known);
       } catch (cause) {
-        throw new CliError("INVALID_CONFIG", (cause as TypeError).message, { cause }); // it throws nothing else
+        throw new CliError("INVALID_CONFIG", messageOf(cause), { cause });
       }
     },
   };
@@ -153,9 +153,10 @@ function readFields(file: string): Fields | undefined {
     if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
     throw new SyntaxError("expected a JSON object");
   } catch (cause) {
-    if (cause instanceof Error && "code" in cause && cause.code === "ENOENT") return undefined;
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new CliError("INVALID_CONFIG", `invalid config file ${file}: ${reason}`, { cause });
+    if (systemCodeOf(cause) === "ENOENT") return undefined;
+    throw new CliError("INVALID_CONFIG", `invalid config file ${file}: ${messageOf(cause)}`, {
+      cause,
+    });
   }
 }
 

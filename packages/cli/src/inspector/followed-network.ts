@@ -37,8 +37,7 @@ export class FollowedNetwork {
   constructor(node: InspectorNode, key: string | undefined, log: Logger) {
     this.#node = node;
     this.#inspections = new Inspections(
-      (peer, signal) =>
-        node.diagnostics.inspect(peer, { signal, ...(key !== undefined && { key }) }),
+      (peer, signal) => node.diagnostics.inspect(peer, { key, signal }),
       (finding) => this.#record(finding),
     );
     const { signal } = this.#closed;

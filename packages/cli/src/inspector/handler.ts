@@ -10,6 +10,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
+import { messageOf } from "../errors.ts";
 import { inspectorLimits } from "./config.ts";
 import { DataRights } from "./data-rights.ts";
 import { createFeed, FeedRequestSchema, feedHeaders } from "./feed.ts";
@@ -246,10 +247,6 @@ export class InspectorHandler {
     if (!request.signal.aborted) this.log.error("a request has failed", { error });
     return { code: "INTERNAL", message };
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 function respondWith(status: number, answer: CallAnswer): Response {

@@ -2,6 +2,7 @@ import { backoffMs, Deadline, isMosaikError, type PeerId, sleep } from "@mosaik/
 import { systemClock, systemRandom } from "@mosaik/primitives/system";
 import { type DiagnosticsClient, NodeSection, type Plain } from "@mosaik/transport/advanced";
 import * as v from "valibot";
+import { messageOf } from "../errors.ts";
 import { followed, inspectorLimits } from "./config.ts";
 import type { Access, NodeEvent } from "./wire.ts";
 
@@ -179,5 +180,5 @@ function describeError(error: unknown): { readonly code: string; readonly why: s
   if (error instanceof DOMException && error.name === "TimeoutError") {
     return { code: "TIMEOUT", why: "the node did not answer in time" };
   }
-  return { code: "INTERNAL", why: error instanceof Error ? error.message : String(error) };
+  return { code: "INTERNAL", why: messageOf(error) };
 }

@@ -7,6 +7,7 @@ import type { JoinFlags } from "../config/options.ts";
 import { readSecretKey, readText } from "../config/secrets.ts";
 import { configFolder } from "../config/sources.ts";
 import type { Environment } from "../environment.ts";
+import { messageOf } from "../errors.ts";
 
 /** The options that set a node's identity and which peers it admits. */
 type Admission = Pick<
@@ -142,9 +143,8 @@ export function rememberRevocations(
       for (const text of saved) if (!present.has(text)) rmSync(fileOf(text), { force: true });
       saved = present;
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error);
       environment.stderr.write(
-        `warning: cannot save the bans of the network, so the next command must learn them from a node again: ${reason}\n`,
+        `warning: cannot save the bans of the network, so the next command must learn them from a node again: ${messageOf(error)}\n`,
       );
     }
   };

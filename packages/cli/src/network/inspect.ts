@@ -17,7 +17,7 @@ const readKeys = new WeakMap<Environment, Promise<string | undefined>>();
 /** The read key of the nodes, if one was given. */
 export function readKeyOf(
   environment: Environment,
-  options: InspectFlags,
+  options: Pick<InspectFlags, "readKey" | "readKeyFile" | "readKeyEnv">,
 ): Promise<string | undefined> {
   const { readKey: text, readKeyFile: file, readKeyEnv: env } = options;
   if (file !== "-") return readSecret(environment, { text, file, env });
@@ -68,8 +68,7 @@ async function inspectNode<Value>(
   inspect: (inspection: DiagnosticsClient) => Promise<Value>,
 ): Promise<InspectResult<Value>> {
   try {
-    const options = { signal, ...(key === undefined ? {} : { key }) };
-    await using inspection = await node.diagnostics.inspect(peer, options);
+    await using inspection = await node.diagnostics.inspect(peer, { key, signal });
     return { ok: true, value: await inspect(inspection) };
   } catch (error) {
     return { ok: false, error };
@@ -113,7 +112,7 @@ export async function inspectToRead(
   peer: PeerId,
 ): Promise<DiagnosticsClient> {
   const key = await readKeyOf(environment, options);
-  return node.diagnostics.inspect(peer, { signal, ...(key === undefined ? {} : { key }) });
+  return node.diagnostics.inspect(peer, { key, signal });
 }
 
 /**

@@ -131,7 +131,7 @@ function transportFor(listening: Listening, options: Libp2pTransportOptions): Tr
   }
 }
 
-function levelOf(verbose: unknown): string {
+function levelOf(verbose: unknown): "warn" | "info" | "debug" {
   if (verbose === undefined) return "warn";
   return Number(verbose) > 1 ? "debug" : "info";
 }
@@ -147,7 +147,7 @@ function namedLog(warnings: string, verbose: unknown): Logger {
     info: "mosaik:*,-mosaik:*:trace",
     warn: warnings,
   };
-  const wanted = namespacesByLevel[levelOf(verbose) as keyof typeof namespacesByLevel];
+  const wanted = namespacesByLevel[levelOf(verbose)];
   const namespaces = [log.namespaces, wanted].filter((names) => names !== "");
   log.namespaces = [...new Set(namespaces)].join(",");
   return log;
@@ -177,9 +177,9 @@ async function whenJoined(node: CliNode, seeds: number, deadline: AbortSignal): 
   if (syncs.length > 0) await Promise.any(syncs).catch(() => syncs[0]);
 }
 
-/** Waits until a node was found by multicast DNS, which a transport without seeds uses. @throws `nothing` if none is. */
-async function whenFound(node: CliNode, deadline: AbortSignal, nothing: CliError): Promise<void> {
-  using search = new Deadline(systemClock, searchMs, { signal: deadline, reason: () => nothing });
+/** Waits until a node was found by multicast DNS, which a transport without seeds uses. */
+async function whenFound(node: CliNode, deadline: AbortSignal, notFound: CliError): Promise<void> {
+  using search = new Deadline(systemClock, searchMs, { signal: deadline, reason: () => notFound });
   await whenConnected(node, search.signal);
 }
 
@@ -241,10 +241,9 @@ export function withNode(
   environment: Environment,
   options: JoinFlags & CredentialFiles,
   act: (session: NodeSession<ClientNode>) => Promise<void>,
-  defaults: NodeDefaults = {},
 ): Promise<void> {
   const { nodes } = environment;
-  if (nodes === undefined) return withCustomNode(environment, options, startCliNode, act, defaults);
+  if (nodes === undefined) return withCustomNode(environment, options, startCliNode, act);
   const { listen, announce, mdns } = options;
   const start = (init: BaseInit) => {
     const { network, seeds, secret, tags, authorities } = init;
@@ -252,7 +251,7 @@ export function withNode(
     const key = JSON.stringify([network, seeds, ...own, listen, announce, mdns]);
     return nodes.get(key, () => startCliNode(init));
   };
-  return withCustomNode(environment, options, start, act, defaults);
+  return withCustomNode(environment, options, start, act);
 }
 
 /** Like {@link withNode}, with a node that the caller creates. */
@@ -265,19 +264,19 @@ export async function withCustomNode<Node extends CliNode>(
 ): Promise<void> {
   const init = await baseInit(environment, options, defaults);
   const isSearching = init.seeds.length === 0 && options.mdns === undefined;
-  const nothing = new CliError(
+  const notFound = new CliError(
     "INVALID_CONFIG",
     `no node of the network '${init.network}' was found on the local network, and no seed was given`,
     {
       hint: "check the name of the network, or add --seed ADDRESS or the invite that a node prints",
     },
   );
-  if (isSearching && environment.env["MOSAIK_MDNS"] === "off") throw nothing;
+  if (isSearching && environment.env["MOSAIK_MDNS"] === "off") throw notFound;
   const deadline = deadlineOf(environment, options);
   const node = await start(init);
   try {
     using _remembering = rememberRevocations(environment, init, node);
-    if (isSearching) await whenFound(node, deadline, nothing);
+    if (isSearching) await whenFound(node, deadline, notFound);
     await whenJoined(node, addressesOf(init.seeds).length, deadline);
     const { catalog } = node.discovery;
     learnNames(catalog.value.peers.values());

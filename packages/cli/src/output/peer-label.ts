@@ -19,12 +19,15 @@ export function peerLabel(peer: string): string {
   return names.get(peer) ?? shortenId(peer);
 }
 
-/** True if a text is a peer's name, id or id prefix. */
-export function isCalled(
+/** True if a peer has the name, id or id prefix of `--peer`, and all tags of `--with-tag`. */
+export function isSelected(
   { peer, tags }: { readonly peer: string; readonly tags: ReadonlySet<string> },
-  text: string,
+  options: { readonly peer?: string | undefined; readonly withTag?: readonly string[] | undefined },
 ): boolean {
-  return peer.startsWith(text) || tags.has(`name=${text}`) || nodeName(tags, peer) === text;
+  const { peer: text = "", withTag = [] } = options;
+  const isNamed =
+    peer.startsWith(text) || tags.has(`name=${text}`) || nodeName(tags, peer) === text;
+  return isNamed && withTag.every((tag) => tags.has(tag));
 }
 
 /** Returns the label of a writer, for which only an id prefix is known. */

@@ -18,9 +18,9 @@ export function formatDuration(ms: number | undefined): string {
   return `${Math.round(ms / 86_400_000)} d`;
 }
 
-/** Formats a count that may be unknown. */
+/** Formats a count for a table, which shows "-" if it is unknown. */
 export function formatCount(count: number | undefined): string {
-  return count === undefined ? "-" : String(count);
+  return count === undefined ? "" : String(count);
 }
 
 /** A column of a table. */
@@ -94,30 +94,33 @@ export type Format = (typeof formats)[number];
 /** Data that is printed as a JSON object. The printer adds `v`, the version of the format. */
 export type Facts = Readonly<Record<string, unknown>>;
 
+/** True if the output is a terminal that shows colours, and the user has not turned them off. */
+export function hasColor({ stdout, env }: Environment, { color }: PrintFlags): boolean {
+  return stdout.isTTY === true && color && !env["NO_COLOR"] && env["TERM"] !== "dumb";
+}
+
 /**
  * Prints data as tables on a terminal and as JSON elsewhere. It sanitises all text, since peers
  * choose some of it.
  */
 export class Printer {
   readonly format: Format;
-  readonly #host: Environment;
+  readonly #environment: Environment;
   readonly #color: boolean;
 
   /** @param piped - default format if the output is not a terminal. */
   constructor(environment: Environment, options: PrintFlags, piped: Format = "json") {
-    this.#host = environment;
+    this.#environment = environment;
     this.format =
       options.json === true
         ? "json"
         : (options.output ?? (environment.stdout.isTTY === true ? "table" : piped));
-    const { NO_COLOR, TERM } = environment.env;
-    this.#color =
-      environment.stdout.isTTY === true && options.color && !NO_COLOR && TERM !== "dumb";
+    this.#color = hasColor(environment, options);
   }
 
   /** The width of the terminal in columns. */
   get columns(): number {
-    return this.#host.stdout.columns ?? Number.POSITIVE_INFINITY;
+    return this.#environment.stdout.columns ?? Number.POSITIVE_INFINITY;
   }
 
   /** Prints a list of items as a table or JSON. */
@@ -174,7 +177,7 @@ export class Printer {
 
   /** Prints formatted lines. */
   lines(lines: readonly Line[]): void {
-    const { TERM } = this.#host.env;
+    const { TERM } = this.#environment.env;
     const ellipsis = TERM === "dumb" ? "~" : "…";
     const text = lines.map((line) => `${paint(line, this.columns, this.#color).trimEnd()}\n`);
     this.#write(text.join("").replaceAll("…", ellipsis));
@@ -182,8 +185,8 @@ export class Printer {
 
   /** Prints a plain value; sanitised on terminals, unchanged elsewhere. */
   value(value: string | Uint8Array): void {
-    if (this.#host.stdout.isTTY !== true) {
-      this.#host.stdout.write(value);
+    if (this.#environment.stdout.isTTY !== true) {
+      this.#environment.stdout.write(value);
       if (typeof value === "string") this.#write("\n");
       return;
     }
@@ -200,7 +203,7 @@ export class Printer {
   }
 
   #write(text: string): void {
-    this.#host.stdout.write(text);
+    this.#environment.stdout.write(text);
   }
 }
 

@@ -1,4 +1,4 @@
-import { sleep } from "@mosaik/primitives";
+import { onAbort, sleep } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 
 /** Waits for a time. Rejects with the reason of `signal` when it aborts. */
@@ -8,8 +8,5 @@ export function pause(ms: number, signal: AbortSignal): Promise<void> {
 
 /** Rejects with the reason of `signal` when it aborts, and never resolves. */
 export function whenAborted(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => {
-    if (signal.aborted) reject(signal.reason);
-    signal.addEventListener("abort", () => reject(signal.reason), { once: true });
-  });
+  return new Promise((_, reject) => onAbort(signal, reject));
 }

@@ -11,8 +11,8 @@ import {
 export const logLevels: readonly string[] = ["error", "warn", "info", "debug"];
 
 /** Creates a logger that writes messages of the given level and above to stderr. */
-export function stderrLog(level: string, name = "mosaik"): Logger {
-  return logOf(level, name, (own, from, message, facts) => {
+export function stderrLog(level: string): Logger {
+  return logOf(level, (own, from, message, facts) => {
     const details = inspect(facts, { breakLength: Number.POSITIVE_INFINITY, depth: 4 });
     return sanitizeText(`${own} ${from}: ${message} ${details}`);
   });
@@ -21,22 +21,22 @@ export function stderrLog(level: string, name = "mosaik"): Logger {
 /**
  * Like {@link stderrLog}, with one JSON object per line for log collectors. Secrets are removed.
  */
-export function jsonLog(level: string, name = "mosaik"): Logger {
-  return logOf(level, name, (own, from, message, facts) => {
+export function jsonLog(level: string): Logger {
+  return logOf(level, (own, from, message, facts) => {
     const at = new Date().toISOString();
     const line = { at, level: own, name: from, message, facts: toJson(facts) };
     return sanitizeJson(JSON.stringify(line));
   });
 }
 
-type Line = (level: string, name: string, message: string, facts: LogFacts) => string;
+type LineFormat = (level: string, name: string, message: string, facts: LogFacts) => string;
 
-function logOf(level: string, name: string, lineOf: Line): Logger {
+function logOf(level: string, lineOf: LineFormat): Logger {
   const rank = logLevels.indexOf(level);
   return createLogger((own, from, message, facts) => {
     if (logLevels.indexOf(own) <= rank)
       process.stderr.write(`${lineOf(own, from, message, facts)}\n`);
-  }, name);
+  }, "mosaik");
 }
 
 /** Converts facts for JSON: without secrets, errors as stack traces. */

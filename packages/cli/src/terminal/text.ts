@@ -10,7 +10,7 @@ export interface TextSpan {
 export type Line = readonly TextSpan[];
 
 /** Text styles. Colours are from the terminal's palette. */
-export type Style = "bold" | "dim" | "red" | "green" | "yellow" | "blue" | "cyan" | "selected";
+export type Style = "bold" | "dim" | "red" | "green" | "yellow" | "cyan" | "selected";
 
 const codes: Readonly<Record<Style, number>> = {
   bold: 1,
@@ -18,7 +18,6 @@ const codes: Readonly<Record<Style, number>> = {
   red: 31,
   green: 32,
   yellow: 33,
-  blue: 34,
   cyan: 36,
   selected: 7,
 };
@@ -72,6 +71,11 @@ export function wrap(text: string, columns: number): string[] {
     } else line = longer;
   }
   return [...lines, line];
+}
+
+/** The first line of a text, or an empty string if there is no text. */
+export function firstLineOf(text: string | undefined): string {
+  return text?.split("\n", 1)[0] ?? "";
 }
 
 function cut(text: string, columns: number): string {

@@ -55,7 +55,7 @@ export interface InspectPeerOptions {
    * The read key of the peer. Operators do not need it. Default: the key in an invite among this
    * node's seeds, then this node's own `readKey`, then the local key.
    */
-  readonly key?: string;
+  readonly key?: string | undefined;
   readonly signal?: AbortSignal;
 }
 

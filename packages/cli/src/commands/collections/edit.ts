@@ -1,4 +1,3 @@
-import { readLines } from "../../config/input.ts";
 import { isMosaikError } from "@mosaik/primitives";
 import {
   describeCollection,
@@ -7,8 +6,8 @@ import {
   removeEntry,
   writeEntries,
 } from "@mosaik/store/tools";
+import { readArgument, readLines } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
-import { readInput } from "../../config/secrets.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, failIfTerminated } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
@@ -46,7 +45,7 @@ export async function setEntry(
     const opened = await openCollection(session, name);
     const isValueOnly = second === undefined && ["cell", "once", "list"].includes(opened.kind);
     const given = isValueOnly ? first : second;
-    const value = given === "-" ? (await readInput(environment)).trim() : given;
+    const value = given && (await readArgument(environment, given));
     const entry: EntryEdit = {
       ...(!isValueOnly && { key: first }),
       ...(value !== undefined && { value }),
@@ -139,10 +138,7 @@ export async function importEntries(
     let written = 0;
     let expired = 0;
     try {
-      for await (const batch of batchesOf(
-        readLines(environment),
-        () => expired++,
-      )) {
+      for await (const batch of batchesOf(readLines(environment), () => expired++)) {
         // A write would create the collection again, without its limit, if it has been dropped in the meantime.
         const opened = await openCollection(session, name);
         const entries =

@@ -10,11 +10,11 @@ import { keyspaceMachine, readBackedUpSpace } from "@mosaik/store/machine";
 import { sqliteEngine } from "@mosaik/store/node";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, failIfTerminated } from "../../errors.ts";
+import { CliError, failIfTerminated, unwritable } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
-import { saveFile, saveSnapshot, unwritable } from "../groups/snapshot.ts";
+import { saveFile, saveSnapshot } from "../groups/snapshot.ts";
 import { findGroup, type GroupView, instancesOf, readGroupViews } from "../groups/views.ts";
 import { joinSnapshots } from "./backup-file.ts";
 import {

@@ -1,7 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
 import { type DataNodeReport, DataNodeSection, dataNodeOffer, type Keyspace } from "@mosaik/store";
 import { dataAccessOf, dataNodesOf, spacesOffered } from "mosaik/internal";
-import type { ActFlags, InspectFlags } from "../../config/options.ts";
+import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { notAnOperator, readKeyOf } from "../../network/inspect.ts";
@@ -71,10 +71,7 @@ async function readDataNodes(
   const results = await Promise.allSettled(
     offering.map(async ({ peer }) => {
       const signal = session.deadline;
-      await using inspection = await node.diagnostics.inspect(peer, {
-        signal,
-        ...(key !== undefined && { key }),
-      });
+      await using inspection = await node.diagnostics.inspect(peer, { key, signal });
       return { peer, dataNode: await inspection.read(DataNodeSection, { signal }) };
     }),
   );
@@ -125,7 +122,7 @@ export function describeSilent({ name, problem }: Omit<InspectedSpace, "dataNode
  */
 export async function connectToData(
   environment: Environment,
-  options: InspectFlags & Pick<ActFlags, "authorityKey">,
+  options: InspectFlags,
   session: NodeSession<ClientNode>,
   intent: Intent,
 ): Promise<Keyspace> {
@@ -144,7 +141,7 @@ export type Intent = "list" | "read" | "act";
  */
 export async function connectToSpaces(
   environment: Environment,
-  options: InspectFlags & Pick<ActFlags, "authorityKey">,
+  options: InspectFlags,
   session: NodeSession<ClientNode>,
   intent: Intent,
   waitsFor: "all" | "any" = "all",

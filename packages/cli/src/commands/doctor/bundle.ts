@@ -14,7 +14,7 @@ import { readReport } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import { readSecret } from "../../config/secrets.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
+import { systemCodeOf, unwritable } from "../../errors.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { Printer } from "../../output/printer.ts";
@@ -130,7 +130,6 @@ function write(file: string, content: Uint8Array): void {
   try {
     writeFileSync(file, content, { mode: 0o600 });
   } catch (cause) {
-    const reason = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
-    throw new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
+    throw unwritable(file, systemCodeOf(cause), cause);
   }
 }

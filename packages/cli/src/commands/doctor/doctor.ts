@@ -6,18 +6,10 @@ import type { Environment } from "../../environment.ts";
 import { hintFor } from "../../error-pages.ts";
 import { Exit, exitCodes } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
-import type { Column } from "../../output/printer.ts";
-import { Printer } from "../../output/printer.ts";
+import { type Column, Printer } from "../../output/printer.ts";
 import { assessOnce } from "../status.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
-import {
-  copiesCheck,
-  filesCheck,
-  folderCheck,
-  listenCheck,
-  runtimeCheck,
-  webrtcCheck,
-} from "./local-checks.ts";
+import { copiesCheck, filesCheck, folderCheck, listenCheck, webrtcCheck } from "./local-checks.ts";
 import { spaceChecks } from "./space-checks.ts";
 
 /** Options of `doctor`. */
@@ -27,7 +19,7 @@ export type DoctorOptions = InspectFlags & { readonly dir?: string | undefined }
 export async function doctor(environment: Environment, options: DoctorOptions): Promise<void> {
   const printer = new Printer(environment, options);
   const findings = [
-    runtimeCheck(),
+    passed("runtime", `Node.js ${process.versions.node}`), // The command refuses to start on an older one.
     copiesCheck(environment.cwd),
     await webrtcCheck(),
     filesCheck(),
@@ -36,7 +28,7 @@ export async function doctor(environment: Environment, options: DoctorOptions): 
   ];
   const canListen = findings.every(({ check, level }) => check !== "listen" || level === "ok");
   const { listen: _, ...dialling } = options;
-  findings.push(...(await lookAround(environment, canListen ? options : dialling)));
+  findings.push(...(await checkNetwork(environment, canListen ? options : dialling)));
   environment.signal.throwIfAborted();
   printer.list("findings", findings, columns);
   if (findings.some(({ level }) => level === "fail")) throw new Exit(exitCodes.unhealthy);
@@ -54,7 +46,7 @@ const columns: readonly Column<Finding>[] = [
  * Returns the health verdict on the network, which is the same as in `status`, `top` and the
  * inspector.
  */
-async function lookAround(environment: Environment, options: DoctorOptions): Promise<Finding[]> {
+async function checkNetwork(environment: Environment, options: DoctorOptions): Promise<Finding[]> {
   if (options.network === undefined) {
     return [
       warning("network", "no network given: only this machine was checked", "add --network NAME"),

@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { runtimeFault } from "@mosaik/primitives/runtime";
+import { systemCodeOf } from "../../errors.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
 
 /** Free disk space below this is reported. */
@@ -26,13 +26,6 @@ const openFilesMin = 1_024;
 /** Libraries that must be installed once: two copies do not recognise each other's objects. */
 const singletons = ["@libp2p/interface", "@mosaik/transport", "@mosaik/primitives"];
 
-/** Checks that the version of Node.js is supported. */
-export function runtimeCheck(): Finding {
-  const fault = runtimeFault();
-  if (fault === undefined) return passed("runtime", `Node.js ${process.versions.node}`);
-  return failed("runtime", fault, "use Node.js 22.18, 24.11, 26 or newer");
-}
-
 /**
  * Checks that WebRTC works, which allows direct connections to browsers. It is an optional
  * dependency.
@@ -43,7 +36,7 @@ export async function webrtcCheck(): Promise<Finding> {
     (failure: unknown) => failure,
   );
   if (error === undefined) return passed("webrtc", "WebRTC works");
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = systemCodeOf(error);
   if (code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND") {
     return passed(
       "webrtc",
@@ -130,7 +123,7 @@ export function folderCheck(folder: string): Finding {
     if (free >= freeBytesMin) return passed("disk", text);
     return warning("disk", text, "free some space: group members stop when the disk is full");
   } catch (error) {
-    const code = error instanceof Error && "code" in error ? String(error.code) : String(error);
+    const code = systemCodeOf(error);
     if (code === "ENOSPC")
       return failed("disk", `the disk of ${folder} is full`, "free some space");
     return failed("disk", `${folder} is not writable: ${code}`, "check its owner and mode");

@@ -2,6 +2,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import type { KeyspaceServices } from "@mosaik/store";
 import { type DuplicateName, findDuplicates } from "@mosaik/store/tools";
 import { hintFor } from "../../error-pages.ts";
+import { messageOf } from "../../errors.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
 
 /** The most duplicates that get a finding of their own. */
@@ -20,7 +21,7 @@ export async function spaceChecks(
     findings.push(warning("spaces", text, "mend those above, and run this command again"));
   }
   for (const [space, error] of failures) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     const remedy = isMosaikError(error) ? hintFor(error) : "mosaik data status";
     findings.push(
       warning("spaces", `the names in the space ${space} were not checked: ${reason}`, remedy),

@@ -4,15 +4,9 @@ import type { CallFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withCustomNode } from "../../network/join.ts";
+import { isSelected } from "../../output/peer-label.ts";
 import { formatDuration, notice, Printer } from "../../output/printer.ts";
-import {
-  explained,
-  findDefinition,
-  inputOf,
-  isIterable,
-  isWanted,
-  startFunctionNode,
-} from "./call.ts";
+import { explained, findDefinition, inputOf, isIterable, startFunctionNode } from "./call.ts";
 
 /** Options of `functions bench`. */
 export type BenchFlags = CallFlags & {
@@ -40,9 +34,9 @@ export async function benchFunction(
       throw new CliError("USAGE", message, { hint: "mosaik functions call" });
     }
     const input = await inputOf(environment, definition, given);
+    const peers = (peer: PeerInfo): boolean => isSelected(peer, options);
     const call = async (): Promise<void> => {
-      const from = (peer: PeerInfo): boolean => isWanted(peer, options);
-      const output = await node.functions.call(definition, input, { signal, peers: from });
+      const output = await node.functions.call(definition, input, { signal, peers });
       if (isIterable(output)) for await (const _ of output);
     };
     await call().catch(explained); // opens the connections, and fails early

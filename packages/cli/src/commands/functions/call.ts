@@ -1,5 +1,3 @@
-import { readLines } from "../../config/input.ts";
-import { text } from "node:stream/consumers";
 import { discovery, type PeerInfo } from "@mosaik/discovery";
 import {
   defineFunction,
@@ -10,6 +8,7 @@ import {
 } from "@mosaik/functions";
 import { isMosaikError } from "@mosaik/primitives";
 import { composeNode, diagnostics } from "@mosaik/transport";
+import { parseJson, readArgument, readLines } from "../../config/input.ts";
 import type { CallFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -19,7 +18,7 @@ import {
   type NodeSession,
   withCustomNode,
 } from "../../network/join.ts";
-import { isCalled, peerLabel } from "../../output/peer-label.ts";
+import { isSelected, peerLabel } from "../../output/peer-label.ts";
 import { type Column, jsonOf, Printer } from "../../output/printer.ts";
 import { codecOf } from "../streams/definition.ts";
 import { readFunctions } from "./list.ts";
@@ -50,7 +49,7 @@ export async function callFunction(
     const call = {
       signal: session.deadline,
       timeoutMs: Number.POSITIVE_INFINITY,
-      peers: (peer: PeerInfo) => isWanted(peer, options),
+      peers: (peer: PeerInfo) => isSelected(peer, options),
     };
     if (options.all) {
       const results = await session.node.functions.callAll(definition, input, call);
@@ -65,14 +64,6 @@ export async function callFunction(
     if (!isIterable(output)) return print(printer, output);
     for await (const item of output) print(printer, item);
   });
-}
-
-/** True if the options select a node. */
-export function isWanted(
-  { peer, tags }: Pick<PeerInfo, "peer" | "tags">,
-  { peer: wanted = "", withTag = [] }: CallFlags,
-): boolean {
-  return isCalled({ peer, tags }, wanted) && withTag.every((tag) => tags.has(tag));
 }
 
 function print(printer: Printer, output: unknown): void {
@@ -108,7 +99,7 @@ export async function findDefinition(
   const { peers } = session.node.discovery.catalog.value;
   const [newest] = served
     .filter((one) => one.name === name && (functionVersion ?? one.version) === one.version)
-    .filter(({ by }) => isWanted(peers.get(by) ?? { peer: by, tags: new Set() }, options))
+    .filter(({ by }) => isSelected(peers.get(by) ?? { peer: by, tags: new Set() }, options))
     .sort((a, b) => b.version - a.version);
   if (newest === undefined) {
     const which = functionVersion === undefined ? "" : ` version ${functionVersion}`;
@@ -136,7 +127,7 @@ export async function inputOf(
 ): Promise<unknown> {
   if (definition.input !== undefined) return itemsFrom(environment, given);
   if (given === undefined) return undefined;
-  return parseJson(given === "-" ? await text(environment.stdin) : given);
+  return parseJson(await readArgument(environment, given));
 }
 
 /** The items of a streamed input: lines of standard input, or the one that was given. */
@@ -147,15 +138,6 @@ async function* itemsFrom(
   if (given !== undefined && given !== "-") return yield parseJson(given);
   for await (const line of readLines(environment)) {
     if (line.trim() !== "") yield parseJson(line);
-  }
-}
-
-function parseJson(input: string): unknown {
-  try {
-    return JSON.parse(input);
-  } catch (cause) {
-    const hint = `JSON strings need quotes: '"${input.slice(0, 16)}"'`;
-    throw new CliError("USAGE", `'${input}' is not JSON`, { cause, hint });
   }
 }
 

@@ -1,6 +1,6 @@
 import { ConfigureAction, type GroupSettings, groupTimings, lanTimings } from "@mosaik/groups";
 import { MosaikError } from "@mosaik/primitives";
-import type { ActFlags, InspectFlags } from "../../config/options.ts";
+import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
@@ -8,7 +8,7 @@ import { confirm } from "../../output/confirm.ts";
 import { Printer, shortenId } from "../../output/printer.ts";
 import { findGroup, type GroupView, leaderOf, readGroupViews } from "./views.ts";
 
-interface ConfigureFlags extends ActFlags, InspectFlags {
+interface ConfigureFlags extends ActFlags {
   readonly timings?: "lan" | "default" | undefined;
   readonly voters?: number | undefined;
   readonly minVoters?: number | undefined;

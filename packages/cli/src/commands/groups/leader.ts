@@ -1,6 +1,6 @@
 import { StepDownAction } from "@mosaik/groups";
 import type { PeerId } from "@mosaik/primitives";
-import type { ActFlags, InspectFlags, ListFlags } from "../../config/options.ts";
+import type { ActFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
@@ -12,7 +12,7 @@ import { Printer, shortenId } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { findGroup, type GroupView, leaderOf, readGroupViews } from "./views.ts";
 
-const lookEveryMs = 500;
+const watchEveryMs = 500;
 
 /** Prints the leader of a group; with `--watch` again after each change. */
 export async function printLeader(
@@ -38,7 +38,7 @@ export async function printLeader(
         );
       printed = key;
       if (watch === undefined) return;
-      await pause(watch === true ? lookEveryMs : watch, session.signal);
+      await pause(watch === true ? watchEveryMs : watch, session.signal);
     }
   });
 }
@@ -47,7 +47,7 @@ export async function printLeader(
 export async function stepDown(
   environment: Environment,
   nameOrId: string,
-  options: ActFlags & InspectFlags & { readonly to?: string | undefined },
+  options: ActFlags & { readonly to?: string | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {

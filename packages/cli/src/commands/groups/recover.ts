@@ -14,7 +14,7 @@ import { DataNodeSection, spaceOfMachine } from "@mosaik/store";
 import type { DiagnosticsClient } from "@mosaik/transport/advanced";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
+import { CliError, messageOf } from "../../errors.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
@@ -270,7 +270,7 @@ export async function verifyFile<Result>(
     return await verify();
   } catch (cause) {
     if (cause instanceof CliError) throw cause;
-    const message = `${path} cannot be restored: ${cause instanceof Error ? cause.message : cause}`;
+    const message = `${path} cannot be restored: ${messageOf(cause)}`;
     throw new CliError(isMosaikError(cause) ? cause.code : "FILE_ERROR", message, { cause });
   }
 }
@@ -328,7 +328,7 @@ export async function restoreSnapshots(
       }
       const message = [
         ...(done.length > 0 ? [`only ${titlesOf(done)} was replaced for certain`] : []),
-        `${title} ${isUnknown ? "may have been" : "was not"} replaced: ${cause instanceof Error ? cause.message : cause}`,
+        `${title} ${isUnknown ? "may have been" : "was not"} replaced: ${messageOf(cause)}`,
         ...(saved ? [`the previous state was saved to ${file}`] : []),
       ].join("; ");
       // An interrupted command prints no error, but this one must be heard.

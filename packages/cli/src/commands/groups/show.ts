@@ -9,7 +9,7 @@ import { withNode } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { readDisappeared } from "../../network/names.ts";
 import { peerLabel, writerLabel } from "../../output/peer-label.ts";
-import { type Column, notice, Printer, shortenId } from "../../output/printer.ts";
+import { type Column, formatCount, notice, Printer, shortenId } from "../../output/printer.ts";
 import { marginStyle } from "../../terminal/overview.ts";
 import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
 import { findGroup, type GroupView, memberLabel, readGroupViews } from "./views.ts";
@@ -153,12 +153,12 @@ const memberColumns: readonly Column<MemberRow>[] = [
   { title: "ROLE", of: ({ role }) => role },
   { title: "VOTER", of: ({ voting }) => (voting ? "yes" : "no") },
   { title: "BOND", of: ({ bonded }) => (bonded ? "yes" : "no") },
-  { title: "TERM", of: ({ term }) => figure(term), align: "right" },
-  { title: "LAST", of: ({ lastIndex }) => figure(lastIndex), align: "right" },
-  { title: "COMMIT", of: ({ commit }) => figure(commit), align: "right" },
-  { title: "APPLIED", of: ({ applied }) => figure(applied), align: "right" },
-  { title: "BEHIND LEADER", of: ({ trails }) => figure(trails), align: "right" },
-  { title: "OBSERVERS", of: ({ observers }) => figure(observers), align: "right" },
+  { title: "TERM", of: ({ term }) => formatCount(term), align: "right" },
+  { title: "LAST", of: ({ lastIndex }) => formatCount(lastIndex), align: "right" },
+  { title: "COMMIT", of: ({ commit }) => formatCount(commit), align: "right" },
+  { title: "APPLIED", of: ({ applied }) => formatCount(applied), align: "right" },
+  { title: "BEHIND LEADER", of: ({ trails }) => formatCount(trails), align: "right" },
+  { title: "OBSERVERS", of: ({ observers }) => formatCount(observers), align: "right" },
   {
     title: "HASH",
     of: ({ checkpoint: at, applied }) => {
@@ -167,13 +167,6 @@ const memberColumns: readonly Column<MemberRow>[] = [
     },
   },
 ];
-
-function figure(value: number | undefined): string {
-  return value === undefined ? "" : String(value);
-}
-
-/** The maximum number of entries that a node returns per request. */
-const pageMax = 64;
 
 /** Prints entries of a group's log that are not yet replaced by a snapshot. */
 export async function printLog(
@@ -198,7 +191,7 @@ export async function printLog(
       const page = await inspection.read(GroupLogSection, { query, signal });
       entries.push(...page.entries);
       const last = page.entries.at(-1)?.index;
-      if (last === undefined || last >= page.lastIndex || page.entries.length > pageMax) break;
+      if (last === undefined || last >= page.lastIndex) break;
       from = last + 1;
     }
     printer.list("entries", entries.slice(0, limit), entryColumns);

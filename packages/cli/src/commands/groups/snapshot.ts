@@ -9,10 +9,9 @@ import {
   isMosaikError,
   type PeerId,
 } from "@mosaik/primitives";
-import type { InspectFlags } from "../../config/options.ts";
-import { requireOption } from "../../config/options.ts";
+import { type InspectFlags, requireOption } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
+import { CliError, systemCodeOf, unwritable } from "../../errors.ts";
 import { inspectToRead } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
@@ -127,8 +126,8 @@ export async function saveFile<Result>(
 ): Promise<{ readonly result: Result; readonly size: number }> {
   const part = `${file}.part`;
   if (!replaces && existsSync(file)) throw unwritable(file, "the file already exists");
-  const out = await open(part, "w", 0o600).catch((cause: NodeJS.ErrnoException) => {
-    throw unwritable(file, cause.code ?? cause.message, cause);
+  const out = await open(part, "w", 0o600).catch((cause: unknown) => {
+    throw unwritable(file, systemCodeOf(cause), cause);
   });
   try {
     let size = 0;
@@ -146,9 +145,4 @@ export async function saveFile<Result>(
     await out.close();
     await rm(part, { force: true });
   }
-}
-
-/** The error for a file that cannot be created. */
-export function unwritable(file: string, reason: string, cause?: unknown): CliError {
-  return new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
 }

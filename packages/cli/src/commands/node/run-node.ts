@@ -5,12 +5,13 @@ import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
 import { createNode } from "mosaik";
 import { serveHealth, serveMetrics } from "mosaik/operations";
 import type { NodeFlags } from "../../config/options.ts";
-import { readSecret } from "../../config/secrets.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { rememberRevocations } from "../../network/admission.ts";
+import { readKeyOf } from "../../network/inspect.ts";
 import { baseInit, type CliNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
+import { whenAborted } from "../../output/repeat.ts";
 import type { Line } from "../../terminal/text.ts";
 
 type Relay = NonNullable<Libp2pTransportOptions["relay"]>;
@@ -68,12 +69,11 @@ export async function runNode(
       data: data === "none" ? undefined : data,
       spaces: options.space,
     });
-    await ended(environment.signal);
+    await whenAborted(environment.signal);
   } finally {
     notice(environment, options, "leaving the network");
     await node.close();
   }
-  environment.signal.throwIfAborted();
 }
 
 /** Where the node keeps the shared data. @throws `USAGE` if the options contradict each other. */
@@ -111,18 +111,14 @@ async function startNode(
   options: RunFlags,
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
-  const { dir, founders, relay = false, readKey, readKeyFile, readKeyEnv } = options;
+  const { dir, founders, relay = false } = options;
   const listen = relay === false ? "for-peers" : "for-peers-and-pages";
   const init = await baseInit(
     environment,
     { ...options, tag: options.tag ?? ["node"] },
     { listen, relay, logs: options.logFormat ?? "text", origins: options.origin },
   );
-  const reading = await readSecret(environment, {
-    text: readKey,
-    file: readKeyFile,
-    env: readKeyEnv,
-  });
+  const readKey = await readKeyOf(environment, options);
   const node = await createNode({
     ...init,
     ...(dir !== undefined && { dir: resolve(environment.cwd, dir) }),
@@ -132,7 +128,7 @@ async function startNode(
     quotaBytes: options.quota,
     diagnostics: {
       loopback: options.behindProxy === undefined,
-      ...(reading === undefined ? {} : { readKey: reading }),
+      ...(readKey !== undefined && { readKey }),
     },
   });
   rememberRevocations(environment, init, node);
@@ -179,11 +175,4 @@ function announce(printer: Printer, node: CliNode, service: Service): void {
   printer.lines(lines);
   // The invite is never truncated, because people copy it.
   printer.value(`invite   ${invite ?? "none: this node does not listen"}`);
-}
-
-function ended(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener("abort", () => resolve(), { once: true });
-  });
 }

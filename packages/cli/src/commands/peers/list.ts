@@ -89,9 +89,9 @@ async function missingRows(
   return assessNetwork({ at: Date.now(), nodes }).missing.flatMap((one): PeerRow[] => {
     const offers = Object.entries(one.offers).map(([kind, ids]) => [kind, new Set(ids)] as const);
     const entry = {
-      peer: one.peer as PeerId,
+      peer: one.peer as PeerId, // the reports have peer ids
       at: one.at,
-      addresses: [], // the reports have peer ids
+      addresses: [],
       tags: new Set(one.tags),
       offers: new Map(offers),
     };

@@ -3,6 +3,7 @@ import type { Infer, PeerId } from "@mosaik/primitives";
 import { type DialAttempt, DialsSection, NodeSection } from "@mosaik/transport/advanced";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
+import { messageOf } from "../../errors.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { findPeer } from "../../network/names.ts";
@@ -65,7 +66,7 @@ async function factsOf(
     /** Number of nodes that have its entry, by the result of verifying the signature again. */
     signature: tally(reported.map((one) => one.entry.signature)),
     inside: self && insideOf(self),
-    refusal: own?.ok === false ? textOf(own.error) : undefined,
+    refusal: own?.ok === false ? messageOf(own.error) : undefined,
     rttMs: node.connections.value.get(peer)?.rttMs,
     dials: reported.flatMap(({ by, dials }): Dials[] =>
       dials.length > 0 ? [{ by, attempts: dials }] : [],
@@ -134,8 +135,4 @@ function tally(words: readonly string[]): Readonly<Record<string, number>> {
   const counts: Record<string, number> = {};
   for (const word of words) counts[word] = (counts[word] ?? 0) + 1;
   return counts;
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

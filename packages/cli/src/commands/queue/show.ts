@@ -6,6 +6,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { type Column, notice, Printer } from "../../output/printer.ts";
+import { firstLineOf } from "../../terminal/text.ts";
 import { printListing } from "../collections/list.ts";
 import { connectToData } from "../data/data-nodes.ts";
 
@@ -50,11 +51,6 @@ export function jobFacts({ value, progress, result, ...facts }: AnyJob): JobFact
     progress: valueText(progress).value,
     result: valueText(result).value,
   };
-}
-
-/** The first line of a text; empty if there is no text. */
-export function firstLineOf(text: string | undefined): string {
-  return text?.split("\n", 1)[0] ?? "";
 }
 
 /** Lists the queues of the network. */

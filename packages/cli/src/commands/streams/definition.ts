@@ -28,12 +28,9 @@ export const codecs = {
   raw: rawCodec,
 } as const;
 
-/** The codecs that an option can select. */
-const codecNames = ["superjson", "json", "msgpack", "raw"] as const;
-
 /** Options for the encoding of a stream. */
 export interface StreamFormat {
-  readonly codec?: (typeof codecNames)[number] | undefined;
+  readonly codec?: keyof typeof codecs | undefined;
   readonly streamVersion?: number | undefined;
 }
 
@@ -50,8 +47,10 @@ export async function definitionOf(
   session: NodeSession<CliNode>,
 ): Promise<StreamDefinition<unknown>> {
   const { codec: chosen, streamVersion } = options;
-  const isSaid = chosen !== undefined && streamVersion !== undefined;
-  const reported = isSaid ? undefined : await reportedStream(environment, name, options, session);
+  const areBothGiven = chosen !== undefined && streamVersion !== undefined;
+  const reported = areBothGiven
+    ? undefined
+    : await reportedStream(environment, name, options, session);
   const codec = chosen === undefined ? codecOf(reported?.codec) : codecs[chosen];
   const version = streamVersion ?? reported?.version ?? 1;
   // Only the program that defines the stream knows the type of its items.

@@ -49,6 +49,7 @@ function holds(field: unknown, comparison: string, expected: unknown): boolean {
   const areNumbers = typeof field === "number" && typeof expected === "number";
   const areTexts = typeof field === "string" && typeof expected === "string";
   if (!areNumbers && !areTexts) return false;
-  if (field === expected) return comparison === ">=" || comparison === "<=";
-  return field > expected === comparison.startsWith(">");
+  if (comparison === ">=") return field >= expected;
+  if (comparison === "<=") return field <= expected;
+  return comparison === ">" ? field > expected : field < expected;
 }

@@ -16,7 +16,14 @@ import { readFromAll } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { type Column, formatDuration, notice, Printer, shortenId } from "../../output/printer.ts";
+import {
+  type Column,
+  formatCount,
+  formatDuration,
+  notice,
+  Printer,
+  shortenId,
+} from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 
 /** The streams of the nodes that allow inspection. */
@@ -205,29 +212,25 @@ const optionalTitles: ReadonlySet<string> = new Set([
 ]);
 
 const subscriptionColumns: readonly Column<SubscriptionRow>[] = [
-  { title: "PRODUCER", of: ({ producer }) => shortOrNone(producer), style: () => "cyan" },
-  { title: "CONSUMER", of: ({ consumer }) => shortOrNone(consumer), style: () => "cyan" },
+  { title: "PRODUCER", of: ({ producer }) => labelOrNone(producer), style: () => "cyan" },
+  { title: "CONSUMER", of: ({ consumer }) => labelOrNone(consumer), style: () => "cyan" },
   { title: "STATE", of: ({ state }) => state },
   { title: "GROUP", of: ({ group }) => group ?? "" },
-  { title: "UNACKNOWLEDGED", of: (row) => count(row.unacknowledged), align: "right" },
+  { title: "UNACKNOWLEDGED", of: (row) => formatCount(row.unacknowledged), align: "right" },
   { title: "FILTER", of: ({ filter }) => filter ?? "" },
   { title: "LAG", of: ({ lag }) => lag ?? "" },
-  { title: "ITEMS", of: ({ items }) => count(items), align: "right" },
+  { title: "ITEMS", of: ({ items }) => formatCount(items), align: "right" },
   {
     title: "BYTES",
     of: (row) => (row.bytes === undefined ? "" : formatBytes(row.bytes)),
     align: "right",
   },
-  { title: "FILTERED", of: ({ filtered }) => count(filtered), align: "right" },
-  { title: "DROPPED", of: ({ dropped }) => count(dropped), align: "right" },
-  { title: "WAITING", of: ({ waitingItems }) => count(waitingItems), align: "right" },
+  { title: "FILTERED", of: ({ filtered }) => formatCount(filtered), align: "right" },
+  { title: "DROPPED", of: ({ dropped }) => formatCount(dropped), align: "right" },
+  { title: "WAITING", of: ({ waitingItems }) => formatCount(waitingItems), align: "right" },
   { title: "SINCE", of: ({ uptimeMs }) => formatDuration(uptimeMs), align: "right" },
 ];
 
-function shortOrNone(id: string): string {
+function labelOrNone(id: string): string {
   return id === "" ? "" : peerLabel(id);
-}
-
-function count(value: number | undefined): string {
-  return value === undefined ? "" : String(value);
 }

@@ -1,8 +1,7 @@
-import { readLines } from "../../config/input.ts";
 import type { Producer } from "@mosaik/streams";
+import { parseJson, readLines } from "../../config/input.ts";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
 import { withCustomNode } from "../../network/join.ts";
 import { Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
@@ -27,12 +26,10 @@ export async function publish(
   const item = options.size === undefined ? given : fillOf(options.size, options);
   const printer = new Printer(environment, options);
   if (item !== "-") itemOf(item, options); // fails early if the item is not valid
-  const defaults = { listen: "for-peers" } as const;
-  const start = startStreamNode;
   await withCustomNode(
     environment,
     options,
-    start,
+    startStreamNode,
     async (session) => {
       const definition = await definitionOf(environment, name, options, session);
       await using producer = session.node.streams.produce(definition);
@@ -45,7 +42,7 @@ export async function publish(
         [{ text: `${sent} items sent to ${consumers} consumers` }],
       ]);
     },
-    defaults,
+    { listen: "for-peers" },
   );
 }
 
@@ -58,8 +55,7 @@ async function sendAll(
 ): Promise<number> {
   const { count = 1, interval = 0 } = options;
   let sent = 0;
-  const lines =
-    item === "-" ? readLines(environment) : Array(count).fill(item);
+  const lines = item === "-" ? readLines(environment) : Array(count).fill(item);
   for await (const line of lines) {
     if (line.trim() === "") continue;
     if (sent > 0 && interval > 0) await pause(interval, signal);
@@ -75,11 +71,5 @@ function fillOf(size: number, { codec }: PubOptions): string {
 }
 
 function itemOf(text: string, { codec }: PubOptions): unknown {
-  if (codec === "raw") return Buffer.from(text, "utf8");
-  try {
-    return JSON.parse(text);
-  } catch (cause) {
-    const hint = `JSON strings need quotes: '"${text.slice(0, 16)}"'`;
-    throw new CliError("USAGE", `'${text}' is not JSON`, { cause, hint });
-  }
+  return codec === "raw" ? Buffer.from(text, "utf8") : parseJson(text);
 }

@@ -1,14 +1,13 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import type { PeerInfo, PeerPredicate } from "@mosaik/discovery";
-import { type PeerId, type Schema, validate } from "@mosaik/primitives";
+import { onAbort, type PeerId, type Schema, validate } from "@mosaik/primitives";
 import type { Consumer, Delivery } from "@mosaik/streams";
 import { roleFrom } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
+import { CliError, messageOf } from "../../errors.ts";
 import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
-import { isCalled, peerLabel } from "../../output/peer-label.ts";
+import { isSelected, peerLabel } from "../../output/peer-label.ts";
 import { type Facts, jsonOf, notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
@@ -37,7 +36,9 @@ export async function subscribe(
   await withCustomNode(environment, options, startStreamNode, async (session) => {
     const { node, signal } = session;
     const definition = await definitionOf(environment, name, options, session);
-    await using consumer = node.streams.consume(definition, { peers: filterOf(options) });
+    await using consumer = node.streams.consume(definition, {
+      peers: (peer) => isSelected(peer, options),
+    });
     await Promise.race([
       consumer.when.subscribed({ signal: session.deadline }),
       whenRefused(consumer, session.deadline, () =>
@@ -50,8 +51,7 @@ export async function subscribe(
       `subscribed to '${name}' from ${consumer.producers.length} producers`,
     );
     let left = options.limit ?? Number.POSITIVE_INFINITY;
-    const close = (): void => void consumer.close();
-    signal.addEventListener("abort", close, { once: true });
+    using _closing = onAbort(signal, () => void consumer.close());
     for await (const delivery of consumer.deliveries()) {
       if (delivery.kind === "item") {
         const schemaError = schemaErrorOf(delivery.item, schema);
@@ -120,11 +120,6 @@ function schemaErrorOf(item: unknown, schema: Schema | undefined): string | unde
   return fitting?.ok === false ? fitting.error.message : undefined;
 }
 
-function filterOf({ peer: wanted, withTag = [] }: SubOptions): PeerPredicate {
-  return (peer: PeerInfo) =>
-    (wanted === undefined || isCalled(peer, wanted)) && withTag.every((tag) => peer.tags.has(tag));
-}
-
 function print(printer: Printer, delivery: Delivery<unknown>): void {
   const { producer } = delivery;
   if (delivery.kind === "gap") {
@@ -172,8 +167,7 @@ function load(path: string, file: string): unknown {
       ? module.default
       : undefined;
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    throw new CliError("FILE_ERROR", `${file} cannot be loaded: ${reason}`, { cause });
+    throw new CliError("FILE_ERROR", `${file} cannot be loaded: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -73,8 +73,6 @@ export interface TopRows {
   readonly streams: readonly StreamRow[];
   readonly groups: readonly TopGroupRow[];
   readonly health: NetworkHealth;
-  /** Number of nodes that could not be inspected. */
-  readonly silent: number;
 }
 
 /** Computes the rows from the verdict and the nodes' reports. The reports from `before` give the rates. */
@@ -95,7 +93,6 @@ export function rowsOf(
     streams: streamsOf(compared).map(streamRow),
     groups,
     health,
-    silent: reports.filter(({ node }) => node === undefined).length,
   };
 }
 

@@ -3,6 +3,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
+import { hasColor } from "../../output/printer.ts";
 import { showDashboard } from "./dashboard.ts";
 
 /** Options of `top`. */
@@ -16,12 +17,11 @@ export async function top(environment: Environment, options: TopOptions): Promis
     throw new CliError("USAGE", "top needs a terminal", { hint });
   }
   await withNode(environment, options, async ({ node, signal }) => {
-    const { NO_COLOR, TERM } = environment.env;
     await showDashboard(node, {
       // The check above has shown that both streams belong to a terminal.
       input: input as NodeJS.ReadStream,
       output: output as NodeJS.WriteStream,
-      color: options.color && !NO_COLOR && TERM !== "dumb",
+      color: hasColor(environment, options),
       key: await readKeyOf(environment, options),
       everyMs: options.every,
       signal,

@@ -61,7 +61,6 @@ const rowsOf = (text: string): TopRows => ({
     at: 1,
     nodes: [{ peer: text, tags: [text], offers: {}, access: "silent", failure: text }],
   }),
-  silent: 0,
 });
 
 function press1(state: TopState, ...keys: string[]): TopState {

@@ -1,7 +1,7 @@
 import { formatBytes } from "@mosaik/primitives";
 import { formatMargin } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
-import { type Column, formatCount, formatDuration, layOut } from "../../output/printer.ts";
+import { type Column, formatDuration, layOut } from "../../output/printer.ts";
 import { marginStyle, overviewLines, stateStyles } from "../../terminal/overview.ts";
 import type { Line, TextSpan } from "../../terminal/text.ts";
 import type { StreamRow } from "../streams/list.ts";
@@ -24,6 +24,10 @@ interface Sorted<Row> extends Column<Row> {
   readonly by: (row: Row) => string | number;
 }
 
+function countColumn<Row>(title: string, by: (row: Row) => number): Sorted<Row> {
+  return { title, of: (row) => String(by(row)), by, align: "right" };
+}
+
 const peerColumns: readonly Sorted<TopPeerRow>[] = [
   { title: "PEER", of: ({ name }) => name, by: ({ name }) => name, style: () => "cyan" },
   {
@@ -31,18 +35,8 @@ const peerColumns: readonly Sorted<TopPeerRow>[] = [
     of: ({ tags, isInspectable }) => (isInspectable ? tags.join(" ") : "inspection failed"),
     by: ({ tags }) => tags.join(" "),
   },
-  {
-    title: "LINKS",
-    of: ({ connections }) => String(connections),
-    by: ({ connections }) => connections,
-    align: "right",
-  },
-  {
-    title: "RELAYED",
-    of: ({ relayed }) => String(relayed),
-    by: ({ relayed }) => relayed,
-    align: "right",
-  },
+  countColumn("LINKS", ({ connections }) => connections),
+  countColumn("RELAYED", ({ relayed }) => relayed),
   {
     title: "RTT",
     of: ({ rttMs }) => formatDuration(rttMs),
@@ -71,24 +65,9 @@ const peerColumns: readonly Sorted<TopPeerRow>[] = [
 
 const streamColumns: readonly Sorted<StreamRow>[] = [
   { title: "STREAM", of: ({ name }) => name, by: ({ name }) => name, style: () => "cyan" },
-  {
-    title: "PRODUCERS",
-    of: ({ producers }) => String(producers),
-    by: ({ producers }) => producers,
-    align: "right",
-  },
-  {
-    title: "CONSUMERS",
-    of: ({ consumers }) => String(consumers),
-    by: ({ consumers }) => consumers,
-    align: "right",
-  },
-  {
-    title: "ITEMS/S",
-    of: ({ itemsPerSecond }) => String(itemsPerSecond),
-    by: ({ itemsPerSecond }) => itemsPerSecond,
-    align: "right",
-  },
+  countColumn("PRODUCERS", ({ producers }) => producers),
+  countColumn("CONSUMERS", ({ consumers }) => consumers),
+  countColumn("ITEMS/S", ({ itemsPerSecond }) => itemsPerSecond),
   {
     title: "DROPPED",
     of: ({ dropped }) => String(dropped),
@@ -96,12 +75,7 @@ const streamColumns: readonly Sorted<StreamRow>[] = [
     align: "right",
     style: ({ dropped }) => (dropped > 0 ? "yellow" : undefined),
   },
-  {
-    title: "WAITING",
-    of: ({ waitingItems }) => String(waitingItems),
-    by: ({ waitingItems }) => waitingItems,
-    align: "right",
-  },
+  countColumn("WAITING", ({ waitingItems }) => waitingItems),
 ];
 
 const groupColumns: readonly Sorted<TopGroupRow>[] = [
@@ -123,20 +97,10 @@ const groupColumns: readonly Sorted<TopGroupRow>[] = [
     by: ({ commitsPerSecond }) => commitsPerSecond ?? -1,
     align: "right",
   },
-  { title: "TERM", of: ({ term }) => formatCount(term), by: ({ term }) => term, align: "right" },
-  {
-    title: "VOTERS",
-    of: ({ voters }) => String(voters),
-    by: ({ voters }) => voters,
-    align: "right",
-  },
-  {
-    title: "COMMITTED",
-    of: ({ commit }) => formatCount(commit),
-    by: ({ commit }) => commit,
-    align: "right",
-  },
-  { title: "BEHIND", of: ({ lag }) => formatCount(lag), by: ({ lag }) => lag, align: "right" },
+  countColumn("TERM", ({ term }) => term),
+  countColumn("VOTERS", ({ voters }) => voters),
+  countColumn("COMMITTED", ({ commit }) => commit),
+  countColumn("BEHIND", ({ lag }) => lag),
 ];
 
 /** Renders the dashboard to the lines of the screen. */

@@ -4,6 +4,7 @@ import { type ErrorChain, parseErrorChain } from "@mosaik/store/tools";
 import type { JobStep } from "mosaik/advanced";
 import { signalsOf } from "mosaik/internal";
 import * as v from "valibot";
+import { firstLineOf } from "../../terminal/text.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { type ShownValue, showValue } from "../show-value.ts";
 import { openQueue } from "./queues.ts";
@@ -140,10 +141,6 @@ function isFailing({ kind, state, error }: JobStep): boolean {
 /** A restart keeps the signals that no wait has received. */
 function isDiscardable({ kind, state }: JobStep): boolean {
   return kind !== "signal" || (state !== "unreceived" && state !== "failed");
-}
-
-function firstLineOf(text = ""): string {
-  return text.split("\n", 1).join();
 }
 
 function parseSignalValue(text: string): unknown {

@@ -43,10 +43,7 @@ async function withInspection(
 ): Promise<unknown> {
   const open = inspectionOf?.(peer);
   if (open !== undefined) return use(open);
-  await using client = await node.diagnostics.inspect(peer, {
-    signal,
-    ...(key !== undefined && { key }),
-  });
+  await using client = await node.diagnostics.inspect(peer, { key, signal });
   return await use(client);
 }
 

@@ -1,13 +1,15 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { defaultSpace } from "@mosaik/store";
+import { jobStates } from "@mosaik/store/jobs";
 import {
   describeCollection,
   type NamedQueue,
   openQueueByName,
   parseErrorChain,
 } from "@mosaik/store/tools";
-import type { JobState, QueueMinute } from "mosaik/advanced";
+import type { QueueMinute } from "mosaik/advanced";
 import * as v from "valibot";
+import { firstLineOf } from "../../terminal/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { listMatching } from "./catalog.ts";
@@ -30,16 +32,6 @@ const jobsPerChangedPage = 256;
 
 const minutes = v.picklist([60, 360, 1_440]);
 const cursor = v.optional(v.string());
-const states: readonly JobState[] = [
-  "waiting",
-  "delayed",
-  "running",
-  "sleeping",
-  "declined",
-  "completed",
-  "failed",
-  "cancelled",
-];
 
 /** Opens a queue, or the jobs of a consumer group. */
 export function openQueue({ node, signal }: ProcedureContext, name: string): Promise<NamedQueue> {
@@ -104,7 +96,7 @@ export const queueProcedures = {
     v.object({
       queue: v.string(),
       filter: v.union([
-        v.strictObject({ state: v.picklist(states) }),
+        v.strictObject({ state: v.picklist(jobStates) }),
         v.strictObject({ failure: v.string() }),
         v.strictObject({ idPrefix: v.string() }),
       ]),
@@ -245,8 +237,7 @@ const summaryLengthMax = 300;
 
 /** The first line of the root cause of a stored error. */
 function summarizeError(text: string): string {
-  const [line = ""] = parseErrorChain(text).root.title.split("\n", 1);
-  return line.slice(0, summaryLengthMax).toWellFormed();
+  return firstLineOf(parseErrorChain(text).root.title).slice(0, summaryLengthMax).toWellFormed();
 }
 
 /** The jobs of the last 60 seconds. The minute before the present one counts as far as it lies within them. */
