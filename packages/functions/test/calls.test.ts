@@ -57,3 +57,11 @@ describe("a call", () => {
       expect(calls).toBe(1);
     }));
 });
+
+it("when.available() rejects if the node closes first", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.node();
+    const waiting = node.functions.when.available(defineFunction("unserved")).catch((e) => e);
+    await node.close();
+    expect(await cluster.within(1_000, waiting)).toMatchObject({ code: "CLOSED" });
+  }));

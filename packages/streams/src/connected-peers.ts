@@ -59,8 +59,8 @@ export interface SubscriptionInfo {
 
 /**
  * Conditions on the subscriptions of a producer, a consumer or a worker. You can await a condition
- * repeatedly, read its `met`, or take its `inverse()`. Awaiting it rejects with the reason of
- * `signal` if that aborts.
+ * repeatedly, read its `met`, or take its `inverse()`. Awaiting it rejects with `CLOSED` if
+ * its owner closes before it is met, or with the reason of `signal` if that aborts.
  */
 export interface StreamConditions {
   /**
@@ -95,7 +95,6 @@ export class ConnectedPeers {
   readonly #onlineWhen: SubscriptionCount;
   readonly #peers = new WatchSource<readonly PeerInfo[]>([]);
   readonly #online: WatchSource<boolean>;
-  #closed = false;
 
   /**
    * @param log - Returns the logger for errors that predicates throw.
@@ -138,14 +137,21 @@ export class ConnectedPeers {
   /** Replaces the list of peers, which has the current entry for each subscription. */
   set(peers: readonly PeerInfo[]): void {
     if (peers.length === 0 && this.#peers.value.length === 0) return;
-    this.#online.set(!this.#closed && isMet(this.#onlineWhen, peers));
+    this.#online.set(isMet(this.#onlineWhen, peers));
     this.#peers.set(peers);
   }
 
-  /** Goes offline permanently. */
-  close(): void {
-    this.#closed = true;
+  /** Goes offline permanently. The remaining subscriptions may still take a while to end. */
+  goOffline(): void {
     this.#online.set(false);
+    this.#online.close();
+  }
+
+  /** Meets the conditions that wait for the end of the subscriptions, and rejects all others. */
+  close(): void {
+    this.goOffline();
+    this.set([]);
+    this.#peers.close();
   }
 }
 

@@ -86,9 +86,12 @@ describe("a consumer", () => {
       const producer = n1.streams.produce(Text);
       const far = n0.streams.consume(Text, { peers: ({ rttMs = 1e9 }) => rttMs < 1e-6 });
       let subscribed = false;
-      far.when.subscribed().then(() => {
-        subscribed = true;
-      });
+      far.when.subscribed().then(
+        () => {
+          subscribed = true;
+        },
+        () => {}, // the consumer is closed when the test ends
+      );
       await cluster.sleep(3_000);
       expect([subscribed, far.producers.length, producer.consumers.length]).toEqual([false, 0, 0]);
       expect(far.refusals.get(n1.peer)).toBe("not-wanted");

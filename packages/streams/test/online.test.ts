@@ -1,3 +1,4 @@
+import type { MosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { defineStream } from "../src/index.ts";
 import { inCluster } from "./cluster.ts";
@@ -170,3 +171,41 @@ it("sends that wait for a consumer are bounded in bytes", () =>
     await producer.close();
     expect(await sends[66]).toBe("CLOSED");
   }));
+
+describe("closing", () => {
+  const outcomeOf = (condition: PromiseLike<void>) =>
+    condition.then(
+      () => "met",
+      (error: MosaikError) => error.code,
+    );
+
+  it("settles the conditions of a consumer, a worker and a producer", () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.node();
+      const onlineWhen = { atLeast: 1 };
+      const consumer = node.streams.consume(Text, { onlineWhen });
+      const worker = node.streams.work(Text, () => {}, { group: "workers" });
+      const producer = node.streams.produce(defineStream<string>("other"), { onlineWhen });
+      const outcomes = [
+        consumer.when.caughtUp(),
+        consumer.when.online(),
+        consumer.when.subscribed(),
+        worker.when.subscribed(),
+        producer.when.online(),
+        producer.when.subscribed(),
+      ].map(outcomeOf);
+      await Promise.all([consumer.close(), worker.close(), producer.close()]);
+      expect(await cluster.within(1_000, Promise.all(outcomes))).toEqual(Array(6).fill("CLOSED"));
+    }));
+
+  it("meets the conditions that wait for the subscriptions to end", () =>
+    inCluster(async (cluster) => {
+      const [one, other] = [await cluster.node(), await cluster.node()];
+      const producer = one.streams.produce(Text);
+      other.streams.consume(Text);
+      await cluster.within(3_000, producer.when.subscribed());
+      const outcomes = [producer.when.offline(), producer.when.unsubscribed()].map(outcomeOf);
+      await producer.close();
+      expect(await cluster.within(1_000, Promise.all(outcomes))).toEqual(["met", "met"]);
+    }));
+});

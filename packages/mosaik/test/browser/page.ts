@@ -38,7 +38,7 @@ export function produceOn(): void {
     }
     setTimeout(() => void go().catch(() => {}), 0);
   };
-  void blocks?.when.subscribed().then(go);
+  blocks?.when.subscribed().then(go, () => {}); // the producer may close first
 }
 
 /** The number of blocks that `produceOn` has sent. */

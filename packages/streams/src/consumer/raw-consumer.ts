@@ -368,6 +368,7 @@ export class RawConsumer {
     for (const peer of [...this.#problems.keys()]) this.#clearProblem(peer);
     this.#updateConnected();
     this.#connected.close();
+    this.caughtUp.close();
     this.#consumer.listener.onClose?.();
   }
 

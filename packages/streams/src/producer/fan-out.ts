@@ -351,13 +351,14 @@ export class FanOut {
     this.#updateOutcome();
     this.#distribute();
     this.#offer[Symbol.dispose]();
-    this.connected.close();
+    this.connected.goOffline();
     this.#subscribers?.finish();
     const empty = Promise.withResolvers<void>();
     this.#onEmpty = empty.resolve;
     if (!this.#subscribers?.all.length) empty.resolve();
     await waitAtMost(context.clock, closeDeadlineMs, empty.promise);
     this.#subscribers?.close(reason);
+    this.connected.close();
   }
 
   #progressed(): void {
