@@ -198,7 +198,7 @@ export const streamsMetrics = {
   }),
   producers: defineMetric("mosaik_stream_producers", {
     kind: "gauge",
-    help: "Producers that this node is subscribed to.",
+    help: "Producers that this node is subscribed to, summed over its consumers.",
     unit: "subscriptions",
     label: "stream",
   }),

@@ -251,3 +251,23 @@ test("the section stays readable whatever names and filters consumers choose", (
     const { consumed } = await (await station.diagnostics.inspect(hub.peer)).read(StreamsSection);
     expect(Object.values(consumed).at(-1)?.filter).toBe('{"amount":"5n"}');
   }));
+
+test("the gauge of producers adds up the subscriptions of all consumers of a stream", () => {
+  const pair = new Pair();
+  return pair.run(async ({ one: hub, two: station, inspection }) => {
+    const gauge = async () => {
+      await pair.world.sleep(1_000); // a section is cached for a moment
+      const { mosaik_stream_producers: producers } = await inspection.read(MetricsSection);
+      return producers?.numbers;
+    };
+    hub.streams.produce(Text);
+    const [first, second] = [station.streams.consume(Text), station.streams.consume(Text)];
+    await first.when.subscribed();
+    await second.when.subscribed();
+    expect(await gauge()).toEqual({ text: 2 });
+    await first.close();
+    expect(await gauge()).toEqual({ text: 1 });
+    await second.close();
+    expect(await gauge()).toEqual({ text: 0 });
+  });
+});

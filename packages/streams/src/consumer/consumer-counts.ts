@@ -3,6 +3,8 @@ import type { StreamId } from "@mosaik/primitives";
 /** How many consumers a node has for each stream. New producers wait for that many, see `FirstConsumers`. */
 export class ConsumerCounts {
   readonly #counts = new Map<StreamId, { all: number; own: number }>();
+  /** By the name of the stream, which is the label of their gauge. */
+  readonly #subscriptions = new Map<string, number>();
 
   /**
    * Returns the number of `all` consumers of a stream, and how many of them also receive the node's
@@ -17,5 +19,13 @@ export class ConsumerCounts {
     const { all, own } = this.of(stream);
     if (all + by === 0) this.#counts.delete(stream);
     else this.#counts.set(stream, { all: all + by, own: takesOwn ? own + by : own });
+  }
+
+  /** Counts subscriptions that begin or end, and returns how many all consumers of the stream have now. */
+  changeSubscriptions(name: string, by: number): number {
+    const total = (this.#subscriptions.get(name) ?? 0) + by;
+    if (total === 0) this.#subscriptions.delete(name);
+    else this.#subscriptions.set(name, total);
+    return total;
   }
 }

@@ -167,6 +167,8 @@ export class RawConsumer {
   #attempts = 0;
   /** The number of attempts in progress and of established subscriptions. */
   #links = 0;
+  /** The number of established subscriptions that the gauge includes for this consumer. */
+  #counted = 0;
   /** True if a subscription needed a slot when none was free. */
   #isSlotNeeded = false;
   #isClosed = false;
@@ -488,8 +490,11 @@ export class RawConsumer {
     const established = [...this.#subscriptions.values()].filter(
       ({ stream }) => stream !== undefined,
     );
-    const { meter } = this.#consumer.environment.context;
-    meter.gauge(streamsMetrics.producers, this.definition.name).set(established.length);
+    const { context, consumerCounts } = this.#consumer.environment;
+    const { name } = this.definition;
+    const total = consumerCounts.changeSubscriptions(name, established.length - this.#counted);
+    this.#counted = established.length;
+    context.meter.gauge(streamsMetrics.producers, name).set(total);
     this.#connected.set(established.map(({ info }) => info));
     this.#updateCaughtUp();
   }
