@@ -316,7 +316,12 @@ export class Streams implements Service {
     checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
     const consumer = this.consume(definition, { ...choice, start: "first" });
     const ownPosition = () => this.#producers.get(definition.id)?.fanOut.position;
-    return log["~record"]({ consumer, onGap, ownPosition });
+    try {
+      return log["~record"]({ consumer, onGap, ownPosition });
+    } catch (error) {
+      void consumer.close();
+      throw error;
+    }
   }
 
   #addConsumer(

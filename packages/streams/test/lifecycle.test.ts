@@ -402,3 +402,18 @@ describe("two versions of a stream", () => {
       await cluster.until(() => consumer.refusals.get(n0.peer) === "incompatible");
     }));
 });
+
+it("record() leaves no consumer open if the log refuses the recording", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.node();
+    const Readings = defineStream<number>("readings");
+    const log = {
+      "~record": () => {
+        throw new Error("refused");
+      },
+    };
+    expect(() => node.streams.record(Readings, log)).toThrow("refused");
+    const { catalog } = node.discovery;
+    await cluster.sleep(1_000);
+    expect([...(catalog.value.me.offers.get("stream.consumer") ?? [])]).toEqual([]);
+  }));
