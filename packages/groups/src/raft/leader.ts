@@ -319,8 +319,22 @@ function reviewMembers(core: Core, leader: Leader): void {
 /** Handles a request to leave. It is sent to all members, since any of them may become leader. */
 export function onLeave(core: Core, member: MemberId, wish: LeaveRequest): void {
   if (wish === "stays") return void core.leaving.delete(member);
+  forgetDeparted(core);
   core.leaving.set(member, wish);
   if (core.role.state === "leader") confirmLeaves(core, core.role, [member]);
+}
+
+/**
+ * Forgets the requests of former members that are no longer connected. A follower confirms no
+ * requests, so it would otherwise keep them all.
+ */
+function forgetDeparted(core: Core): void {
+  // A removal that is not committed may still be rolled back.
+  const { members } = core.membership.committed(core.commit);
+  for (const id of core.leaving.keys()) {
+    const isMember = core.membership.find(id) !== undefined || members.some((one) => one.id === id);
+    if (!isMember && id !== core.id && !core.bonds.has(id)) core.leaving.delete(id);
+  }
 }
 
 /**

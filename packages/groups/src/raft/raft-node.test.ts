@@ -68,6 +68,22 @@ class Cluster {
 }
 
 describe("RaftNode", () => {
+  test("a follower forgets that a node was leaving once it is neither a member nor connected", () => {
+    const cluster = new Cluster(3);
+    cluster.run(10_000);
+    const [leader] = cluster.leaders;
+    const follower = [...cluster.nodes].find(([id]) => id !== leader)?.[1];
+    if (!leader || !follower) throw new Error("there is no leader");
+    const [gone, connected] = [memberId("gone", "1"), memberId("connected", "1")];
+    follower.step({ kind: "bond", member: leader, memberKind: "data", up: false }, cluster.now);
+    follower.step({ kind: "bond", member: connected, memberKind: "data", up: true }, cluster.now);
+    for (const member of [leader, connected, gone, memberId("last", "1")]) {
+      follower.step({ kind: "leave", member, wish: "removed" }, cluster.now);
+    }
+    const areLeaving = [leader, connected, gone].map((member) => follower.isLeaving(member));
+    expect(areLeaving).toEqual([true, true, false]);
+  });
+
   test("a lone node bootstraps a group after the bootstrap delay and leads it", () => {
     const cluster = new Cluster(1);
     cluster.run(2_900);
