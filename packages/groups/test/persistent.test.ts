@@ -224,6 +224,18 @@ describe("a failure of a persistent machine's files", () => {
     }),
   );
 
+  test("is not repaired if the damaged data cannot be set aside, and the log says so", () =>
+    inCluster(async (cluster) => {
+      const member = followerOf(await startNotes(cluster, 3));
+      await write(member, numbered(2));
+      member.disk.archive = () => {
+        throw new Error("the folder cannot be renamed");
+      };
+      member.nextFault = new MosaikError("STORAGE_FAILED", "bad page", { detail: "corrupt" });
+      await expect(member.notes("weak")).rejects.toMatchObject({ code: "STORAGE_FAILED" });
+      await cluster.until(() => member.lines.some((line) => line.includes("cannot be set aside")));
+    }));
+
   test("is repaired once a third member is back that was away for long", () =>
     inCluster(async (cluster) => {
       const members = await startNotes(cluster, 3, { tuning: compacting });

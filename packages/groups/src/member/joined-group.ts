@@ -415,7 +415,13 @@ export class JoinedGroup {
       const predecessor = await this.#stop(member, false);
       await Promise.race([mayContinue, this.#ends.promise]);
       if (pauseMs > 0) await waitAtMost(this.#init.context.clock, pauseMs, this.#ends.promise);
-      if (isRepair) await this.#setAside(cause);
+      try {
+        if (isRepair) await this.#setAside(cause);
+      } catch (error) {
+        const message =
+          "the damaged data of a group cannot be set aside, so the member stays stopped: check the disk, and restart the node";
+        return this.#init.context.log.error(message, { error });
+      }
       await this.#restart(predecessor, isRepair);
     };
     this.#track(reopen());
