@@ -86,7 +86,7 @@ export const commandsBytesMax: number = 16 * 1_024 * 1_024;
 /** Commands per batch. */
 export const batchCommandsMax = 1_024;
 /**
- * Commands and bytes of a log entry in which commands of one turn of the event loop share a position. More would save
+ * Commands and bytes of a log entry in which proposals of one turn of the event loop share a position. More would save
  * little.
  */
 export const sharedFrameCommandsMax = 16;

@@ -50,12 +50,6 @@ export interface MachineOptions<Command, Result, Query, Answer, Input = Command>
    */
   readonly allow?: GroupPolicy;
   /**
-   * Whether commands that a handle receives in the same turn of the event loop may share a log
-   * position. Each command still has its own result. This saves CPU time if there are many
-   * concurrent commands. Default: false, so each `execute` has its own position.
-   */
-  readonly sharesPositions?: boolean;
-  /**
    * Returns the id of the peer on whose behalf a member has sent a command. A member that halts because
    * the command ends its process names that peer. Default: it names the member that sent the command.
    */
@@ -87,7 +81,6 @@ const machineOptions: OptionNames<MachineOptions<never, never, never, never>> = 
   resultCodec: true,
   allow: true,
   authorOf: true,
-  sharesPositions: "boolean",
 };
 
 /**
@@ -146,7 +139,6 @@ export function defineMachine<Command, Result, Query, Answer, Input = Command>(
     versions,
     ...(options.allow && { allow: options.allow }),
     ...(options.authorOf && { authorOf: options.authorOf }),
-    ...(options.sharesPositions && { sharesPositions: true }),
     create: () => new VersionedMachine(versions),
     ...(open && { open }),
   };

@@ -283,11 +283,7 @@ export class GroupHandle<Command, Result, Query, Answer>
       }
       const encoded = commands.map((command) => this.#encode(command));
       this.#checkSize(encoded);
-      const { definition, commandBytesMax } = this.#init;
-      const first = encoded[0];
-      if (definition.sharesPositions && first !== undefined && encoded.length === 1) {
-        this.#session.sendShared(first, commandBytesMax, awaits(resolve, failed));
-      } else this.#session.send(encoded, awaits(resolve, failed));
+      this.#session.send(encoded, awaits(resolve, failed));
     });
     return signal === undefined || signal.aborted ? done : abortable(done, signal);
   }

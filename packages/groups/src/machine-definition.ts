@@ -55,8 +55,6 @@ export interface MachineDefinition<
   readonly result: { readonly codec: Codec<Result> };
   /** The versions of the machine, oldest first. */
   readonly versions: readonly MachineVersion[];
-  /** True if commands of one turn of the event loop can share a log position. */
-  readonly sharesPositions?: boolean;
   /** Which of the peers that know the key may read and write the state. Default: all of them. */
   readonly allow?: GroupPolicy;
   /** The peer on whose behalf a member has sent a command, if any. */

@@ -2,7 +2,7 @@
 export interface ApplyContext {
   /**
    * The position of the log entry. The commands of a batch share a position, and so may concurrent
-   * proposals, and concurrent commands if the machine has `sharesPositions`.
+   * proposals.
    */
   readonly position: number;
   /** The term of the leader that accepted the command. It never decreases. */

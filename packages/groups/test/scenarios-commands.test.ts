@@ -1,15 +1,7 @@
 import type { MosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { memoryStorage } from "../src/storage/memory/index.ts";
-import {
-  Counter,
-  type CounterGroup,
-  followersOf,
-  inCluster,
-  leaderOf,
-  nodeOf,
-  peersOf,
-} from "./cluster.ts";
+import { type CounterGroup, followersOf, inCluster, leaderOf, nodeOf, peersOf } from "./cluster.ts";
 
 const total = async (member: CounterGroup): Promise<number> => (await member.query("total")).value;
 
@@ -57,43 +49,6 @@ describe("executing", () => {
         const [first = 0] = results;
         expect(results).toEqual(results.map((_, at) => first + at));
       }
-    }));
-
-  it("commands of one turn that may share a position do, in order, each with its own result", () =>
-    inCluster(async (cluster) => {
-      const machine = { ...Counter, sharesPositions: true };
-      const { members } = await cluster.group(3, { machine });
-      // The entry in which the members agree on a version must not be counted.
-      await cluster.until(() => {
-        const { version, commit, lastIndex } = leaderOf(members).status.value;
-        return version > 0 && commit === lastIndex;
-      });
-      const before = leaderOf(members).status.value.commit;
-      const commands = Array.from({ length: 40 }, (_, at) =>
-        at === 7 ? { fail: "x" } : { add: 1 },
-      );
-      const outcomes = await Promise.all(
-        members.map(async (member) => {
-          const first = commands.map((command) => member.execute(command));
-          const batch = member.executeMany([{ add: 100 }, { add: -100 }]);
-          const after = member.execute({ add: 0 });
-          return [await Promise.allSettled(first), await batch, await after] as const;
-        }),
-      );
-      for (const [first, [high = 0, low = 0], after] of outcomes) {
-        expect(first[7]).toMatchObject({ reason: { code: "REJECTED" } });
-        const results = first.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
-        expect(results.length).toBe(39);
-        expect(results).toEqual([...results].sort((a, b) => a - b));
-        expect(high - low).toBe(100);
-        expect(low).toBeGreaterThanOrEqual(results.at(-1) ?? 0);
-        expect(after).toBeGreaterThanOrEqual(low);
-      }
-      for (const member of members) {
-        expect((await member.query("total", { consistency: "strong" })).value).toBe(3 * 39);
-      }
-      // of each member three entries for 40 commands, one for the batch, and one for the last
-      expect(leaderOf(members).status.value.commit - before).toBe(3 * 5);
     }));
 
   it("reports the command that the machine rejected; the others of the batch are applied", () =>
@@ -149,14 +104,13 @@ describe("executing", () => {
 
   it.each([
     ["one at a time", 1],
-    ["three at a time that share positions", 3],
+    ["three at a time", 3],
   ])(
     "applies every acknowledged command once, while leaders die and connections are lossy: %s",
     (_, atOnce) =>
       inCluster(
         async (cluster) => {
-          const machine = { ...Counter, sharesPositions: atOnce > 1 };
-          const { nodes, members } = await cluster.group(5, { machine });
+          const { nodes, members } = await cluster.group(5);
           const acknowledged: number[] = [];
           let unknown = 0;
           let refused = 0;

@@ -1,11 +1,5 @@
 import { backoffMs, type MosaikError, OncePerTurn, type Timer } from "@mosaik/primitives";
-import {
-  commandsBytesMax,
-  commandsMax,
-  sharedFrameBytesMax,
-  sharedFrameCommandsMax,
-  submitBytesMax,
-} from "../config.ts";
+import { commandsBytesMax, commandsMax, submitBytesMax } from "../config.ts";
 import type { AnyReplica } from "../member/apply-queue.ts";
 import type { Applied, Outcome } from "../member/replica.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
@@ -29,23 +23,6 @@ export interface PendingCommand<Result> {
   failed(error: MosaikError): void;
 }
 
-/** The calls whose commands share a frame, each with one command. */
-class SharedFrame<Result> implements PendingCommand<Result> {
-  readonly calls: PendingCommand<Result>[] = [];
-
-  accepted(index: number): void {
-    for (const call of this.calls) call.accepted(index);
-  }
-
-  applied(outcomes: readonly Outcome<Result>[]): void {
-    for (const [at, call] of this.calls.entries()) call.applied(outcomes.slice(at, at + 1));
-  }
-
-  failed(error: MosaikError): void {
-    for (const call of this.calls) call.failed(error);
-  }
-}
-
 /**
  * The client session of one handle: sends its commands to the leader in order, and again to the
  * next leader, until they are applied here or time out. Its key and sequence numbers ensure that
@@ -56,10 +33,6 @@ export class ClientSession<Result> implements Sender<Result> {
   readonly #inflight = new InflightCommands<PendingCommand<Result>>();
   /** The last sequence with a known result. */
   #confirmed = 0;
-  /** The last frame if commands of this turn can still be added to it. */
-  #shared:
-    | { readonly frame: InflightCommand<unknown>; readonly callers: SharedFrame<Result> }
-    | undefined;
   #key: string;
   /** Counts how often all pending commands were resent. Answers to earlier requests are ignored. */
   #route = 0;
@@ -91,33 +64,6 @@ export class ClientSession<Result> implements Sender<Result> {
    * @throws `OVERLOADED`, or the reason why the session is closed.
    */
   send(commands: readonly Uint8Array[], callbacks: PendingCommand<Result>): void {
-    this.#shared = undefined; // later commands come after these
-    this.#add(commands, callbacks);
-  }
-
-  /**
-   * Sends a command in one frame with other commands of the same turn of the event loop. Each
-   * command has its own result.
-   *
-   * @param frameBytesMax - No command is added that would take the frame beyond this size.
-   * @throws The errors of `send`.
-   */
-  sendShared(command: Uint8Array, frameBytesMax: number, callbacks: PendingCommand<Result>): void {
-    const shared = this.#closed ? undefined : this.#shared;
-    const bytesMax = Math.min(frameBytesMax, sharedFrameBytesMax);
-    if (shared !== undefined && this.#inflight.extend(shared.frame, command, bytesMax)) {
-      shared.callers.calls.push(callbacks);
-      return;
-    }
-    const callers = new SharedFrame<Result>();
-    callers.calls.push(callbacks);
-    this.#shared = { frame: this.#add([command], callers), callers };
-  }
-
-  #add(
-    commands: readonly Uint8Array[],
-    callbacks: PendingCommand<Result>,
-  ): InflightCommand<PendingCommand<Result>> {
     if (this.#closed) throw this.#closed;
     const { clock, timeoutMs, position } = this.#init;
     const pending = this.#inflight.add({
@@ -130,7 +76,6 @@ export class ClientSession<Result> implements Sender<Result> {
     if (pending === undefined) throw tooManyPending("execute()");
     this.#expiry ??= clock.after(timeoutMs, () => this.#expire());
     this.#nextFlush.schedule();
-    return pending;
   }
 
   /** Resends all pending commands, because the leader or the route to it has changed. */
@@ -182,12 +127,11 @@ export class ClientSession<Result> implements Sender<Result> {
     { position, outcomes }: Applied<Result>,
   ): void {
     const { clock, timeoutMs, recordDuration } = this.#init;
-    for (const { callbacks, sequence, calls } of this.#inflight.settle(pending.sequence)) {
+    for (const { callbacks, sequence } of this.#inflight.settle(pending.sequence)) {
       if (sequence !== pending.sequence) callbacks.failed(unknownOutcome());
       else {
         this.#confirmed = sequence;
-        const tookMs = clock.monotonic() - (pending.deadlineMs - timeoutMs);
-        for (let call = 0; call < calls; call++) recordDuration(tookMs);
+        recordDuration(clock.monotonic() - (pending.deadlineMs - timeoutMs));
         callbacks.accepted(position);
         callbacks.applied(outcomes);
       }
@@ -196,7 +140,6 @@ export class ClientSession<Result> implements Sender<Result> {
 
   #flush(): void {
     const { isOpen, submit } = this.#init;
-    this.#shared = undefined;
     // After a refusal, later commands wait for the next attempt. They would leave a gap, and only take room in the log.
     const isWaiting = (): boolean => this.#refusedRoute === this.#route;
     while (!this.#closed && isOpen() && this.#inflight.hasUnsent && !isWaiting()) {
@@ -283,7 +226,6 @@ export class ClientSession<Result> implements Sender<Result> {
    */
   abandon(error?: MosaikError): void {
     this.#route++;
-    this.#shared = undefined;
     const open = this.#inflight.settle(Number.POSITIVE_INFINITY);
     for (const { callbacks, wasSent } of open)
       callbacks.failed(error ?? (wasSent ? unknownOutcome() : noQuorum()));
@@ -421,10 +363,8 @@ export class ClientSessions<Result> {
 /** A command frame with an open outcome. */
 export interface InflightCommand<Callbacks> {
   readonly sequence: number;
-  commands: readonly Uint8Array[];
-  bytes: number;
-  /** Number of calls that gave the commands. */
-  calls: number;
+  readonly commands: readonly Uint8Array[];
+  readonly bytes: number;
   /** A position that was applied here when the frame was created. */
   readonly sentAfterPosition: number;
   readonly deadlineMs: number;
@@ -446,7 +386,6 @@ export class InflightCommands<Callbacks> {
   #next = 1;
   #unsent = 0;
   #bytes = 0;
-  #calls = 0;
 
   get size(): number {
     return this.#pending.length - this.#head;
@@ -472,14 +411,14 @@ export class InflightCommands<Callbacks> {
       "commands" | "bytes" | "sentAfterPosition" | "deadlineMs" | "callbacks"
     >,
   ) {
-    if (!this.#hasRoom(given.bytes) && this.size > 0) return undefined;
+    const hasRoom = this.size < commandsMax && this.#bytes + given.bytes <= commandsBytesMax;
+    if (!hasRoom && this.size > 0) return undefined;
     const { commands, bytes, sentAfterPosition, deadlineMs, callbacks } = given;
     const sequence = this.#next++;
     const pending: InflightCommand<Callbacks> = {
       sequence,
       commands,
       bytes,
-      calls: 1,
       sentAfterPosition,
       deadlineMs,
       callbacks,
@@ -487,28 +426,7 @@ export class InflightCommands<Callbacks> {
     };
     this.#pending.push(pending);
     this.#bytes += bytes;
-    this.#calls++;
     return pending;
-  }
-
-  /**
-   * Adds another call's command to a frame. Returns false if a limit is reached, or if the frame
-   * was already sent, because a resent frame must be identical to the original.
-   */
-  extend(frame: InflightCommand<unknown>, command: Uint8Array, frameBytesMax: number): boolean {
-    const more = commandFrameSize([command]) - commandFrameSize([]);
-    const isFull = frame.calls >= sharedFrameCommandsMax || frame.bytes + more > frameBytesMax;
-    if (frame.wasSent || isFull || !this.#hasRoom(more)) return false;
-    frame.commands = [...frame.commands, command];
-    frame.bytes += more;
-    frame.calls++;
-    this.#bytes += more;
-    this.#calls++;
-    return true;
-  }
-
-  #hasRoom(bytes: number): boolean {
-    return this.#calls < commandsMax && this.#bytes + bytes <= commandsBytesMax;
   }
 
   /**
@@ -545,7 +463,6 @@ export class InflightCommands<Callbacks> {
       over.push(next);
       this.#head++;
       this.#bytes -= next.bytes;
-      this.#calls -= next.calls;
       if (this.#unsent > 0) this.#unsent--;
     }
     if (this.#head > 64 && this.#head * 2 > this.#pending.length) {

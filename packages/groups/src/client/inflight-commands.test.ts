@@ -55,25 +55,6 @@ describe("in-flight commands", () => {
     expect(sequences(outbox.take(100))).toEqual([201]);
   });
 
-  it("share a frame until it is sent or full, and count one by one", () => {
-    const outbox = new InflightCommands<string>();
-    const given = { commands: [new Uint8Array(4)], bytes: 60, sentAfterPosition: 0, deadlineMs: 1 };
-    const frame = outbox.add({ ...given, callbacks: "a" });
-    if (frame === undefined) throw new Error("it is full");
-    expect(outbox.extend(frame, new Uint8Array(4), 67)).toBe(false);
-    expect(outbox.extend(frame, new Uint8Array(4), 68)).toBe(true);
-    expect(frame).toMatchObject({ bytes: 68, calls: 2 });
-    outbox.take(100);
-    outbox.rewind();
-    expect(outbox.extend(frame, new Uint8Array(4), 100)).toBe(false);
-    for (let call = 2; call < commandsMax; call++) outbox.add({ ...given, callbacks: "b" });
-    expect(outbox.add({ ...given, callbacks: "c" })).toBeUndefined();
-    outbox.settle(1);
-    for (const room of [true, true, false]) {
-      expect(outbox.add({ ...given, callbacks: "d" }) !== undefined).toBe(room);
-    }
-  });
-
   it("are refused beyond the limits", () => {
     const outbox = filled(commandsMax);
     const more = { commands: [], bytes: 1, sentAfterPosition: 0, deadlineMs: 1, callbacks: "n" };
