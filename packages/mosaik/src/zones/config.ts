@@ -22,3 +22,6 @@ export const takeoverMs = 5_000;
  * {@link takeoverMs}.
  */
 export const reconnectBackoff = { firstMs: 500, longestMs: 1_000 } as const;
+
+/** How long a peer that has opened a link may take to say which zone it joins, in milliseconds. */
+export const joinMessageTimeoutMs = 10_000;

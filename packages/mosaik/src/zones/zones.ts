@@ -12,7 +12,7 @@ import {
 import type { Streams } from "@mosaik/streams";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
-import { zonesMax } from "./config.ts";
+import { joinMessageTimeoutMs, zonesMax } from "./config.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
 import { ZoneMembership } from "./membership.ts";
 import { type ZoneLink, ZoneProtocol } from "./wire.ts";
@@ -110,8 +110,10 @@ export class Zones implements Service {
   /** Waits for the zone that a peer asks for. */
   #accept(link: ZoneLink): void {
     let membership: ZoneMembership | undefined;
+    const timer = this.#context.clock.after(joinMessageTimeoutMs, () => link.close("timeout"));
     link.listen({
       message: (message) => {
+        timer.cancel();
         if (message.kind !== "join" || membership !== undefined) {
           return link.close("protocol-violation");
         }
@@ -119,7 +121,10 @@ export class Zones implements Service {
         if (membership === undefined) link.close("not-coordinator");
         else void membership.accept(link, message);
       },
-      closed: () => membership?.left(link),
+      closed: () => {
+        timer.cancel();
+        membership?.left(link);
+      },
     });
   }
 }

@@ -2,6 +2,7 @@ import { discovery, type PeerInfo } from "@mosaik/discovery";
 import { defineFunction, functions } from "@mosaik/functions";
 import { decodeUtf8, encodeUtf8, rawCodec } from "@mosaik/primitives";
 import { defineStream, streams } from "@mosaik/streams";
+import type { ServiceContext } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import {
   type NodeInit,
@@ -9,8 +10,10 @@ import {
   SimulatedNetwork,
   type SimulatedNode,
 } from "../../../../discovery/test/simulated-network.ts";
+import { joinMessageTimeoutMs } from "../config.ts";
 import { encryptedCodecId } from "../define-zone.ts";
 import { defineZone, type Zone, type ZoneRules, zones } from "../index.ts";
+import { ZoneProtocol } from "../wire.ts";
 
 const services = {
   discovery: discovery(),
@@ -266,4 +269,19 @@ it("a join rejects if the node closes while it waits, or has closed before", () 
     await outsider.close();
     expect(await cluster.within(1_000, waiting)).toMatchObject({ code: "CLOSED" });
     await expect(outsider.zones.join(Trading)).rejects.toMatchObject({ code: "CLOSED" });
+  }));
+
+it("a link on which a peer asks for no zone is closed", () =>
+  inCluster(async (cluster) => {
+    const member = await cluster.node();
+    const raw = {
+      dependencies: [],
+      create: (context: ServiceContext) => ({ context, close: async () => {} }),
+    };
+    const silent = await cluster.start({ ...services, raw }, { seededWith: "all" });
+    await cluster.until(() => silent.connections.value.has(member.peer));
+    const link = await silent.raw.context.open(ZoneProtocol, member.peer);
+    const closed = new Promise((resolve) => link.listen({ message: () => {}, closed: resolve }));
+    const reason = await cluster.within(joinMessageTimeoutMs + 1_000, closed);
+    expect(reason).toMatchObject({ name: "timeout" });
   }));
