@@ -62,7 +62,7 @@ export class HolePunching implements Disposable {
   readonly #init: HolePunchingInit;
   readonly #serving: Disposable;
   readonly #answering = new Set<PeerId>();
-  /** The addresses of the newest punched connections, by peer. */
+  /** The addresses of the newest punched connections, by peer. Each punch forgets the peers that have left. */
   readonly #opened = new Map<PeerId, string>();
 
   constructor(init: HolePunchingInit) {
@@ -85,6 +85,9 @@ export class HolePunching implements Disposable {
   /** See `ReachabilityWatch.punch`. The end that has dialled the relayed connection begins. */
   async connect(peer: PeerId): Promise<Connection | undefined> {
     const { connections, seenAt, clock, log } = this.#init;
+    for (const punched of this.#opened.keys()) {
+      if (!connections.connections.value.has(punched)) this.#opened.delete(punched);
+    }
     const relayed = connections.connections.value.get(peer);
     const isMine = relayed?.direction === "outbound" && pathOf(relayed.address) === "relay";
     if (!isMine || seenAt.size === 0) return undefined;

@@ -1,10 +1,12 @@
-import { type PeerId, silentLogger } from "@mosaik/primitives";
+import { type PeerId, silentLogger, WatchSource } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { expect, it } from "vitest";
 import { holePunchingLimits, reachabilityLimits } from "../config.ts";
 import { composeNode, type Service, type ServiceContext, type ServiceFactory } from "../index.ts";
 import { createMemoryNetwork } from "../memory/index.ts";
+import type { ConnectionInfo } from "../service.ts";
+import type { Connection } from "../transport.ts";
 import { HolePunching, PunchProtocol } from "./hole-punching.ts";
 import { Reachability, ReachProtocol } from "./reachability.ts";
 
@@ -95,4 +97,27 @@ it("a member cannot have a node dial another address any number of times to punc
   await world.run(1_000);
   expect([dials, ended]).toEqual([holePunchingLimits.dialsMax, "protocol-violation"]);
   punching[Symbol.dispose]();
+});
+
+it("a node forgets the punched address of a peer that is no longer connected", async () => {
+  const { world, node, context, ports } = await pair();
+  const address = "/ip4/203.0.113.2/tcp/2";
+  const dial = async () => ({}) as Connection; // nothing looks at it
+  const relayed = { direction: "outbound", address: "/ip4/192.0.2.1/tcp/1/p2p-circuit" };
+  // Hole punching reads only these two fields.
+  const connections = new WatchSource(new Map([[context.peer, relayed as ConnectionInfo]]));
+  using punching = new HolePunching({
+    ...ports,
+    connections: { ...ports.connections, connections },
+    seenAt: new Map([[context.peer, "/ip4/203.0.113.1/tcp/1"]]),
+    dial,
+  });
+  const seenAt = new Map([[node.peer, address]]);
+  using _answering = new HolePunching({ ...ports, connections: context, seenAt, dial });
+  await world.settle(punching.connect(context.peer));
+  await world.settle(punching.connect("another peer" as PeerId));
+  expect(punching.hasOpened(address)).toBe(true);
+  connections.set(new Map());
+  await world.settle(punching.connect("another peer" as PeerId));
+  expect(punching.hasOpened(address)).toBe(false);
 });
