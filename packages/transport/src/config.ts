@@ -315,6 +315,9 @@ export const ticketChanges = { perSecond: 4, burst: 64 } as const;
 /** Revocations in one message. */
 export const revocationsAtOnce = 256;
 
+/** How long `node.revoke()` waits for a peer to confirm a revocation, in milliseconds. */
+export const revocationConfirmMs = 5_000;
+
 /** How many discovered peers are remembered until a service listens for them. */
 export const discoveredEarlyMax = 16;
 

@@ -286,8 +286,8 @@ export interface NodeHandle {
    *
    * @param revocation - The result of `issueRevocation()`, signed with the key of one of the node's
    * `authorities`.
-   * @returns For each connected peer, whether it has confirmed the revocation. A peer with
-   * different `authorities` does not accept it.
+   * @returns For each connected peer, whether it has confirmed the revocation within five seconds.
+   * A peer with different `authorities` does not accept it.
    * @throws `VERIFICATION_FAILED` if the revocation is for another network, or is not signed by one
    * of the `authorities`.
    * @throws `QUOTA_EXCEEDED` if the node already holds 1,024 bans or 1,024 revoked tickets. It

@@ -1,5 +1,6 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { revocationsMax } from "../../../transport/src/config.ts";
+import { FramedLink } from "../../../transport/src/link.ts";
 import { defineFunction } from "../../src/index.ts";
 import { insiders, Scene } from "./scene.ts";
 
@@ -81,5 +82,24 @@ it("a peer that keeps changing its tickets is disconnected", async () => {
     for (let count = 0; count < 100; count++) restless.raw.showTickets([...restless.raw.tickets]);
     await scene.world.sleep(10);
     expect(reasons).toEqual(["overloaded"]);
+  });
+});
+
+it("revoke() stops waiting for a peer that answers pings but never confirms", async () => {
+  const { send } = FramedLink.prototype;
+  const withholding = vi.spyOn(FramedLink.prototype, "send");
+  onTestFinished(() => withholding.mockRestore());
+  withholding.mockImplementation(function (this: typeof FramedLink.prototype, message) {
+    return message.kind === "revoked" || send.call(this, message);
+  });
+  const scene = new Scene();
+  await scene.play(async () => {
+    const bank = await scene.start();
+    const shop = await scene.visit([{ class: "join" }]);
+    await shop.connect(bank.addresses[0] ?? "");
+    await scene.world.sleep(100); // until the bank has admitted it too
+    const revoking = bank.revoke(scene.revocation({ ticket: "lost" }));
+    expect(await scene.world.within(10_000, revoking)).toEqual(new Map([[shop.peer, false]]));
+    expect(bank.connections.value.has(shop.peer)).toBe(true);
   });
 });

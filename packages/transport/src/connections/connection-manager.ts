@@ -16,6 +16,7 @@ import {
   discoveredEarlyMax,
   pingBatches,
   reachabilityLimits,
+  revocationConfirmMs,
   revocationsMax,
   simultaneousDialMs,
   spareMs,
@@ -259,7 +260,13 @@ export class ConnectionManager {
       throw new MosaikError("VERIFICATION_FAILED", message, { detail: "revocation" });
     }
     const answers = this.#all().map(async (managed) => {
-      return [managed.connection.peer, (await managed.revoke([signed])) > 0] as const;
+      const confirming = managed.revoke([signed]);
+      const hasAnswered = await waitAtMost(
+        this.#environment.clock,
+        revocationConfirmMs,
+        confirming,
+      );
+      return [managed.connection.peer, hasAnswered && (await confirming) > 0] as const;
     });
     return new Map(await Promise.all(answers));
   }

@@ -284,8 +284,8 @@ export class ManagedConnection implements LinkOwner {
   }
 
   /**
-   * Passes revocations on. Resolves with how many of them the peer enforces, or with 0 if it does
-   * not answer.
+   * Passes revocations on. Resolves with how many of them the peer enforces, or with 0 if the
+   * connection ends before it answers.
    */
   async revoke(revocations: readonly Uint8Array[]): Promise<number> {
     let count = 0;
