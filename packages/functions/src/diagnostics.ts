@@ -27,7 +27,10 @@ const called = v.object({
   ...identity,
   /** Calls without an answer yet. */
   pending: count,
-  /** Settled calls by outcome: `ok`, `declared` (an error that the function declares), `aborted`, or a code. */
+  /**
+   * Settled calls by outcome: `ok`, `declared` (an error that the function declares), `aborted`, the
+   * code of a `MosaikError`, or `UNKNOWN` for any other error.
+   */
   outcomes: v.record(text, count),
   /** The total duration of all settled calls, in milliseconds. */
   totalMs: v.number(),

@@ -51,6 +51,14 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
     const { mosaik_function_failed_total: failed } = await inspection.read(MetricsSection);
     expect(failed?.numbers).toEqual({ half: 1, lines: 0 });
 
+    const peers = () => {
+      throw new Error("a broken rule");
+    };
+    await expect(caller.functions.call(Half, 4, { peers })).rejects.toThrow("a broken rule");
+    await world.sleep(1_000); // a section is cached for a moment
+    const { outcomes } = (await own.read(FunctionsSection)).called[Half.id] ?? {};
+    expect(outcomes).toEqual({ ok: 1, HANDLER_FAILED: 1, UNKNOWN: 1 });
+
     await world.sleep(125_000);
     for (let look = 0; look < 2; look++) {
       const { called } = await own.read(FunctionsSection);

@@ -8,6 +8,7 @@ import {
   encodeCallValue,
   freeValue,
 } from "../define-function.ts";
+import { DeclaredError } from "../errors.ts";
 import type { CallFailure, CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import { endClientSpan, peerAttribute } from "../spans.ts";
@@ -398,7 +399,7 @@ export class PendingCall implements OutgoingCall {
 
   #fail(error: unknown): void {
     if (this.#isSettled) return;
-    this.#settle(isMosaikError(error) ? error.code : "declared", error);
+    this.#settle(outcomeOf(error), error);
     this.#reject(error);
   }
 
@@ -508,4 +509,10 @@ function summary(refusals: ReadonlyMap<PeerId, HandlerRefusal>): string {
   const counts = new Map<string, number>();
   for (const reason of refusals.values()) counts.set(reason, (counts.get(reason) ?? 0) + 1);
   return [...counts].map(([reason, count]) => `${reason}: ${count}`).join(", ");
+}
+
+/** The outcome under which a failed call is counted. An error without a code comes from the application, such as from `peers`. */
+function outcomeOf(error: unknown): string {
+  if (error instanceof DeclaredError) return "declared";
+  return isMosaikError(error) ? error.code : "UNKNOWN";
 }
