@@ -21,6 +21,7 @@ import { Gatherer, type ListOperation } from "./gatherer.ts";
 import type { Lease } from "./leases.ts";
 import { Places } from "./places.ts";
 import {
+  ByteBudget,
   collectionsOf,
   encodeCheckedWrite,
   isOfOneCollection,
@@ -72,6 +73,8 @@ export class KeyspaceClient implements Executor {
   /** The clients of the spaces that have been used. On a laptop, they are all the client of the default space. */
   readonly #clients = new Map<string, SpaceClient>();
   readonly #spaceChecks = new Set<SpaceCheck>();
+  /** Limits the writes that wait for those checks, which no space has counted yet. */
+  readonly #waitingBytes = new ByteBudget();
   #lastPosition = 0;
   #closing: Promise<void> | undefined;
 
@@ -365,6 +368,11 @@ export class KeyspaceClient implements Executor {
       const units = collections.map((one) => unitOf(subjectOf(one)));
       for (const check of this.#spaceChecks) {
         if (!units.some((unit) => check.units.has(unit))) continue;
+        try {
+          this.#waitingBytes.take(write);
+        } catch (error) {
+          return write.failed(error);
+        }
         for (const unit of units) check.units.add(unit);
         check.writes.push(write);
         return;
@@ -386,6 +394,7 @@ export class KeyspaceClient implements Executor {
       write.failed(error);
     }
     this.#spaceChecks.delete(check);
+    for (const next of check.writes) if (next !== write) this.#waitingBytes.give(next);
     for (const next of check.writes.sort((a, b) => a.position - b.position)) this.#submit(next);
   }
 
