@@ -256,10 +256,10 @@ export class Journal {
   /** Stores a change with the worker's next write. @throws the reason if the run ends first. */
   async store(change: JournalChange): Promise<void> {
     const receipt = await this.#send(change);
-    if (receipt[0] === "full") this.failAsFull();
+    if (receipt.outcome === "full") this.failAsFull();
     // The run is stale, and its worker is about to abort it.
-    if (receipt.length === 1) return this.busy(this.untilEnded());
-    const [outcome, sequence] = receipt;
+    if (!("sequence" in receipt)) return this.busy(this.untilEnded());
+    const { outcome, sequence } = receipt;
     if (!("action" in change)) {
       const { name, state, dueInMs } = change;
       if (state === "waiting" && dueInMs !== undefined && !this.get(name)?.sequence)
@@ -580,7 +580,8 @@ export class Journal {
     );
     this.#timer = clock.after(inMs, () => {
       this.#send(undefined).then(
-        ([, sequence = 0]) => (sequence > this.#sequence ? this.refresh() : undefined),
+        (receipt) =>
+          "sequence" in receipt && receipt.sequence > this.#sequence ? this.refresh() : undefined,
         () => {}, // the run has ended
       );
     });

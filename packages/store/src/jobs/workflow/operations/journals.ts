@@ -101,7 +101,8 @@ export class Journals {
     PLANTED: if (globalThis.plantedBug === "unfenced-record" && job !== undefined)
       return this.record(id, change);
     // Like a result, the step of a run whose lease has ended counts until another run has started.
-    if (job === undefined || job.token !== token || job.worker !== worker) return ["stale"];
+    if (job === undefined || job.token !== token || job.worker !== worker)
+      return { outcome: "stale" };
     return this.record(id, change);
   }
 
@@ -111,7 +112,7 @@ export class Journals {
     let outcome: "stored" | "ignored" | "full" = "ignored";
     if (change !== undefined && "action" in change) this.#amend(id, change);
     else if (change !== undefined) outcome = this.#apply(id, change);
-    return outcome === "full" ? [outcome] : [outcome, this.#flow(id).sequence];
+    return outcome === "full" ? { outcome } : { outcome, sequence: this.#flow(id).sequence };
   }
 
   /** Begins the wait for a child, or begins it again. Returns false if the journal is full. */

@@ -85,8 +85,8 @@ export const commitStep: WriteOperation<
     const receipt = change(table, context, (queue) =>
       queue.journals.record(input.id, input.change),
     );
-    if (receipt[0] === "stored") return receipt;
-    if (receipt[0] === "ignored") {
+    if (receipt.outcome === "stored") return receipt;
+    if (receipt.outcome === "ignored") {
       throw new MosaikError("ALREADY_EXISTS", "the step has ended already, so nothing was written");
     }
     const message = "the job has no room for another step, so nothing was written";

@@ -69,9 +69,9 @@ export interface StepReport {
  * the run need not read anything.
  */
 export type StepReceipt =
-  | readonly [outcome: "stored" | "ignored", sequence: number]
+  | { readonly outcome: "stored" | "ignored"; readonly sequence: number }
   /** `stale`: the run no longer holds its job. `full`: the journal has reached a limit. */
-  | readonly [outcome: "stale" | "full"];
+  | { readonly outcome: "stale" | "full" };
 
 /**
  * The layout of a {@link StepChange}. A run can begin a sleep or a wait for a signal, but cannot end it. For a child, it
@@ -123,7 +123,7 @@ export const journalChangeLayout: Layout<JournalChange> = layout.either(
 
 /** The layout of a {@link StepReceipt}. */
 export const stepReceiptLayout: Layout<StepReceipt> = layout.either(
-  layout.tuple(layout.oneOf(["stored", "ignored"]), counterLayout),
-  layout.tuple(layout.oneOf(["stale", "full"])),
-  (receipt) => receipt.length === 2,
+  layout.struct({ outcome: layout.oneOf(["stored", "ignored"]), sequence: counterLayout }),
+  layout.struct({ outcome: layout.oneOf(["stale", "full"]) }),
+  (receipt) => "sequence" in receipt,
 );
