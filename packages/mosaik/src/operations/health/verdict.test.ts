@@ -328,6 +328,22 @@ test.each(["latest", "latest by symbol", "latest every 100 ms"])(
   },
 );
 
+test("a consumer with latestBy loses keys if its queue is full and its producer has lost items", () => {
+  const titlesWith = (waitingItems: number, lastHour: number) => {
+    const consumers = { "reader-1": { lag: "latest by symbol", waitingItems, waitingBytes: 0 } };
+    const readings = producedStream("readings", { consumers, lost: { total: 9, lastHour } });
+    const sensor = node("sensor-1", {
+      offers: { "stream.producer": ["readings"] },
+      streams: { produced: { readings }, consumed: {} },
+    });
+    const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
+    return titles(assess([sensor, reader]));
+  };
+  expect(titlesWith(32, 9)).toEqual(["reader-1 loses keys of readings"]);
+  expect(titlesWith(32, 0)).toEqual([]);
+  expect(titlesWith(3, 9)).toEqual([]);
+});
+
 test("refusals are a problem only for a consumer that no producer is left for", () => {
   const producers = ["sensor-1", "sensor-2"].map((name) => producer(name, "readings"));
   const refusals = { "sensor-1": "not-wanted" };

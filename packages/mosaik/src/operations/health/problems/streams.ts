@@ -26,7 +26,8 @@ export function streamProblems(snapshot: NetworkSnapshot): FoundProblem[] {
     const different = incompatible(snapshot, stream);
     return different === undefined ? refusedByAll(snapshot, stream, producers) : [different];
   });
-  return [...streams, ...slowConsumers(snapshot)];
+  const losses = snapshot.streams.flatMap((stream) => lostKeys(snapshot, stream));
+  return [...streams, ...slowConsumers(snapshot), ...losses];
 }
 
 function withoutProducer(
@@ -117,6 +118,35 @@ function refusedByAll(
 /** True if the consumer has chosen `"latest"`, `latestBy` or `sample`, whose descriptions all begin alike. */
 function skipsItems({ lag }: ObservedSubscription): boolean {
   return lag?.startsWith("latest") === true;
+}
+
+/**
+ * Finds consumers with `latestBy` that lose the newest item of a key. The `dropped` items of a
+ * subscription include those that were merely replaced. Its producer counts only real losses, but
+ * for all consumers together, so the full queue shows whose they are.
+ */
+function lostKeys(
+  snapshot: NetworkSnapshot,
+  { id, name, producers, subscriptions }: ObservedStream,
+): FoundProblem[] {
+  const losing = new Set(producers.filter(({ lost }) => lost.lastHour > 0).map(({ peer }) => peer));
+  const overflowing = subscriptions.filter(
+    ({ producer, lag, waitingItems, waitingMax }) =>
+      losing.has(producer) &&
+      lag?.startsWith("latest by") === true &&
+      waitingItems >= fullShare * waitingMax,
+  );
+  return [...Map.groupBy(overflowing, ({ consumer }) => consumer)].map(([consumer, own]) =>
+    found({
+      id: `keys ${id} ${consumer}`,
+      severity: "warning",
+      causedBy: [consumer],
+      subject: { kind: "stream", id },
+      title: `${snapshot.nameOf(consumer)} loses keys of ${name}`,
+      evidence: `more keys wait than fit into its queue at ${listOf(own.map(({ producer }) => snapshot.nameOf(producer)).sort())}`,
+      remedy: "increase lag.itemsMax or lag.bytesMax of the producer, so that all keys fit",
+    }),
+  );
 }
 
 /** True if a subscription loses items, or if its send queue is nearly full. */
