@@ -2,7 +2,6 @@
 // Then it reads commands, and answers each with a line when it is done.
 
 import { createInterface } from "node:readline";
-import { setTimeout as sleep } from "node:timers/promises";
 import { moveData } from "@mosaik/store/tools";
 import {
   createLogger,
@@ -48,7 +47,7 @@ const commands: Record<string, () => Promise<unknown>> = {
     const space = "events";
     for (const name of ["events-1", "events-2", "events-3"])
       events.push(await start(name, { dir: `spaces-${name}`, founders: 3, space }));
-    while (!events.every(({ dataNode }) => dataNode?.settled)) await sleep(100);
+    await Promise.all(events.map(({ dataNode }) => dataNode?.group.when.settled()));
     await (await web.open(defineQueue("reports", { schema, space }))).add(1);
     await (await web.open(defineMap("visits", { schema, space }))).set("home", 7);
     await (await web.open(defineEventLog("clicks", { schema, space }))).append(1);
