@@ -1,7 +1,8 @@
+import { toolTag } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
-import { describeEvent, groupEvents, isOwnEvent } from "./event-groups.ts";
+import { describeEvent, groupEvents, hidesOwnEvents, isOwnEvent } from "./event-groups.ts";
 import type { NodeEvent } from "./fact.ts";
-import { emptySnapshot } from "./snapshot.ts";
+import { applyFacts, emptySnapshot } from "./snapshot.ts";
 
 const [a, b, c] = ["a".repeat(64), "b".repeat(64), "c".repeat(64)];
 let sequence = 0;
@@ -87,5 +88,17 @@ describe("events", () => {
     expect(isOwnEvent(happened(1, a, "connection.opened", { peer: c }), b)).toBe(false);
     expect(isOwnEvent(happened(1, a, "peer.discovered", { peer: b }), b)).toBe(false);
     expect(isOwnEvent(happened(1, b, "peer.discovered", { peer: a }), b)).toBe(true);
+  });
+
+  it("of its own node are hidden only if that node is a tool and others have reported", () => {
+    const lookingThrough = (tags: string[]) => {
+      const entry = { tags, addresses: [], signedAt: 0, offers: {} };
+      return applyFacts({ ...emptySnapshot, me: a }, [{ at: 0, kind: "entry", peer: a, entry }]);
+    };
+    const own = happened(1, a, "dial.failed", { target: c });
+    const other = happened(2, b, "peer.discovered", { peer: a });
+    expect(hidesOwnEvents(lookingThrough([toolTag]), [own, other])).toBe(true);
+    expect(hidesOwnEvents(lookingThrough([toolTag]), [own])).toBe(false);
+    expect(hidesOwnEvents(lookingThrough(["web"]), [own, other])).toBe(false);
   });
 });

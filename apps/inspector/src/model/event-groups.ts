@@ -1,6 +1,7 @@
+import { isTool } from "@mosaik/primitives";
 import type { ObservedGroup } from "mosaik/internal";
 import type { NodeEvent } from "./fact.ts";
-import { nameIn } from "./identity.ts";
+import { nameIn, tagsOf } from "./identity.ts";
 import { sanitize } from "./sanitize.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -108,6 +109,14 @@ export function isRoutine({ name, facts }: NodeEvent): boolean {
 export function isOwnEvent({ name, peer, facts }: NodeEvent, me: string): boolean {
   if (name.startsWith("peer.") || name === "dial.failed") return peer === me;
   return name.startsWith("connection.") && (peer === me || facts["peer"] === me);
+}
+
+/**
+ * True if the events for which {@link isOwnEvent} holds are left out. They stay if no other node has reported anything,
+ * and if the inspector is mounted on one of the application's nodes, whose events count like those of any other node.
+ */
+export function hidesOwnEvents({ me, peers }: Snapshot, events: readonly NodeEvent[]): boolean {
+  return isTool(tagsOf(peers.get(me))) && events.some(({ peer }) => peer !== me);
 }
 
 const peerId = /[0-9a-f]{64}/;

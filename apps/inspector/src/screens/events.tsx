@@ -1,7 +1,12 @@
-import { isTool } from "@mosaik/primitives";
-import { groupEvents, isOwnEvent, isRoutine, toneOf } from "../model/event-groups.ts";
+import {
+  groupEvents,
+  hidesOwnEvents,
+  isOwnEvent,
+  isRoutine,
+  toneOf,
+} from "../model/event-groups.ts";
 import type { NodeEvent } from "../model/fact.ts";
-import { nameIn, peersOf, tagsOf } from "../model/identity.ts";
+import { nameIn, peersOf } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
 import type { Snapshot } from "../model/snapshot.ts";
 import { EventList } from "../parts/event-list.tsx";
@@ -18,9 +23,7 @@ export function Events() {
   const { query, screenState } = route.value;
   const areas = [...new Set(events.map(areaOf))].sort();
   const wanted = query.toLowerCase();
-  const hasOthers = events.some(({ peer }) => peer !== snapshot.me);
-  // An inspector that an application has mounted looks through one of the application's nodes, whose events count.
-  const hidesOwn = hasOthers && isTool(tagsOf(snapshot.peers.get(snapshot.me)));
+  const hidesOwn = hidesOwnEvents(snapshot, events);
   const matches = (event: NodeEvent): boolean =>
     !(hidesOwn && isOwnEvent(event, snapshot.me)) &&
     (screenState["area"] ? areaOf(event) === screenState["area"] : !isRoutine(event)) &&

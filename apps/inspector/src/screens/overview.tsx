@@ -3,7 +3,7 @@ import { spaceOfMachine } from "@mosaik/store";
 import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { dataNodesIn } from "../model/data.ts";
-import { groupEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
+import { groupEvents, hidesOwnEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
 import { lostOf } from "../model/streams.ts";
@@ -296,11 +296,11 @@ function LastHour() {
 
 function RecentEvents() {
   const { events, snapshot } = view.value;
-  const hasOthers = events.some(({ peer }) => peer !== snapshot.me);
+  const hidesOwn = hidesOwnEvents(snapshot, events);
   const groups = groupEvents(
     events,
     eventsShown,
-    (event) => !isRoutine(event) && (!hasOthers || !isOwnEvent(event, snapshot.me)),
+    (event) => !isRoutine(event) && !(hidesOwn && isOwnEvent(event, snapshot.me)),
   );
   if (groups.length === 0) return null;
   return (
