@@ -122,14 +122,18 @@ function sortedBy<Row>(rows: readonly Row[], { by }: Column<Row>, descends: bool
   });
 }
 
-/** A column of numbers. */
+/** A column of numbers. An unknown number is shown as a dash, and sorts before all others. */
 export function countColumn<Row>(
   name: string,
   title: string,
-  of: (row: Row) => number,
+  of: (row: Row) => number | undefined,
   format = formatCount,
 ): Column<Row> {
-  return { name, title, numeric: true, by: of, cell: (row) => format(of(row)) };
+  const cell = (row: Row): string => {
+    const value = of(row);
+    return value === undefined ? "–" : format(value);
+  };
+  return { name, title, numeric: true, by: (row) => of(row) ?? -1, cell };
 }
 
 /** A column of text that peers have chosen. */

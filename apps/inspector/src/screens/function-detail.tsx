@@ -1,7 +1,7 @@
 import type { Caller, Handler, RemoteFunction } from "../model/functions.ts";
 import { nameIn } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
-import { type Column, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatCount, formatRate, formatRtt } from "../parts/format.ts";
 import { Link, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
@@ -18,13 +18,7 @@ export function Share({ of }: { readonly of: number | undefined }) {
 
 /** Columns that handlers and callers have in common. */
 const recent: readonly Column<Handler | Caller>[] = [
-  {
-    name: "rate",
-    title: "Calls",
-    numeric: true,
-    by: ({ callsPerSecond }) => callsPerSecond ?? -1,
-    cell: ({ callsPerSecond }) => formatRate(callsPerSecond),
-  },
+  countColumn("rate", "Calls", ({ callsPerSecond }) => callsPerSecond, formatRate),
   {
     name: "share",
     title: "Failed",
@@ -32,13 +26,7 @@ const recent: readonly Column<Handler | Caller>[] = [
     by: ({ failedShare }) => failedShare ?? -1,
     cell: ({ failedShare }) => <Share of={failedShare} />,
   },
-  {
-    name: "duration",
-    title: "Duration",
-    numeric: true,
-    by: ({ meanMs }) => meanMs ?? -1,
-    cell: ({ meanMs }) => formatRtt(meanMs),
-  },
+  countColumn("duration", "Duration", ({ meanMs }) => meanMs, formatRtt),
 ];
 
 const handlerColumns: readonly Column<Handler>[] = [
@@ -61,32 +49,14 @@ const handlerColumns: readonly Column<Handler>[] = [
       </span>
     ),
   },
-  {
-    name: "calls",
-    title: "So far",
-    numeric: true,
-    by: ({ calls }) => calls,
-    cell: ({ calls }) => formatCount(calls),
-  },
-  {
-    name: "refused",
-    title: "Refused",
-    numeric: true,
-    by: ({ refused }) => refused,
-    cell: ({ refused }) => formatCount(refused),
-  },
+  countColumn("calls", "So far", ({ calls }) => calls),
+  countColumn("refused", "Refused", ({ refused }) => refused),
 ];
 
 const callerColumns: readonly Column<Caller>[] = [
   peerColumn("caller", "Called by"),
   ...recent,
-  {
-    name: "pending",
-    title: "Pending",
-    numeric: true,
-    by: ({ pending }) => pending,
-    cell: ({ pending }) => formatCount(pending),
-  },
+  countColumn("pending", "Pending", ({ pending }) => pending),
   {
     name: "outcomes",
     title: "Outcomes so far",

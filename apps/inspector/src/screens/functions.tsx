@@ -1,7 +1,7 @@
 import { sumOf } from "mosaik/internal";
 import type { RemoteFunction } from "../model/functions.ts";
-import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatCount, formatRate, formatRtt } from "../parts/format.ts";
+import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
+import { formatRate, formatRtt } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -47,13 +47,7 @@ const columns: readonly Column<RemoteFunction>[] = [
       </Link>
     ),
   },
-  {
-    name: "version",
-    title: "Version",
-    numeric: true,
-    by: ({ version }) => version,
-    cell: ({ version }) => version,
-  },
+  countColumn("version", "Version", ({ version }) => version),
   {
     name: "handlers",
     title: "Served by",
@@ -62,20 +56,8 @@ const columns: readonly Column<RemoteFunction>[] = [
     cell: ({ handlers }) =>
       handlers.length === 0 ? <strong class="bad">no node</strong> : handlers.length,
   },
-  {
-    name: "callers",
-    title: "Called by",
-    numeric: true,
-    by: ({ callers }) => callers.length,
-    cell: ({ callers }) => callers.length,
-  },
-  {
-    name: "rate",
-    title: "Calls",
-    numeric: true,
-    by: (row) => rateOf(row) ?? -1,
-    cell: (row) => formatRate(rateOf(row)),
-  },
+  countColumn("callers", "Called by", ({ callers }) => callers.length),
+  countColumn("rate", "Calls", rateOf, formatRate),
   {
     name: "failed",
     title: "Failed",
@@ -83,27 +65,9 @@ const columns: readonly Column<RemoteFunction>[] = [
     by: (row) => meanOf(row, "failedShare") ?? -1,
     cell: (row) => <Share of={meanOf(row, "failedShare")} />,
   },
-  {
-    name: "duration",
-    title: "Duration",
-    numeric: true,
-    by: (row) => meanOf(row, "meanMs") ?? -1,
-    cell: (row) => formatRtt(meanOf(row, "meanMs")),
-  },
-  {
-    name: "running",
-    title: "Running",
-    numeric: true,
-    by: runningOf,
-    cell: (row) => formatCount(runningOf(row)),
-  },
-  {
-    name: "refused",
-    title: "Refused",
-    numeric: true,
-    by: refusedOf,
-    cell: (row) => formatCount(refusedOf(row)),
-  },
+  countColumn("duration", "Duration", (row) => meanOf(row, "meanMs"), formatRtt),
+  countColumn("running", "Running", runningOf),
+  countColumn("refused", "Refused", refusedOf),
 ];
 
 /** The list of functions, or the details of the selected one. */

@@ -7,7 +7,7 @@ import { nameIn, writerIn } from "../model/identity.ts";
 import { leaderTermsOf } from "../model/leader-terms.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { CatchUpBar } from "../parts/catch-up.tsx";
-import { type Column, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import {
   formatBytes,
   formatClock,
@@ -39,41 +39,11 @@ const columns: readonly Column<ObservedMember>[] = [
       return `${role}, ${voting ? "voter" : "learner"}${kind === "data" ? "" : `, ${kind}`}`;
     },
   },
-  {
-    name: "term",
-    title: "Term",
-    numeric: true,
-    by: ({ own }) => own?.term ?? -1,
-    cell: ({ own }) => own?.term ?? dash,
-  },
-  {
-    name: "last",
-    title: "Last",
-    numeric: true,
-    by: ({ own }) => own?.lastIndex ?? -1,
-    cell: ({ own }) => (own ? formatCount(own.lastIndex) : dash),
-  },
-  {
-    name: "commit",
-    title: "Commit",
-    numeric: true,
-    by: ({ own }) => own?.commit ?? -1,
-    cell: ({ own }) => (own ? formatCount(own.commit) : dash),
-  },
-  {
-    name: "applied",
-    title: "Applied",
-    numeric: true,
-    by: ({ own }) => own?.applied ?? -1,
-    cell: ({ own }) => (own ? formatCount(own.applied) : dash),
-  },
-  {
-    name: "lag",
-    title: "Behind leader",
-    numeric: true,
-    by: ({ lag }) => lag ?? -1,
-    cell: ({ lag }) => (lag === undefined ? dash : formatCount(lag)),
-  },
+  countColumn("term", "Term", ({ own }) => own?.term, String),
+  countColumn("last", "Last", ({ own }) => own?.lastIndex),
+  countColumn("commit", "Commit", ({ own }) => own?.commit),
+  countColumn("applied", "Applied", ({ own }) => own?.applied),
+  countColumn("lag", "Behind leader", ({ lag }) => lag),
   {
     name: "durable",
     title: "Durable",

@@ -1,7 +1,6 @@
 import { formatMargin, hasMargin, type ObservedGroup } from "mosaik/internal";
 import { shortOf } from "../model/identity.ts";
-import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatCount } from "../parts/format.ts";
+import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { Link, PeerLink } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -55,27 +54,9 @@ const columns: readonly Column<ObservedGroup>[] = [
     by: ({ mayLose }) => mayLose,
     cell: (group) => <span class={hasMargin(group) ? "" : "short"}>{formatMargin(group)}</span>,
   },
-  {
-    name: "learners",
-    title: "Learners",
-    numeric: true,
-    by: (group) => learnersOf(group),
-    cell: (group) => learnersOf(group),
-  },
-  {
-    name: "observers",
-    title: "Observers",
-    numeric: true,
-    by: ({ observers }) => observers,
-    cell: ({ observers }) => observers,
-  },
-  {
-    name: "commit",
-    title: "Committed",
-    numeric: true,
-    by: ({ best }) => best.commit,
-    cell: ({ best }) => formatCount(best.commit),
-  },
+  countColumn("learners", "Learners", learnersOf),
+  countColumn("observers", "Observers", ({ observers }) => observers),
+  countColumn("commit", "Committed", ({ best }) => best.commit),
   {
     name: "states",
     title: "Replicas",

@@ -15,7 +15,7 @@ import { clockAheadMs } from "mosaik/internal";
 import { nameIn, peersOf, tagsOf } from "../model/identity.ts";
 import { reportOf } from "../model/reports.ts";
 import { type Peer, sectionOf } from "../model/snapshot.ts";
-import { type Column, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import {
   formatBytes,
   formatClock,
@@ -24,7 +24,7 @@ import {
   formatRtt,
 } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
-import { Link, PeerFacts, PeerLink, Tags } from "../parts/peer.tsx";
+import { Link, PeerFacts, peerColumn, Tags } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
@@ -254,12 +254,7 @@ interface ConnectionRow {
 }
 
 const columns: readonly Column<ConnectionRow>[] = [
-  {
-    name: "peer",
-    title: "Peer",
-    by: ({ id }) => nameIn(view.value.snapshot, id),
-    cell: ({ id }) => <PeerLink id={id} snapshot={view.value.snapshot} />,
-  },
+  peerColumn("id", "Peer"),
   {
     name: "way",
     title: "Opened",
@@ -267,27 +262,9 @@ const columns: readonly Column<ConnectionRow>[] = [
     cell: ({ direction }) => direction,
   },
   { name: "path", title: "Path", by: ({ path }) => path, cell: ({ path }) => path },
-  {
-    name: "rtt",
-    title: "Round trip",
-    numeric: true,
-    by: ({ rttMs }) => rttMs,
-    cell: ({ rttMs }) => formatRtt(rttMs),
-  },
-  {
-    name: "links",
-    title: "Links",
-    numeric: true,
-    by: ({ links }) => links,
-    cell: ({ links }) => links,
-  },
-  {
-    name: "bytes",
-    title: "Traffic",
-    numeric: true,
-    by: ({ bytes }) => bytes,
-    cell: ({ bytes }) => formatBytes(bytes),
-  },
+  countColumn("rtt", "Round trip", ({ rttMs }) => rttMs, formatRtt),
+  countColumn("links", "Links", ({ links }) => links),
+  countColumn("bytes", "Traffic", ({ bytes }) => bytes, formatBytes),
 ];
 
 /** The connections of a node. */

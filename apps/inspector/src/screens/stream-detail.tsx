@@ -12,7 +12,7 @@ import { nameIn } from "../model/identity.ts";
 import { itemFilter } from "../model/item-filter.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { type ConsumerGroup, consumerGroupsOf } from "../model/streams.ts";
-import { type Column, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatClock, formatCount, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { isPayloadForm, Payload, type PayloadForm, payloadForms } from "../parts/payload.tsx";
@@ -29,20 +29,8 @@ const fullShare = 0.95;
 const columns: readonly Column<ObservedSubscription>[] = [
   peerColumn("producer", "Producer"),
   peerColumn("consumer", "Consumer"),
-  {
-    name: "rate",
-    title: "Items",
-    numeric: true,
-    by: ({ itemsPerSecond }) => itemsPerSecond ?? -1,
-    cell: ({ itemsPerSecond }) => formatRate(itemsPerSecond),
-  },
-  {
-    name: "items",
-    title: "So far",
-    numeric: true,
-    by: ({ items }) => items,
-    cell: ({ items }) => formatCount(items),
-  },
+  countColumn("rate", "Items", ({ itemsPerSecond }) => itemsPerSecond, formatRate),
+  countColumn("items", "So far", ({ items }) => items),
   {
     name: "waiting",
     title: "Buffer",
@@ -66,13 +54,7 @@ const columns: readonly Column<ObservedSubscription>[] = [
       </span>
     ),
   },
-  {
-    name: "dropped",
-    title: "Dropped",
-    numeric: true,
-    by: ({ dropped }) => dropped,
-    cell: ({ dropped }) => formatCount(dropped),
-  },
+  countColumn("dropped", "Dropped", ({ dropped }) => dropped),
   {
     name: "choice",
     title: "Takes",
@@ -84,13 +66,7 @@ const columns: readonly Column<ObservedSubscription>[] = [
       </>
     ),
   },
-  {
-    name: "up",
-    title: "Up for",
-    numeric: true,
-    by: ({ uptimeMs }) => uptimeMs,
-    cell: ({ uptimeMs }) => formatSpan(uptimeMs),
-  },
+  countColumn("up", "Up for", ({ uptimeMs }) => uptimeMs, formatSpan),
 ];
 
 /** Among the subscriptions that fall behind, those that lose items are listed first. */
@@ -129,13 +105,7 @@ function limitsOf({ egress = {} }: ObservedProducer): string {
 
 const producerColumns: readonly Column<ObservedProducer>[] = [
   peerColumn("peer", "Producer"),
-  {
-    name: "sent",
-    title: "Produced",
-    numeric: true,
-    by: ({ sequence }) => sequence,
-    cell: ({ sequence }) => formatCount(sequence),
-  },
+  countColumn("sent", "Produced", ({ sequence }) => sequence),
   {
     name: "policy",
     title: "If a consumer is slow",
@@ -154,13 +124,7 @@ const producerColumns: readonly Column<ObservedProducer>[] = [
     by: limitsOf,
     cell: (row) => <SafeText text={limitsOf(row)} max={80} />,
   },
-  {
-    name: "lost",
-    title: "Lost in 1 h",
-    numeric: true,
-    by: ({ lost }) => lost.lastHour,
-    cell: ({ lost }) => formatCount(lost.lastHour),
-  },
+  countColumn("lost", "Lost in 1 h", ({ lost }) => lost.lastHour),
 ];
 
 const unacknowledgedOf = ({ members }: ConsumerGroup): number =>
@@ -191,13 +155,7 @@ const groupColumns: readonly Column<ConsumerGroup>[] = [
         </span>
       ),
   },
-  {
-    name: "unacknowledged",
-    title: "Unacknowledged",
-    numeric: true,
-    by: unacknowledgedOf,
-    cell: (row) => formatCount(unacknowledgedOf(row)),
-  },
+  countColumn("unacknowledged", "Unacknowledged", unacknowledgedOf),
   {
     name: "waiting",
     title: "Waiting",

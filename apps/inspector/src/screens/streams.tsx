@@ -1,7 +1,7 @@
 import { type ObservedStream, sumOf } from "mosaik/internal";
 import { lostOf } from "../model/streams.ts";
-import { type Column, DataTable } from "../parts/data-table.tsx";
-import { formatBytes, formatCount, formatRate } from "../parts/format.ts";
+import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
+import { formatBytes, formatRate } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -35,58 +35,13 @@ const columns: readonly Column<ObservedStream>[] = [
     by: ({ codec }) => codec,
     cell: ({ codec }) => <SafeText text={codec} max={20} />,
   },
-  {
-    name: "producers",
-    title: "Producers",
-    numeric: true,
-    by: ({ producers }) => producers.length,
-    cell: ({ producers }) => producers.length,
-  },
-  {
-    name: "consumers",
-    title: "Consumers",
-    numeric: true,
-    by: ({ consumers }) => consumers.length,
-    cell: ({ consumers }) => consumers.length,
-  },
-  {
-    name: "rate",
-    title: "Items",
-    numeric: true,
-    by: (row) => rateOf(row) ?? -1,
-    cell: (row) => formatRate(rateOf(row)),
-  },
-  {
-    name: "bytes",
-    title: "Bytes",
-    numeric: true,
-    by: (row) => bytesOf(row) ?? -1,
-    cell: (row) => {
-      const bytes = bytesOf(row);
-      return bytes === undefined ? "–" : `${formatBytes(bytes)}/s`;
-    },
-  },
-  {
-    name: "waiting",
-    title: "Longest queue",
-    numeric: true,
-    by: waitingOf,
-    cell: (row) => formatCount(waitingOf(row)),
-  },
-  {
-    name: "lost",
-    title: "Lost in 1 h",
-    numeric: true,
-    by: lostOf,
-    cell: (row) => formatCount(lostOf(row)),
-  },
-  {
-    name: "refused",
-    title: "Refused",
-    numeric: true,
-    by: ({ refusals }) => refusals.length,
-    cell: ({ refusals }) => refusals.length,
-  },
+  countColumn("producers", "Producers", ({ producers }) => producers.length),
+  countColumn("consumers", "Consumers", ({ consumers }) => consumers.length),
+  countColumn("rate", "Items", rateOf, formatRate),
+  countColumn("bytes", "Bytes", bytesOf, (bytes) => `${formatBytes(bytes)}/s`),
+  countColumn("waiting", "Longest queue", waitingOf),
+  countColumn("lost", "Lost in 1 h", lostOf),
+  countColumn("refused", "Refused", ({ refusals }) => refusals.length),
 ];
 
 /** The list of streams, or the details of the selected one. */

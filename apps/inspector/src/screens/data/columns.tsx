@@ -1,3 +1,4 @@
+import { formatSpan } from "mosaik/internal";
 import type { Column } from "../../parts/data-table.tsx";
 import { Link } from "../../parts/peer.tsx";
 import { SafeText } from "../../parts/text.tsx";
@@ -27,6 +28,22 @@ export function timeColumn<Row>(
   of: (row: Row) => number | undefined,
 ): Column<Row> {
   return { name, title, by: (row) => of(row) ?? 0, cell: (row) => <Time at={of(row)} /> };
+}
+
+/** Formats when a schedule runs: its cron expression with the time zone, or its interval. */
+export function formatTimes(schedule: {
+  readonly times: string | { readonly everyMs: number };
+  readonly timeZone: string;
+}): string {
+  const { times, timeZone } = schedule;
+  return typeof times === "string"
+    ? `${times} in ${timeZone}`
+    : `every ${formatSpan(times.everyMs)}`;
+}
+
+/** Formats how long the oldest job or event has waited, or a dash if none is waiting. */
+export function formatWait(ms: number): string {
+  return ms === 0 ? "–" : formatSpan(ms);
 }
 
 /** A stored value on one line. */

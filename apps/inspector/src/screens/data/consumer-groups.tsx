@@ -1,5 +1,4 @@
 import { useSignal } from "@preact/signals";
-import { formatSpan } from "mosaik/internal";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
 import {
@@ -17,6 +16,7 @@ import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { go } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { formatWait } from "./columns.tsx";
 import { DataStatus } from "./states.tsx";
 
 /** A consumer group as the server describes it. */
@@ -55,12 +55,7 @@ const figures: readonly Column<Group>[] = [
     ({ lag }) => lag,
     (lag) => formatCountOf(lag, "event"),
   ),
-  countColumn(
-    "oldest",
-    "Behind by",
-    ({ oldestMs }) => oldestMs,
-    (ms) => (ms === 0 ? "–" : formatSpan(ms)),
-  ),
+  countColumn("oldest", "Behind by", ({ oldestMs }) => oldestMs, formatWait),
   {
     ...countColumn("dead", "Dead letters", ({ deadLetters }: Group) => deadLetters),
     cell: (group) =>

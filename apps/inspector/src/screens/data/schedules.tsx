@@ -1,4 +1,3 @@
-import { formatSpan } from "mosaik/internal";
 import { type Column, DataTable, textColumn } from "../../parts/data-table.tsx";
 import { Link } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
@@ -6,7 +5,7 @@ import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { route } from "../../shell/route.ts";
 import type { OutputOf } from "../../shell/server.ts";
-import { timeColumn } from "./columns.tsx";
+import { formatTimes, timeColumn } from "./columns.tsx";
 import { SpaceNotices, withSpace } from "./spaces.tsx";
 import { DataStatus, MoreRows } from "./states.tsx";
 
@@ -29,9 +28,7 @@ const columns: readonly Column<Schedule>[] = [
         </Link>
       ),
   },
-  textColumn("times", "Times", ({ times, timeZone }) =>
-    typeof times === "string" ? `${times} in ${timeZone}` : `every ${formatSpan(times.everyMs)}`,
-  ),
+  textColumn("times", "Times", formatTimes),
   timeColumn("last", "Last run", ({ last }) => last?.getTime()),
   timeColumn("next", "Next run", ({ next }) => next?.getTime()),
 ];

@@ -5,7 +5,7 @@ import { ConnectionsSection, NodeSection } from "@mosaik/transport/advanced";
 import { formatSpan } from "mosaik/internal";
 import { goneCode, nameOf, roleOf } from "../../model/identity.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
-import { type Column, DataTable } from "../../parts/data-table.tsx";
+import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
 import { formatDateTime } from "../../parts/format.ts";
 import { PeerLink } from "../../parts/peer.tsx";
 import { Id } from "../../parts/text.tsx";
@@ -44,39 +44,17 @@ const peerColumns: readonly Column<Peer>[] = [
       return node === undefined ? "–" : formatSpan(node.now - node.startedAt);
     },
   },
-  {
-    name: "connections",
-    title: "Connections",
-    numeric: true,
-    by: (peer) => countOf(sectionOf(peer, ConnectionsSection)),
-    cell: (peer) => countOf(sectionOf(peer, ConnectionsSection)),
-  },
+  countColumn("connections", "Connections", (peer) => countOf(sectionOf(peer, ConnectionsSection))),
 ];
 
 const streamColumns: readonly Column<Peer>[] = [
-  {
-    name: "produces",
-    title: "Produces",
-    numeric: true,
-    by: (peer) => countOf(sectionOf(peer, StreamsSection)?.produced),
-    cell: (peer) => countOf(sectionOf(peer, StreamsSection)?.produced),
-  },
-  {
-    name: "consumes",
-    title: "Consumes",
-    numeric: true,
-    by: (peer) => countOf(sectionOf(peer, StreamsSection)?.consumed),
-    cell: (peer) => countOf(sectionOf(peer, StreamsSection)?.consumed),
-  },
+  countColumn("produces", "Produces", (peer) => countOf(sectionOf(peer, StreamsSection)?.produced)),
+  countColumn("consumes", "Consumes", (peer) => countOf(sectionOf(peer, StreamsSection)?.consumed)),
 ];
 
-const groupsColumn: Column<Peer> = {
-  name: "groups",
-  title: "Groups",
-  numeric: true,
-  by: (peer) => countOf(sectionOf(peer, GroupsSection)),
-  cell: (peer) => countOf(sectionOf(peer, GroupsSection)),
-};
+const groupsColumn = countColumn<Peer>("groups", "Groups", (peer) =>
+  countOf(sectionOf(peer, GroupsSection)),
+);
 
 /** The columns about streams and groups are left out while the application has none. */
 function columnsInUse(): Column<Peer>[] {

@@ -1,10 +1,10 @@
-import { formatSpan } from "mosaik/internal";
 import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
 import { formatCount } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import type { OutputOf } from "../../shell/server.ts";
+import { formatWait } from "../data/columns.tsx";
 import { withSpace } from "../data/spaces.tsx";
 import { pathOfBars } from "./activity.tsx";
 import { FailureRow } from "./failure-row.tsx";
@@ -16,8 +16,6 @@ type GroupRow = Listing["consumerGroups"][number];
 
 /** The most groups of failures that are listed for all queues together. */
 const failuresShown = 6;
-
-const formatWait = (ms: number): string => (ms === 0 ? "–" : formatSpan(ms));
 
 /** A count that links to its jobs. */
 function CountLink(props: {

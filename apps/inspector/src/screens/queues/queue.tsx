@@ -1,5 +1,4 @@
 import type { JobState } from "mosaik/advanced";
-import { formatSpan } from "mosaik/internal";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
@@ -14,10 +13,10 @@ import { formatCount, formatCountOf, formatDateTime } from "../../parts/format.t
 import { Link } from "../../parts/peer.tsx";
 import { ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
-import { Time } from "../../parts/time.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { go, route, updateRoute } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { formatTimes, timeColumn } from "../data/columns.tsx";
 import { SpaceBadge } from "../data/spaces.tsx";
 import { DataStatus } from "../data/states.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./activity.tsx";
@@ -248,12 +247,7 @@ const workerColumns: readonly Column<Report["workers"][number]>[] = [
   countColumn("running", "Jobs", ({ running }) => running),
   countColumn("concurrency", "Concurrency", ({ concurrency }) => concurrency),
   troubleColumn("stuck", "Stuck handlers", ({ stuck }) => stuck),
-  {
-    name: "since",
-    title: "Started",
-    by: ({ sinceMs }) => sinceMs,
-    cell: ({ sinceMs }) => <Time at={sinceMs} />,
-  },
+  timeColumn("since", "Started", ({ sinceMs }) => sinceMs),
 ];
 
 function Workers({ workers }: Pick<Report, "workers">) {
@@ -273,21 +267,9 @@ function Workers({ workers }: Pick<Report, "workers">) {
 
 const scheduleColumns: readonly Column<Report["schedules"]["schedules"][number]>[] = [
   textColumn("name", "Schedule", ({ name }) => name),
-  textColumn("times", "Runs", ({ times, timeZone }) =>
-    typeof times === "string" ? `${times} in ${timeZone}` : `every ${formatSpan(times.everyMs)}`,
-  ),
-  {
-    name: "next",
-    title: "Next run",
-    by: ({ next }) => Number(next ?? 0),
-    cell: ({ next }) => <Time at={next?.getTime()} />,
-  },
-  {
-    name: "last",
-    title: "Last run",
-    by: ({ last }) => Number(last ?? 0),
-    cell: ({ last }) => <Time at={last?.getTime()} />,
-  },
+  textColumn("times", "Runs", formatTimes),
+  timeColumn("next", "Next run", ({ next }) => next?.getTime()),
+  timeColumn("last", "Last run", ({ last }) => last?.getTime()),
 ];
 
 function Schedules({ schedules, isCut }: Report["schedules"]) {

@@ -1,5 +1,5 @@
 import { peersOf } from "../../model/identity.ts";
-import { type Column, DataTable } from "../../parts/data-table.tsx";
+import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
 import { formatCount, formatRate } from "../../parts/format.ts";
 import { Link, PeerLink } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
@@ -128,11 +128,5 @@ const columns: readonly Column<Flow>[] = [
   endColumn("from", "From"),
   endColumn("to", "To"),
   { name: "verb", title: "The node", by: ({ verb }) => verb, cell: ({ verb }) => verb },
-  {
-    name: "rate",
-    title: "Rate",
-    numeric: true,
-    by: ({ perSecond = -1 }) => perSecond,
-    cell: ({ perSecond }) => formatRate(perSecond),
-  },
+  countColumn("rate", "Rate", ({ perSecond }) => perSecond, formatRate),
 ];
